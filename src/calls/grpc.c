@@ -16,6 +16,61 @@
 #define CLOCK_STEPS_MS 2u /* the clock is coarse, and rounded down */
 #define DRIFT_PARTS 1024u /* the clocks of two machines may differ by one in so many */
 
+/* ---- the meter ---- */
+
+#define HEAD_BYTES 512u
+
+struct grpc_head {
+    size_t size;
+    uint8_t bytes[HEAD_BYTES];
+};
+
+void grpc_set_meter(struct grpc_server *server, const struct grpc_meter *meter)
+{
+    server->meter = *meter;
+}
+
+bool grpc_hint(const struct grpc_call *call, const char *text, char ret_hint[GRPC_HINT_BYTES])
+{
+    return call->server->meter.hint != NULL && call->server->meter.hint(call, text, ret_hint);
+}
+
+/* The request of a port has a prefix, and is compressed until its call is admitted. */
+size_t grpc_request_head(const struct grpc_call *call, const uint8_t **ret_data)
+{
+    size_t skipped = call->is_local ? 0 : GRPC_PREFIX_BYTES;
+
+    *ret_data = call->head != NULL ? call->head->bytes : NULL;
+    if (call->head != NULL)
+        return call->head->size;
+    if (call->method->stream != NULL || call->in->size <= skipped ||
+        (skipped > 0 && call->in->data[0] != 0))
+        return 0;
+    *ret_data = call->in->data + skipped;
+    return call->in->size - skipped;
+}
+
+/* The first piece of an answer makes the wire drop the request. */
+static void grpc_keep_head(struct grpc_call *call)
+{
+    const uint8_t *data;
+    size_t size = call->head == NULL && call->counted ? grpc_request_head(call, &data) : 0;
+
+    if (size == 0 || (call->head = malloc(sizeof(*call->head))) == NULL)
+        return;
+    call->head->size = size < HEAD_BYTES ? size : HEAD_BYTES;
+    memcpy(call->head->bytes, data, call->head->size);
+}
+
+static void grpc_measure(struct grpc_call *call, enum grpc_status status, uint64_t ms)
+{
+    const struct grpc_meter *meter = &call->server->meter;
+
+    if (meter->count != NULL)
+        meter->count(meter->context, call, status, ms);
+    call->received_bytes = call->sent_bytes = 0;
+}
+
 /* ---- counters ---- */
 
 #define VERSION_UNKNOWN 0u
@@ -97,6 +152,7 @@ void grpc_count_started(struct grpc_call *call)
 static void grpc_count_handled(struct grpc_call *call, enum grpc_status status)
 {
     struct grpc_method_counters *counters;
+    uint64_t ms;
 
     if (!call->counted)
         return;
@@ -104,7 +160,14 @@ static void grpc_count_handled(struct grpc_call *call, enum grpc_status status)
     counters = counters_of(call);
     assert((unsigned)status < GRPC_STATUSES);
     counters->handled[status]++;
-    histogram_add(&counters->handling_ms, tasks_now_ms(call->server->tasks) - call->started_ms);
+    ms = tasks_now_ms(call->server->tasks) - call->started_ms;
+    histogram_add(&counters->handling_ms, ms);
+    if (call->method->stream == NULL)
+        grpc_measure(call, status, ms);
+    if (call->head != NULL) {
+        free(call->head);
+        call->head = NULL;
+    }
 }
 
 void grpc_count_received(struct grpc_call *call, size_t size)
@@ -114,6 +177,9 @@ void grpc_count_received(struct grpc_call *call, size_t size)
     call->has_message = true;
     counters_of(call)->received++;
     call->server->counters.bytes_received += size;
+    call->received_bytes += size;
+    if (call->method->stream != NULL)
+        grpc_measure(call, GRPC_OK, 0);
 }
 
 static void grpc_count_sent(struct grpc_call *call, size_t size)
@@ -122,6 +188,9 @@ static void grpc_count_sent(struct grpc_call *call, size_t size)
         return;
     counters_of(call)->sent++;
     call->server->counters.bytes_sent += size;
+    call->sent_bytes += size;
+    if (call->method->stream != NULL)
+        grpc_measure(call, GRPC_OK, 0);
 }
 
 const struct grpc_method_counters *grpc_method_counters(const struct grpc_server *server,
@@ -555,6 +624,8 @@ int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece)
         return DECREE_CLOSED;
     if (piece->message_bytes > UINT32_MAX)
         return DECREE_TOO_LARGE;
+    if (piece->at == 0 && call->server->meter.count != NULL)
+        grpc_keep_head(call);
     error = call->wire->piece(call, piece);
     if (error == DECREE_FULL && call->opened)
         call->wants_writable = true;

@@ -36,6 +36,7 @@
 #define GRPC_ROOM_BYTES 5u /* of a message's prefix */
 
 struct grpc_server;
+struct grpc_head;
 struct grpc_method;
 struct grpc_token;
 struct grpc_wire;
@@ -75,6 +76,8 @@ struct grpc_call {
     uint64_t started_ms;
     uint64_t ends_ms; /* if has_timeout: not before the client's own timer runs out */
     struct grpc_token *token;
+    uint64_t received_bytes, sent_bytes; /* see grpc_meter.h */
+    struct grpc_head *head;              /* of a request that the wire has dropped; may be NULL */
     _Alignas(16) uint8_t state[GRPC_STATE_BYTES];
     union {
         char path[GRPC_PATH_BYTES_MAX + 1]; /* only if method is NULL; shortened */

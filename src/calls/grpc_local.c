@@ -31,8 +31,9 @@ struct grpc_local {
     grpc_local_piece *piece;
     size_t piece_bytes; /* of a stream, since it last waited for the next turn */
     void *context;
-    struct byte_buffer *answer; /* of grpc_local_request */
-    enum grpc_status status;    /* of the answer */
+    struct byte_buffer *answer; /* of grpc_local_request, like the next */
+    char *hint;
+    enum grpc_status status; /* of the answer */
     char text[GRPC_ERROR_TEXT_BYTES_MAX];
     struct channel_peer peer;
     bool has_said_all; /* a stream: its caller sends no more */
@@ -89,6 +90,8 @@ static void local_end(struct grpc_call *call, enum grpc_status status, const cha
     struct grpc_local *local = local_of(call);
 
     local->status = status;
+    if (local->hint != NULL && !grpc_hint(call, text, local->hint))
+        local->hint[0] = '\0';
     (void)snprintf(local->text, sizeof(local->text), "%s", text);
     local_wake(call);
 }
@@ -239,6 +242,7 @@ static struct grpc_local *local_new(struct grpc_server *server,
     local->piece = request->piece;
     local->context = request->context;
     local->answer = request->answer;
+    local->hint = request->hint;
     task_init(&local->task, run, NULL);
     list_init(&local->link);
     list_append(&server->locals, &local->link);

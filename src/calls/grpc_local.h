@@ -34,7 +34,8 @@ struct grpc_local_request {
     grpc_local_done *done;      /* of a call that is no stream */
     void *context;              /* of done, or of the events */
     struct byte_buffer *answer; /* not NULL: done() finds the message there, and may keep it */
-    grpc_local_piece *piece;    /* NULL: all messages come whole */
+    char *hint; /* not NULL: GRPC_HINT_BYTES, where done() may find the hint of an error */
+    grpc_local_piece *piece; /* NULL: all messages come whole */
 };
 
 /* Calls a method that has no stream handler. done is called once, at the latest when the server stops;

@@ -38,6 +38,9 @@ enum grpc_status grpc_status_parse(const char *text);
 /* The code that stands for an HTTP answer without a grpc-status, by gRPC's own table. */
 enum grpc_status grpc_status_of_http(unsigned http_status);
 
+/* The trailer with advice about an error, which is escaped as its text is. */
+#define GRPC_HINT_HEADER "decree-hint"
+
 /* Ends the text of an UNKNOWN that answers a change which has run out of time. */
 #define GRPC_OUTCOME_UNKNOWN_TEXT "the change may or may not have been performed"
 

@@ -7,6 +7,7 @@
 #include "arena.h"
 #include "grpc.h"
 #include "grpc_counters.h"
+#include "grpc_meter.h"
 #include "grpc_methods.h"
 #include "grpc_parse.h"
 
@@ -48,6 +49,7 @@ struct grpc_server {
     struct grpc_method *detours;                  /* a twin for each method; NULL: there are none */
     struct grpc_stream_handler detour_streams[2]; /* by answers_once */
     struct grpc_counters counters;
+    struct grpc_meter meter; /* all zero: there is none */
     struct tasks *tasks;
     struct task tick; /* queued while the wheel has deadlines */
     struct deadline_wheel wheel;
@@ -85,6 +87,9 @@ void grpc_call_finish(struct grpc_call *call, enum grpc_status status);
 
 /* The wire is done with the call, answered or not. The call lives on while it is kept. */
 void grpc_call_close(struct grpc_call *call);
+
+/* As grpc_meter.hint. */
+bool grpc_hint(const struct grpc_call *call, const char *text, char ret_hint[GRPC_HINT_BYTES]);
 
 void grpc_token_set(struct grpc_call *call, const uint8_t *value, size_t size);
 void grpc_fail_not_implemented(struct grpc_call *call);

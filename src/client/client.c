@@ -129,6 +129,11 @@ void client_free(struct client *client)
     free(client);
 }
 
+const char *client_error_hint(const struct client *client)
+{
+    return client->hint;
+}
+
 const char *client_error_text(const struct client *client)
 {
     return client->text;
@@ -500,6 +505,7 @@ enum grpc_status client_call(struct client *client, const struct method *method,
     }
     code = call.reply.code;
     snprintf(client->text, sizeof(client->text), "%s", call.reply.text);
+    snprintf(client->hint, sizeof(client->hint), "%s", call.reply.hint);
     reply_release(&call.reply);
     explicit_bzero(body, call.body_size); /* a request may hold a password */
     free(body);

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "client_inside.h"
+#include "insight.pb-c.h"
 #include "migration.pb-c.h"
 
 #define REPEAT true /* twice is the same as once */
@@ -74,6 +75,10 @@ static const struct {
         REPEAT),
     ROW("/decree.v1.Migration/Status", decree__v1__migration_status_request,
         decree__v1__migration_report, REPEAT),
+    ROW("/decree.v1.Insight/Diagnose", decree__v1__diagnose_request, decree__v1__diagnosis, REPEAT),
+    ROW("/decree.v1.Insight/Load", decree__v1__load_request, decree__v1__load_report, REPEAT),
+    ROW("/decree.v1.Insight/Events", decree__v1__events_request, decree__v1__events_report, REPEAT),
+    ROW("/decree.v1.Insight/Usage", decree__v1__usage_request, decree__v1__usage_report, REPEAT),
     ROW("/decree.v1.Synod/GetValue", decree__v1__empty, decree__v1__chosen_value, REPEAT),
 };
 

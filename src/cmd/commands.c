@@ -7,10 +7,10 @@
 #include <string.h>
 
 const struct subcommand subcommands[] = {
-#define COMMAND_ROW(word, name, help) {word, cmd_##name, help},
+#define COMMAND_ROW(group, word, name, help) {word, cmd_##name, help, COMMANDS_##group},
     COMMAND_TABLE(COMMAND_ROW)
 #undef COMMAND_ROW
-        {NULL, NULL, NULL},
+        {NULL, NULL, NULL, 0},
 };
 
 const struct subcommand *subcommand_find(const char *word)

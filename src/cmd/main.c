@@ -21,11 +21,22 @@
 
 static void main_print_help(FILE *stream)
 {
+    static const char *const groups[] = {[COMMANDS_DAILY] = "Every day",
+                                         [COMMANDS_TROUBLE] = "When something is wrong or slow",
+                                         [COMMANDS_KEYS] = "More about keys",
+                                         [COMMANDS_CLUSTER] = "Members, backups and moves",
+                                         [COMMANDS_SECURITY] = "Users and TLS",
+                                         [COMMANDS_LEARNING] = "Learning and testing Paxos",
+                                         [COMMANDS_OTHER] = "This program"};
+
     fprintf(stream, "decree is a replicated key-value store with the etcd v3 API, based on Paxos.\n"
                     "\n"
                     "usage: decree COMMAND [ARGUMENT...]\n");
-    for (const struct subcommand *command = subcommands; command->word != NULL; command++)
+    for (const struct subcommand *command = subcommands; command->word != NULL; command++) {
+        if (command == subcommands || command->group != command[-1].group)
+            fprintf(stream, "\n%s:\n", groups[command->group]);
         fprintf(stream, "  %-11s %s\n", command->word, command->help);
+    }
     fprintf(stream, "  %-11s %s\n", "help",
             "print this text; `decree help COMMAND` lists a command's options");
     fprintf(stream,

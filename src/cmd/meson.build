@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'folder', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'migrate', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
+cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'folder', 'insight', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'migrate', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
 # The tests and the mutants link these into a program of their own.
 cmd_sim_sources = files('sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c',
   'sim/soak.c', 'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c')
@@ -20,6 +20,8 @@ cmd_sources = cmd_sim_sources + files(
   'folder/folder_layout.c', 'folder/snapshot_annex.c', 'folder/takeover.c', 'folder/takeover_own.c',
   'folder/takeover_peers.c', 'folder/takeover_record.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c',
+  'insight/cmd_diagnose.c', 'insight/cmd_du.c', 'insight/cmd_events.c', 'insight/cmd_top.c', 'insight/load_view.c',
+  'insight/merged_findings.c', 'insight/screen.c', 'insight/survey.c',
   'lab/cmd_lab.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',
   'log/cmd_log.c', 'log/log_config.c', 'log/log_tls.c',

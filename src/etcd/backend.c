@@ -80,6 +80,8 @@ void backend_report_leases(struct backend *backend, const uint8_t *data, size_t 
 {
     struct command command;
 
+    if (result->error == KV_OK && backend->on_command != NULL)
+        backend->on_command(backend->command_context, size, result);
     if (result->error != KV_OK || size < 2 || data[1] < COMMAND_LEASE_GRANT ||
         !command_decode(data, size, &command))
         return;

@@ -52,6 +52,9 @@ struct backend {
     /* Called for each auth command that was applied without an error. May be NULL. */
     void (*on_auth_command)(void *context, const struct command *command);
     void *auth_context;
+    /* Called for each command that was applied without an error, with its size. May be NULL. */
+    void (*on_command)(void *context, size_t size, const struct kv_result *result);
+    void *command_context;
     /* How often another store, with a later revision, has taken the place of the store. Services that
      * keep revisions or leases between turns compare it. */
     uint64_t store_changes;
@@ -148,7 +151,7 @@ struct backend_ops {
 };
 
 /* To be called by adapters after each command: counts what it did to leases, and calls
- * on_lease_event or on_auth_command. */
+ * on_command, and on_lease_event or on_auth_command. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result);
 

@@ -8,6 +8,7 @@
 #include "auth_state.h"
 #include "auto_compactor.h"
 #include "grpc_counters.h"
+#include "insight.h"
 #include "lessor.h"
 #include "lock_contender.h"
 #include "members_service.h"
@@ -234,6 +235,11 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
         error = make_calls(etcd);
     if (error == 0)
         error = relay_init(&etcd->relay, &etcd->services, etcd->calls, &options->relay);
+    if (error == 0 && options->insight.read_node != NULL) {
+        etcd->services.insight = insight_new(&etcd->services, etcd->calls, &options->insight,
+                                             options->logger);
+        error = etcd->services.insight == NULL ? DECREE_NOMEM : 0;
+    }
     if (error != 0) {
         tasks_stop(&etcd->tasks);
         etcd_free(etcd);
@@ -348,6 +354,7 @@ void etcd_free(struct etcd *etcd)
     assert(etcd_has_stopped(etcd));
     assert(list_alone(&etcd->contenders.all) && etcd->snapshots.count == 0);
     grpc_server_free(etcd->calls);
+    insight_free(etcd->services.insight);
     watch_hub_free(etcd->services.watch_hub);
     lessor_free(etcd->services.lessor);
     auth_state_release(&etcd->auth);

@@ -27,6 +27,7 @@
 #include "backend.h"
 #include "etcd_ports.h"
 #include "grpc_local.h"
+#include "insight_port.h"
 #include "logger.h"
 #include "relay_port.h"
 #include "setting_table.h"
@@ -37,7 +38,8 @@ struct services;
 struct etcd_options { /* copied; what they point to is borrowed until etcd_free() */
     struct backend *backend;
     struct etcd_ports ports;
-    struct relay_port relay; /* all zero: the member cannot migrate */
+    struct relay_port relay;     /* all zero: the member cannot migrate */
+    struct insight_port insight; /* all zero: nothing watches over the member */
     struct settings
         settings; /* begins as {SETTINGS_DEFAULTS}; the files that it names are the driver's matter */
     const struct logger *logger;    /* NULL: silent */

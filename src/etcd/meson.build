@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: MIT
 # etcd's services without I/O, for the server and for the simulator.
-etcd_rooms = include_directories('.', 'about', 'files', 'keys', 'lease', 'lock', 'login', 'maintenance', 'mover', 'registers', 'relay', 'rights', 'store', 'watch')
+etcd_rooms = include_directories('.', 'about', 'files', 'insight', 'keys', 'lease', 'lock', 'login', 'maintenance', 'mover', 'registers', 'relay', 'rights', 'store', 'watch')
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_lib = static_library('etcd',
   'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'method_table.c', 'spool.c',
   'about/health_service.c', 'about/proto_files.c', 'about/reflection_service.c',
   'files/bolt.c', 'files/crc32c.c', 'files/etcd_database.c', 'files/etcd_position.c', 'files/etcd_tail.c', 'files/etcd_wal.c',
   'files/annex.c', 'files/bolt_writer.c', 'files/etcd_hash.c', 'files/etcd_history.c', 'files/etcd_small.c', 'files/etcd_writer.c',
+  'insight/chronicle.c', 'insight/findings.c', 'insight/findings_list.c', 'insight/findings_load.c', 'insight/growth.c',
+  'insight/hitters.c', 'insight/insight.c', 'insight/insight_service.c', 'insight/load_meter.c', 'insight/request_keys.c',
+  'insight/shown.c', 'insight/usage_scan.c', 'insight/vitals.c', 'watch/watch_lag.c',
   'keys/answer.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/protobuf_wire.c',
   'keys/range_reader.c', 'keys/range_sort.c', 'keys/range_stream.c',
   'keys/txn_duplicates.c', 'keys/txn_request.c', 'keys/txn_service.c',

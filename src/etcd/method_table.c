@@ -4,6 +4,7 @@
 
 #include "election.pb-c.h"
 #include "health.pb-c.h"
+#include "insight.pb-c.h"
 #include "lock.pb-c.h"
 #include "members.pb-c.h"
 #include "migration.pb-c.h"
@@ -23,6 +24,7 @@ const ProtobufCServiceDescriptor *const method_services[] = {
     &v3lockpb__lock__descriptor,
     &v3electionpb__election__descriptor,
     &decree__v1__members__descriptor,
+    &decree__v1__insight__descriptor,
     &decree__v1__migration__descriptor,
     &decree__v1__register__descriptor,
     &paxoskv__paxos_kv__descriptor,

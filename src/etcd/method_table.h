@@ -54,6 +54,13 @@ enum rights_wording {
 /* Each method has its own grpc_server_* metrics. Some also count in etcd's sums. */
 enum method_metric { METHOD_IN_NO_SUM = 0, METHOD_WRITES, METHOD_READS, METHOD_RENEWALS };
 
+/* Where a request has the keys under which its load is counted. The key is its first field, and the end of a range its
+ * second. */
+enum method_keys { METHOD_HAS_NO_KEYS = 0, METHOD_HAS_KEY, METHOD_HAS_RANGE, METHOD_HAS_TXN };
+
+/* Whether the method takes the token of a login that a member has checked without a quorum. */
+enum method_alone { ALONE_NEVER = 0, ALONE_IF_STALE_LOGINS, ALONE_ALWAYS };
+
 struct method {
     const char *path; /* "/package.Service/Method" */
     int (*handle)(struct grpc_call *call, const uint8_t *message, size_t size);
@@ -66,6 +73,9 @@ struct method {
     bool is_probe;    /* it needs no user, and --max-user-requests does not refuse it */
     const char *json[METHOD_JSON_PATHS_MAX]; /* its paths in the JSON gateway, below /v3/ */
     enum method_metric metric;
+    enum method_keys keys;
+    enum method_alone alone;
+    bool observes;     /* tools call it to see the load, so it is no part of that */
     const char *audit; /* its event in the audit log; NULL: it has none */
 };
 
@@ -87,15 +97,16 @@ static inline bool method_moves_with_store(const struct method *method)
 /* clang-format off */
 #define METHOD_TABLE(UNARY, STREAM)                                                                \
     UNARY("/etcdserverpb.KV/Range", kv_range_call, .need = RIGHTS_KEYS, .on_learner = true,        \
-        .json = {"kv/range"}, .metric = METHOD_READS)                                              \
+        .json = {"kv/range"}, .metric = METHOD_READS,                                              \
+        .keys = METHOD_HAS_RANGE, .alone = ALONE_IF_STALE_LOGINS)                                  \
     UNARY("/etcdserverpb.KV/RangeStream", kv_range_stream_call, .need = RIGHTS_KEYS,               \
-        .on_learner = true, .metric = METHOD_READS)                                                \
+        .on_learner = true, .metric = METHOD_READS, .keys = METHOD_HAS_RANGE)                      \
     UNARY("/etcdserverpb.KV/Put", kv_put_call, .need = RIGHTS_KEYS, .json = {"kv/put"},            \
-        .metric = METHOD_WRITES)                                                                   \
+        .metric = METHOD_WRITES, .keys = METHOD_HAS_KEY)                                           \
     UNARY("/etcdserverpb.KV/DeleteRange", kv_delete_range_call, .need = RIGHTS_KEYS,               \
-        .json = {"kv/deleterange"}, .metric = METHOD_WRITES)                                       \
+        .json = {"kv/deleterange"}, .metric = METHOD_WRITES, .keys = METHOD_HAS_RANGE)             \
     UNARY("/etcdserverpb.KV/Txn", kv_txn_call, .need = RIGHTS_KEYS, .json = {"kv/txn"},            \
-        .metric = METHOD_WRITES)                                                                   \
+        .metric = METHOD_WRITES, .keys = METHOD_HAS_TXN)                                           \
     UNARY("/etcdserverpb.KV/Compact", kv_compact_call, .need = RIGHTS_ROOT,                        \
         .json = {"kv/compaction"}, .metric = METHOD_WRITES)                                        \
                                                                                                    \
@@ -120,7 +131,7 @@ static inline bool method_moves_with_store(const struct method *method)
     UNARY("/etcdserverpb.Cluster/MemberUpdate", cluster_member_update_call, .need = RIGHTS_ROOT,   \
         .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/update"})                            \
     UNARY("/etcdserverpb.Cluster/MemberList", cluster_member_list_call, .need = RIGHTS_LISTING,    \
-        .on_learner = true, .json = {"cluster/member/list"})                                       \
+        .on_learner = true, .json = {"cluster/member/list"}, .alone = ALONE_ALWAYS)                \
     UNARY("/etcdserverpb.Cluster/MemberPromote", cluster_member_promote_call,                      \
         .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/promote"})      \
                                                                                                    \
@@ -128,7 +139,7 @@ static inline bool method_moves_with_store(const struct method *method)
     UNARY("/etcdserverpb.Maintenance/Alarm", maintenance_alarm_call, .need = RIGHTS_USER,          \
         .json = {"maintenance/alarm"}, .metric = METHOD_WRITES)                                    \
     UNARY("/etcdserverpb.Maintenance/Status", maintenance_status_call, .need = RIGHTS_USER,        \
-        .on_learner = true, .json = {"maintenance/status"})                                        \
+        .on_learner = true, .json = {"maintenance/status"}, .alone = ALONE_ALWAYS)                 \
     UNARY("/etcdserverpb.Maintenance/Defragment", maintenance_defragment_call,                     \
         .need = RIGHTS_ROOT, .on_learner = true, .json = {"maintenance/defragment"})               \
     UNARY("/etcdserverpb.Maintenance/Hash", maintenance_hash_call, .need = RIGHTS_ROOT,            \
@@ -202,7 +213,7 @@ static inline bool method_moves_with_store(const struct method *method)
         .wording = RIGHTS_BARE, .json = {"election/resign"})                                       \
                                                                                                    \
     UNARY("/decree.v1.Members/Status", members_status_call, .need = RIGHTS_USER,                   \
-        .on_learner = true, .json = {"members/status"})                                            \
+        .on_learner = true, .json = {"members/status"}, .alone = ALONE_ALWAYS)                     \
     STREAM("/decree.v1.Members/Observe", members_observe_handler, .need = RIGHTS_USER,             \
         .on_learner = true, .json = {"members/observe"})                                           \
     UNARY("/decree.v1.Members/Add", members_add_call, .need = RIGHTS_ROOT,                         \
@@ -218,6 +229,20 @@ static inline bool method_moves_with_store(const struct method *method)
         .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
         .json = {"members/settle"})                                                                \
                                                                                                    \
+    UNARY("/decree.v1.Insight/Diagnose", insight_diagnose_call, .need = RIGHTS_NOBODY,             \
+        .on_learner = true, .is_probe = true, .alone = ALONE_ALWAYS, .observes = true,             \
+        .json = {"insight/diagnose"})                                                              \
+    UNARY("/decree.v1.Insight/Load", insight_load_call, .need = RIGHTS_ROOT, .on_learner = true,   \
+        .alone = ALONE_ALWAYS, .observes = true, .json = {"insight/load"})                         \
+    UNARY("/decree.v1.Insight/Events", insight_events_call, .need = RIGHTS_ROOT,                   \
+        .on_learner = true, .alone = ALONE_ALWAYS, .observes = true, .json = {"insight/events"})   \
+    UNARY("/decree.v1.Insight/Usage", insight_usage_call, .need = RIGHTS_KEYS,                     \
+        .on_learner = true, .alone = ALONE_IF_STALE_LOGINS, .keys = METHOD_HAS_KEY,                \
+        .json = {"insight/usage"})                                                                 \
+    UNARY("/decree.v1.Insight/Login", insight_login_call, .need = RIGHTS_NOBODY,                   \
+        .on_learner = true, .reads_first = true, .observes = true, .json = {"insight/login"},      \
+        .audit = "login")                                                                          \
+                                                                                                   \
     UNARY("/decree.v1.Migration/Order", migration_order_call, .need = RIGHTS_ROOT)                 \
     UNARY("/decree.v1.Migration/Status", migration_status_call, .need = RIGHTS_ROOT,               \
         .on_learner = true)                                                                        \
@@ -225,17 +250,17 @@ static inline bool method_moves_with_store(const struct method *method)
         .on_learner = true, .reads_first = true, .audit = "login")                                 \
                                                                                                    \
     UNARY("/decree.v1.Register/Set", register_set_call, .need = RIGHTS_KEYS,                       \
-        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
     UNARY("/decree.v1.Register/Get", register_get_call, .need = RIGHTS_KEYS,                       \
-        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
     UNARY("/decree.v1.Register/CompareAndSet", register_compare_and_set_call,                      \
-        .need = RIGHTS_KEYS, .wait = RIGHTS_WAIT_QUORUM)                                           \
+        .need = RIGHTS_KEYS, .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                   \
     UNARY("/decree.v1.Register/History", register_history_call, .need = RIGHTS_KEYS,               \
-        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
     UNARY("/decree.v1.Register/Compact", register_compact_call, .need = RIGHTS_KEYS,               \
-        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
     UNARY("/decree.v1.Register/Delete", register_delete_call, .need = RIGHTS_KEYS,                 \
-        .wait = RIGHTS_WAIT_QUORUM)                                                                \
+        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
                                                                                                    \
     /* A false vote can break the agreement on a register, so no permission on keys is enough. */  \
     UNARY("/paxoskv.PaxosKV/Prepare", paxoskv_prepare_call, .need = RIGHTS_ROOT,                   \

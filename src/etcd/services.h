@@ -19,6 +19,7 @@ struct lock_contenders;
 struct large_answers;
 struct members_observers;
 struct relay;
+struct insight;
 
 struct services {
     struct backend *backend;
@@ -34,6 +35,7 @@ struct services {
     struct large_answers *large_answers;
     struct members_observers *members_observers;
     struct relay *relay;
+    struct insight *insight;  /* NULL: the driver has no port for it */
     const char *shared_flags; /* see etcd.h */
     int64_t lease_seconds_min;
     struct register_load *register_load;

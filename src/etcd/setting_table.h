@@ -32,23 +32,23 @@
 /* clang-format off */
 #define SETTING_TABLE(X) \
     /* ---- this member and its cluster ---- */ \
-    X(name, TEXT, NULL, .etcd = "name", .letter = 'n', .word = "NAME", .group = GROUP_MEMBER, .as_etcd = "default", \
+    X(name, TEXT, NULL, .etcd = "name", .letter = 'n', .word = "NAME", .group = GROUP_DAILY, .as_etcd = "default", \
       .help = "This member's name in --cluster (default n1)") \
-    X(cluster, TEXT, NULL, .own = "cluster", .letter = 'c', .word = "NAME=HOST:PORT,...", .group = GROUP_MEMBER, \
+    X(cluster, TEXT, NULL, .own = "cluster", .letter = 'c', .word = "NAME=HOST:PORT,...", .group = GROUP_DAILY, \
       .sharing = SHARED_BY_FOUNDERS, \
       .help = "All members, with the addresses that they use for each other. The list is the same, in the same order, on " \
               "every member (default: the members that the data folder knows, or this member alone, on 127.0.0.1:2380)", \
       .etcd = "initial-cluster", .etcd_word = "NAME=URL,...", \
       .etcd_help = "The same as --cluster, in any order. A name may be repeated with further URLs") \
-    X(listen, TEXT, "127.0.0.1:2379", .own = "listen", .letter = 'l', .word = "HOST:PORT,...", .group = GROUP_MEMBER, \
+    X(listen, TEXT, "127.0.0.1:2379", .own = "listen", .letter = 'l', .word = "HOST:PORT,...", .group = GROUP_DAILY, \
       .help = "Addresses for clients. Port 0 is any free port, which the line 'ready' shows", \
       .etcd = "listen-client-urls", .etcd_word = "URL,...") \
-    X(data, TEXT, "decree.data", .own = "data", .etcd = "data-dir", .letter = 'd', .word = "DIR", .group = GROUP_MEMBER, \
+    X(data, TEXT, "decree.data", .own = "data", .etcd = "data-dir", .letter = 'd', .word = "DIR", .group = GROUP_DAILY, \
       .help = "Folder for the data, created if it is missing (default ./decree.data)") \
     X(token, TEXT, "decree", .own = "cluster-token", .etcd = "initial-cluster-token", .word = "WORD", .group = GROUP_MEMBER, \
       .as_etcd = "etcd-cluster", .sharing = SHARED_BY_FOUNDERS, \
       .help = "A word that all first members share; --join ignores it") \
-    X(join, SWITCH, false, .own = "join", .group = GROUP_MEMBER, \
+    X(join, SWITCH, false, .own = "join", .group = GROUP_DAILY, \
       .help = "Join a running cluster that has added this member; see `decree member`. --cluster lists this member and at " \
               "least one running member. It has no effect on a member that has data") \
     X(auto_join, PATH, NULL, .own = "auto-join", .word = "NAME=HOST:PORT", .group = GROUP_MEMBER, \
@@ -194,6 +194,12 @@
     X(log_rotation, TEXT, NULL, .etcd = "log-rotation-config-json", .word = "JSON", .group = GROUP_LOG, \
       .help = "Rules for that: maxsize in MiB, maxage in days, maxbackups, localtime, compress (default: {\"maxsize\": 100}, " \
               "and all files stay)") \
+    X(slow_keys_ms, TIME, 100, .etcd = "warning-apply-duration", .older = "experimental-warning-apply-duration", \
+      .word = "TIME", .zero_is_default = true, .group = GROUP_LOG, \
+      .help = "Log a request for keys that takes so long, with its client and keys; 1ms logs all") \
+    X(slow_call_ms, TIME, 300, .etcd = "warning-unary-request-duration", \
+      .older = "experimental-warning-unary-request-duration", .word = "TIME", .zero_is_default = true, .group = GROUP_LOG, \
+      .help = "Log any request that takes so long, unless it is a stream") \
     X(debug, SWITCH, false, .etcd = "debug") \
     \
     /* ---- users ---- */ \
@@ -209,9 +215,12 @@
       .help = "Give the user root the password in this file. Remove the option before the next start") \
     X(public_member_list, SWITCH, false, .own = "public-member-list", .group = GROUP_SECURITY, .sharing = SHARED_AS_USED, \
       .help = "Let clients list the members without a user, as etcd before 3.5.28 does. Patroni 3 needs this") \
+    X(stale_logins, SWITCH, false, .own = "stale-logins", .group = GROUP_SECURITY, .sharing = SHARED_AS_USED, \
+      .help = "Let a login of the console read this member's keys although there is no quorum. A member that is cut off " \
+              "does not know of new passwords, and accepts the old ones") \
     \
     /* ---- TLS ---- */ \
-    X(certs, PATH, NULL, .own = "certs", .word = "DIR", .group = GROUP_SECURITY, \
+    X(certs, PATH, NULL, .own = "certs", .word = "DIR", .group = GROUP_DAILY, \
       .help = "This member's folder from `decree cert member`. Clients and members then need TLS and a certificate. Single " \
               "flags override its files; --client-cert-auth=false admits clients without a certificate") \
     X(clients_allow_plain, SWITCH, false, .own = "client-allow-plaintext", .group = GROUP_SECURITY, \

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "grpc_port.h"
+#include "host_metrics.h"
 #include "memory_budget.h"
 #include "migration_host.h"
 #include "request_inflate.h"
@@ -48,6 +49,27 @@ static void bound_connections(struct http2_limits *limits, uint32_t taken)
     limits->connections_max = most < CONNECTIONS_MAX ? (uint32_t)most : CONNECTIONS_MAX;
 }
 
+static bool read_node(struct backend *backend, struct node_figures *ret_figures)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+    struct host_metrics node;
+
+    if (backend->metrics == NULL || !backend->metrics(backend, &node))
+        return false;
+    *ret_figures = (struct node_figures){
+        .syncs = histogram_count(&node.journal.sync_ns),
+        .sync_ns = node.journal.sync_ns.sum,
+        .long_syncs = histogram_above(&node.journal.sync_ns, NODE_LONG_SYNC_MS * UINT64_C(1000000)),
+        .durable = node.status.persisted,
+        .waits_for_disk = node.status.held > 0,
+        .leader_changes = node.leader_changes};
+    for (uint32_t i = 0; i < node.member_count; i++)
+        ret_figures->links[roster_seat(roster->members[i].id)] = (struct link_figures){
+            node.traffic[i].bytes_received, histogram_count(&node.round_trips[i]),
+            node.round_trips[i].sum};
+    return true;
+}
+
 static int make_services(struct etcd_front *front, uv_loop_t *loop,
                          const struct etcd_front_options *options, char *error_text)
 {
@@ -57,6 +79,7 @@ static int make_services(struct etcd_front *front, uv_loop_t *loop,
 
     etcd.ports.clock = task_loop_init(&front->task_loop, loop);
     etcd.stream_unsent_bytes_max = memory != NULL ? (size_t)memory->budget.stream_answers : 0;
+    etcd.insight.read_node = read_node;
     etcd.relay = migration_host_init(&front->migration, loop, etcd.backend, options->data_dir,
                                      etcd.logger);
     error = system_ports_init(&front->system, loop, &etcd, error_text);

@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "base_annex.h"
+#include "chronicle_file.h"
 #include "console.h"
 #include "data_files.h"
 #include "etcd_front.h"
@@ -74,6 +75,7 @@ struct member {
     struct replica_admitter admitter;
     struct start_report start_report;
     const struct serve_options *options;
+    struct chronicle_file *chronicle;
     uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
     uint16_t log_port;
     bool stopping, has_signal;
@@ -364,6 +366,12 @@ static struct host_memory member_node_memory(const struct member_memory *memory)
                                 .salvage = memory->stores};
 }
 
+static void on_journal_failed(void *context, const char *sentence)
+{
+    chronicle_file_note_end(context, sentence);
+    failed_journal_exit(NULL, sentence);
+}
+
 static int member_open_node(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -392,7 +400,8 @@ static int member_open_node(struct member *member, char *error_text)
         .register_versions = options->settings.register_versions,
         .journal_bytes = (uint64_t)options->settings.journal_bytes,
         .cached_writes = options->settings.cached_writes,
-        .journal_failed = failed_journal_exit,
+        .journal_failed = on_journal_failed,
+        .journal_failed_context = member->chronicle,
         .memory = member_node_memory(&member->memory),
         .failpoints = member->failpoints,
         .logger = options->logger,
@@ -405,6 +414,7 @@ static int member_open_node(struct member *member, char *error_text)
 
     if (error != 0)
         return error;
+    chronicle_file_begin(member->chronicle);
     member->store.backend.upkeep = member_upkeep;
     host_store_attach(&member->store, member->host, etcd_front_services(member->front),
                       member_rules(options));
@@ -470,8 +480,10 @@ static int open_front(struct member *member, char *error_text)
         .console = options->console,
         .data_dir = options->data_dir,
     };
-    int error = etcd_front_open(&member->front, &member->loop, &front, error_text);
+    int error;
 
+    chronicle_file_fill_port(member->chronicle, &front.etcd.insight);
+    error = etcd_front_open(&member->front, &member->loop, &front, error_text);
     return error != 0 || options->settings.check_at_start ? error
                                                           : member_listen(member, error_text);
 }
@@ -676,7 +688,8 @@ static int open_store(struct member *member, char *error_text)
 }
 
 /* *is_outdated: the member has stopped only because its next start repairs it. */
-static int serve_once(const struct serve_options *options, bool *is_outdated, char *error_text)
+static int serve_once(const struct serve_options *options, struct chronicle_file *chronicle,
+                      bool *is_outdated, char *error_text)
 {
     struct member *member = calloc(1, sizeof(*member));
     int error;
@@ -688,6 +701,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
     signal(SIGPIPE, SIG_IGN);
     (void)etcd_front_raise_descriptors();
     member->options = options;
+    member->chronicle = chronicle;
     member->learners.view = options->etcd_members;
     error = init_loop(member, error_text);
     if (error != 0)
@@ -717,14 +731,16 @@ out:
     return error;
 }
 
-int serve_run(const struct serve_options *options, char *error_text)
+static int serve_and_repair(const struct serve_options *options, struct chronicle_file *chronicle,
+                            char *error_text)
 {
     struct repair_limit limit = {.count = 0};
     struct serve_options present = *options;
 
+    present.logger = chronicle_file_logger(chronicle);
     for (;;) {
         bool is_outdated = false;
-        int error = serve_once(&present, &is_outdated, error_text);
+        int error = serve_once(&present, chronicle, &is_outdated, error_text);
 
         if (!is_outdated)
             return error;
@@ -737,4 +753,16 @@ int serve_run(const struct serve_options *options, char *error_text)
                  "node=%s reason=\"the start repairs the data folder\"",
                  cluster_spec_name(&options->cluster, options->self));
     }
+}
+
+int serve_run(const struct serve_options *options, char *error_text)
+{
+    struct chronicle_file *chronicle = chronicle_file_open(options->data_dir, options->logger);
+    int error;
+
+    if (chronicle == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    error = serve_and_repair(options, chronicle, error_text);
+    chronicle_file_close(chronicle, error != 0 ? error_text : NULL);
+    return error;
 }

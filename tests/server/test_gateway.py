@@ -157,7 +157,7 @@ def test_wrong_methods(web):
         assert web.headers["Allow"] == "POST"
     for path in ("/version", "/health", "/metrics", "/livez", "/readyz"):
         assert web.ask("POST", path, b"")[0] == 405
-    assert web.get("/")[0] == 404
+    assert web.get("/")[0] == 200
     assert web.ask("POST", "/v3alpha/kv/range", b"{}")[0] == 404
 
 
@@ -348,7 +348,7 @@ def test_checks_by_name(web):
                    ) == (200, b"ok\n")
     assert web.headers["Content-Type"] == "text/plain; charset=utf-8"
     assert web.headers["X-Content-Type-Options"] == "nosniff"
-    for path in ("/readyz/", "/readyz/a/b", "/livez/serializable_read/", "/readyzz", "/health/", "/healthz", "/"):
+    for path in ("/readyz/", "/readyz/a/b", "/livez/serializable_read/", "/readyzz", "/health/", "/healthz"):
         assert web.get(path)[0] == 404, path
 
 

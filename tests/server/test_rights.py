@@ -54,7 +54,8 @@ def watch(caller, key, end=b""):
 
 # ---- all methods ----
 
-OPEN = {"Auth/Authenticate", "Migration/Login", "Auth/AuthStatus", "Health/Check", "Health/List", "Health/Watch",
+OPEN = {"Auth/Authenticate", "Migration/Login", "Insight/Login", "Insight/Diagnose",
+        "Auth/AuthStatus", "Health/Check", "Health/List", "Health/Watch",
         "ServerReflection/ServerReflectionInfo"}
 FOR_USERS = {"Lease/LeaseGrant", "Cluster/MemberList", "Maintenance/Status", "Maintenance/Alarm", "Members/Status",
              "Members/Observe"}

@@ -90,4 +90,4 @@ def test_other_methods(server, path, allowed):
         status, _, headers = ask(server, method, path)
         assert (status, headers["Allow"]) == (405, allowed)
     assert ask(server, "HEAD", path)[0] in (200, 404)
-    assert ask(server, path="/")[0] == 404
+    assert ask(server, path="/nothing")[0] == 404

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -146,19 +147,31 @@ static enum hold hold_of(const char *path)
     return hold;
 }
 
-static bool runs_decree(pid_t pid)
+/* Returns the name of the process's program, without its folder; NULL if it is unknown. */
+static const char *program_name(pid_t pid, char program[static PATH_MAX])
 {
-    char path[64], program[4096];
-    const char *name;
+    static const char deleted[] = " (deleted)";
+    char path[64];
     ssize_t size;
 
     snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
-    size = readlink(path, program, sizeof(program) - 1);
+    size = readlink(path, program, PATH_MAX - 1);
     if (size <= 0)
-        return false;
+        return NULL;
     program[size] = '\0';
-    name = strrchr(program, '/');
-    return name != NULL && (strcmp(name, "/decree") == 0 || strcmp(name, "/decree (deleted)") == 0);
+    if ((size_t)size > strlen(deleted) && strcmp(program + size - strlen(deleted), deleted) == 0)
+        program[(size_t)size - strlen(deleted)] = '\0';
+    return strrchr(program, '/');
+}
+
+/* The file of this program may have any name. */
+static bool runs_decree(pid_t pid)
+{
+    char theirs[PATH_MAX], ours[PATH_MAX];
+    const char *name = program_name(pid, theirs), *own = program_name(getpid(), ours);
+
+    return name != NULL &&
+           (strcmp(name, "/decree") == 0 || (own != NULL && strcmp(name, own) == 0));
 }
 
 enum pid_verdict pid_file_judge(const char *path, const struct pid_claim *claim,

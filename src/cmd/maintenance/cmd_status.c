@@ -7,15 +7,18 @@
 #include "commands.h"
 #include "each_endpoint.h"
 #include "endpoint_commands.h"
+#include "merged_findings.h"
 #include "message_fields.h"
 #include "message_json.h"
+#include "output_finish.h"
 #include "short_text.h"
 
 #define ERRORS_BYTES 4096u
 
 static const char doc[] =
-    "Prints the state of each endpoint: version, size of its store, whether it leads, ballot round, end of its log, "
-    "and problems. Endpoints that do not answer are named on standard error.\v"
+    "Prints the state of each endpoint: version of its API, size of its store, whether it leads, ballot round, end of "
+    "its log, problems, name, and release of decree. Members that are down get a row too. Standard error has what "
+    "`decree diagnose` would warn of. With -w or --json, there are no names, and no rows for members that are down.\v"
     "Examples:\n"
     "  decree status\n"
     "  decree status --cluster\n"
@@ -85,6 +88,130 @@ static const struct each_endpoint_view native_view = {
     .print_fields = status_print_fields,
     .print_json = message_json_print,
 };
+
+/* ---- for people: the same columns, then the name and the release ---- */
+
+struct status_row {
+    char endpoint[ENDPOINT_URL_BYTES], error[SHOWN_BYTES];
+    Etcdserverpb__StatusResponse *response; /* NULL: it has not answered */
+    Decree__V1__Diagnosis *diagnosis;       /* likewise, or it is etcd or an earlier release */
+};
+
+struct status_rows {
+    size_t count;
+    struct status_row list[ENDPOINTS_MAX];
+    struct merged_findings merged;
+};
+
+static int status_gather(void *context, struct client *client, const char *endpoint)
+{
+    Decree__V1__DiagnoseRequest request = DECREE__V1__DIAGNOSE_REQUEST__INIT;
+    struct status_rows *rows = context;
+    struct status_row *row = &rows->list[rows->count++];
+    enum grpc_status code = client_status(client, &row->response);
+
+    (void)snprintf(row->endpoint, sizeof(row->endpoint), "%s", endpoint);
+    if (code != GRPC_OK) {
+        shown_copy(row->error, sizeof(row->error), client_error_text(client));
+        return client_failure(client, code);
+    }
+    if (client_request(client, &request.base, (ProtobufCMessage **)&row->diagnosis) == GRPC_OK &&
+        row->diagnosis->quorum != NULL)
+        merged_findings_add(&rows->merged, row->diagnosis);
+    return EXIT_OK;
+}
+
+static bool status_row_is(const struct status_row *row, const Decree__V1__MemberView *view)
+{
+    if (row->response != NULL)
+        return row->response->header != NULL && row->response->header->member_id == view->id;
+    for (size_t i = 0; i < view->n_client_urls; i++)
+        if (strcmp(url_address(row->endpoint), url_address(view->client_urls[i])) == 0)
+            return true;
+    return false;
+}
+
+/* view may be NULL. */
+static void status_add_silent(struct table *table, const char *endpoint,
+                              const Decree__V1__MemberView *view, const char *error)
+{
+    table_add(table, "%s", shown_text(endpoint).text);
+    if (view != NULL)
+        table_add(table, "%" PRIx64, view->id);
+    else
+        table_add(table, "-");
+    for (size_t i = 0; i < 6; i++)
+        table_add(table, "-");
+    table_add(table, "%s", error);
+    table_add(table, "%s", view != NULL ? shown_text(view->name).text : "-");
+    table_add(table, "-");
+}
+
+static void status_add_asked(struct table *table, const struct status_row *row,
+                             const Decree__V1__Diagnosis *best)
+{
+    const Decree__V1__MemberView *view = NULL;
+
+    for (size_t i = 0; best != NULL && i < best->n_members; i++)
+        view = status_row_is(row, best->members[i]) ? best->members[i] : view;
+    if (row->response == NULL) {
+        status_add_silent(table, row->endpoint, view, row->error);
+        return;
+    }
+    status_add_row(table, row->endpoint, &row->response->base);
+    table_add(table, "%s", view != NULL ? shown_text(view->name).text : "-");
+    table_add(table, "%s", row->diagnosis != NULL ? shown_text(row->diagnosis->version).text : "-");
+}
+
+/* Rows of servers that have answered come first, where scripts expect them. */
+static int status_print_rows(const struct status_rows *rows)
+{
+    static const char *const heads[] = {"ENDPOINT", "ID",    "VERSION", "DB SIZE",
+                                        "LEADER",   "ROUND", "SLOT",    "REVISION",
+                                        "ERRORS",   "NAME",  "DECREE"};
+    const Decree__V1__Diagnosis *best = rows->merged.best;
+    size_t answered = 0;
+    struct table table;
+
+    table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < rows->count; i++) {
+        if (rows->list[i].response != NULL)
+            status_add_asked(&table, &rows->list[i], best);
+        answered += rows->list[i].response != NULL;
+    }
+    for (size_t i = 0; i < rows->count && answered > 0; i++)
+        if (rows->list[i].response == NULL)
+            status_add_asked(&table, &rows->list[i], best);
+    for (size_t i = 0; best != NULL && i < best->n_members; i++) {
+        const Decree__V1__MemberView *view = best->members[i];
+        bool is_left_out = view->is_heard;
+
+        for (size_t j = 0; j < rows->count; j++)
+            is_left_out = is_left_out || status_row_is(&rows->list[j], view);
+        if (!is_left_out)
+            status_add_silent(&table, view->n_client_urls > 0 ? view->client_urls[0] : "-", view,
+                              "down or cut off");
+    }
+    return table_print(&table);
+}
+
+static int status_show(const struct each_endpoint_settings *settings)
+{
+    static struct status_rows rows;
+    int worst = each_endpoint_run(settings, status_gather, &rows);
+    int status = status_print_rows(&rows);
+
+    status = status == EXIT_OK ? output_finish() : status;
+    if (merged_findings_are_grave(&rows.merged)) {
+        merged_findings_print_quorum(&rows.merged, stderr);
+        merged_findings_print(&rows.merged, stderr, (struct findings_style){0});
+    }
+    for (size_t i = 0; i < rows.count; i++) {
+        protobuf_c_message_free_unpacked((ProtobufCMessage *)rows.list[i].response, NULL);
+        protobuf_c_message_free_unpacked((ProtobufCMessage *)rows.list[i].diagnosis, NULL);
+    }
+    return status > worst ? status : worst;
+}
 
 /* ---- as etcdctl 3.5 ---- */
 
@@ -162,6 +289,8 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     struct each_endpoint_settings settings = {.client.native = native};
 
     command_line_parse(&argp, command, argc, argv, &settings);
+    if (native && settings.client.native && settings.client.format == OUTPUT_DEFAULT)
+        return status_show(&settings);
     return each_endpoint_show(&settings, settings.client.native ? &native_view : &etcdctl_view,
                               NULL);
 }

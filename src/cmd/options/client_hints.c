@@ -6,12 +6,14 @@
 #include <string.h>
 
 #include "client_access.h"
+#include "sentence.h"
+#include "shown.h"
 
 #define TRY_TLS \
     "If the server uses TLS, add --certs DIR or --cacert FILE, and write no http:// before its address. The port must be the one for clients, by default 2379."
 #define TRY_PLAIN "If the server has no TLS, write http:// before its address."
 #define NEEDS_QUORUM \
-    "The login has failed. A login needs a quorum of the members, but a client certificate needs none: use --certs DIR without --user."
+    "The login has failed. A login needs a quorum of the members, but a client certificate needs none: use --certs DIR without --user. `decree diagnose` and `decree events` work without a quorum."
 #define ADD_RIGHTS "`decree role grant-permission` adds rights. Administration needs the role root."
 
 struct hint {
@@ -62,6 +64,8 @@ static const struct hint answer_hints[] = {
      "Check the name and the password in --user, DECREE_USER and DECREE_PASSWORD."},
     {"no password user",
      "This user is known by a certificate: leave out --user, and add --certs DIR."},
+    {"database space exceeded",
+     "`decree du` shows what fills the store, and `decree alarm disarm --help` how to free it."},
     {"root user does not exist", "`decree user add root` adds that user."},
     {"authentication is not enabled", "Clients need no token until `decree auth enable`."},
     {"user name not found", "`decree user list` lists the users, and `decree user add` adds one."},
@@ -130,7 +134,11 @@ bool client_hint_print(const struct client *client)
 {
     char buffer[CLIENT_HINT_BYTES];
     const char *advice = client_hint_find(client, buffer);
+    char of_server[SENTENCE_BYTES];
 
+    shown_copy(of_server, sizeof(of_server), client_error_hint(client));
+    if (of_server[0] != '\0')
+        fprintf(stderr, "%s\n", of_server);
     if (advice != NULL)
         fprintf(stderr, "%s\n", advice);
     return advice != NULL;

@@ -243,3 +243,33 @@ int table_print_simple(struct table *table)
 {
     return print_and_release(table, print_plain);
 }
+
+static void print_column(FILE *stream, const char *cell, size_t width, char side, bool is_last)
+{
+    int room = (int)(width - cell_width(cell));
+
+    fprintf(stream, "%*s", side == 'r' ? room : 0, "");
+    for (; *cell != '\0'; cell++)
+        fputc((unsigned char)*cell < ' ' || *cell == 0x7f ? '?' : *cell, stream);
+    if (is_last)
+        fputc('\n', stream);
+    else
+        fprintf(stream, "%*s", side == 'r' ? 2 : room + 2, "");
+}
+
+int table_print_columns(struct table *table, FILE *stream, const char *sides)
+{
+    size_t widths[TABLE_COLUMNS_MAX] = {0}, columns = table->columns;
+
+    if (table->failed)
+        return print_and_release(table, print_plain);
+    assert(columns > 0 && columns <= TABLE_COLUMNS_MAX && strlen(sides) == columns);
+    for (size_t i = 0; i < table->count; i++)
+        if (cell_width(table->cells[i]) > widths[i % columns])
+            widths[i % columns] = cell_width(table->cells[i]);
+    for (size_t i = 0; i < table->count && table->count > columns; i++)
+        print_column(stream, table->cells[i], widths[i % columns], sides[i % columns],
+                     (i + 1) % columns == 0);
+    release(table);
+    return EXIT_OK;
+}

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #include "output.h"
 
@@ -27,6 +28,10 @@ __attribute__((format(printf, 2, 3))) void table_add(struct table *table, const 
  * sentence: there was no memory. */
 int table_print(struct table *table);
 int table_print_simple(struct table *table); /* a row a line, without the heads */
+
+/* The same without lines. sides has an l or an r for each column, at which its cells are aligned. Control characters
+ * become "?". */
+int table_print_columns(struct table *table, FILE *stream, const char *sides);
 
 /* The same in the format, table or simple. Unless it is native, a table is etcdctl's: heads are centred and always
  * printed, and cells are wrapped and aligned right. */

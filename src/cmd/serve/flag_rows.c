@@ -19,7 +19,6 @@
 #define USUAL_SOCKETS "decree opens its sockets with the usual options"
 #define NO_RAFT "decree has its own protocol between members"
 #define ONE_LOGGER "decree has one logger"
-#define NO_SLOW_LOG "decree does not log single slow requests"
 #define NO_TRACING "decree does not trace requests"
 #define NO_DOWNGRADES "decree has no downgrades"
 #define LEASES_STORED "decree always stores the remaining time of leases"
@@ -87,8 +86,6 @@ const struct flag_row flag_rows[FLAG_ROWS] = {
     {IDLE("metrics", TEXT, "decree always serves all metrics")},
     {IDLE("logger", TEXT, ONE_LOGGER)},
     {IDLE("log-package-levels", TEXT, ONE_LOGGER)},
-    {IDLE("warning-apply-duration", TIME, NO_SLOW_LOG), .older = "experimental-warning-apply-duration"},
-    {IDLE("warning-unary-request-duration", TIME, NO_SLOW_LOG), .older = "experimental-warning-unary-request-duration"},
     {IDLE("enable-distributed-tracing", SWITCH, NO_TRACING), .older = "experimental-enable-distributed-tracing"},
     {IDLE("distributed-tracing-address", TEXT, NO_TRACING), .older = "experimental-distributed-tracing-address"},
     {IDLE("distributed-tracing-service-name", TEXT, NO_TRACING), .older = "experimental-distributed-tracing-service-name"},

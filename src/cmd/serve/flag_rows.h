@@ -38,7 +38,8 @@ enum flag_kind {
 };
 
 enum flag_group { /* of --help; 0 is etcd's */
-                  GROUP_MEMBER = 1,
+                  GROUP_DAILY = 1,
+                  GROUP_MEMBER,
                   GROUP_CLUSTER,
                   GROUP_LOG,
                   GROUP_LATENCY,

@@ -21,7 +21,8 @@
 #define KEY_FIRST 0x100 /* of the flags that have no letter */
 
 static const char *const GROUPS[] = {
-    [GROUP_MEMBER] = "This member and its cluster:",
+    [GROUP_DAILY] = "Most members need only these:",
+    [GROUP_MEMBER] = "More about this member and its cluster:",
     [GROUP_CLUSTER] = "Settings of the cluster; only the quorums must be the same on every member:",
     [GROUP_LOG] = "Log:",
     [GROUP_LATENCY] = "Latency:",
@@ -199,7 +200,7 @@ void serve_arguments_parse(struct serve_flags *flags, const char *command, int a
     int error;
 
     text_arguments_warn(command, argc, argv);
-    for (int group = GROUP_MEMBER; group <= GROUP_ETCD; group++)
+    for (int group = GROUP_DAILY; group <= GROUP_ETCD; group++)
         options[count++] = (struct argp_option){.doc = GROUPS[group], .group = group};
     for (unsigned flag = 0; flag < FLAG_COUNT; flag++)
         if (flag_name(flag) != NULL)

@@ -19,6 +19,7 @@
 #include "kv_messages.h"
 #include "kv_propose.h"
 #include "protobuf_wire.h"
+#include "rights_barrier.h"
 #include "services.h"
 #include "simple_token.h"
 #include "utf8.h"
@@ -62,6 +63,7 @@ struct auth_task {
     struct {
         uint64_t since; /* of the user whose password is checked; 0: no password can be right */
         bool is_correct;
+        bool is_alone; /* the member has no leader, and judges by the users that it knows */
         struct login_print print;
         struct simple_token simple;
         struct jwt_work jwt;
@@ -217,7 +219,7 @@ static enum deferred_state auth_task_read(struct auth_task *task)
 
 static void auth_task_start(struct auth_task *task)
 {
-    auth_task_continue(task, auth_task_read);
+    auth_task_continue(task, task->login.is_alone ? task->method->begin : auth_task_read);
 }
 
 /* Keeps the call, and wipes its request. Returns NULL if out of memory; the call is then answered. */
@@ -293,7 +295,8 @@ static enum deferred_state auth_task_hash(struct auth_task *task)
  *
  *     begin -> the cache, or a hasher -> issue -> the log (simple), or the signer (JWT) -> answer
  *
- * The login begins again if its user changes on the way.
+ * The login begins again if its user changes on the way. Insight/Login is the same, but a member without a leader
+ * skips the read and the log. It may lack a new password then, so its token opens little (enum method_alone).
  */
 
 /* ---- the token ---- */
@@ -339,6 +342,10 @@ static enum deferred_state login_issue_simple(struct auth_task *task)
                    .secret = {task->login.simple.record, SIMPLE_TOKEN_RECORD_BYTES}}};
     int error = simple_token_make(task->auth->ports, &task->login.simple);
 
+    if (error == 0 && task->login.is_alone) {
+        auth_tokens_note_alone(&task->auth->tokens, &command);
+        return auth_task_reply(task, login_write_token);
+    }
     if (error == 0)
         error = kv_offer(task->auth->backend, &command, login_on_applied, task);
     return auth_task_offered(task, error);
@@ -397,8 +404,9 @@ static enum deferred_state login_issue(struct auth_task *task)
         task->next = auth_login_begin;
         return DEFERRED_WORKS;
     }
-    return auth_tokens_are_jwts(&task->auth->tokens) ? login_issue_jwt(task)
-                                                     : login_issue_simple(task);
+    return auth_tokens_are_jwts(&task->auth->tokens) && !task->login.is_alone
+               ? login_issue_jwt(task)
+               : login_issue_simple(task);
 }
 
 /* ---- the password ---- */
@@ -777,6 +785,18 @@ static bool auth_request_read(struct auth_request *request, const struct auth_me
     return true;
 }
 
+/* A member that rebuilds its store passes through passwords that it knows to be old. */
+static bool login_is_alone(const struct grpc_call *call)
+{
+    struct backend *backend = call_backend(call);
+    struct backend_status status;
+
+    if (call_method(call)->handle != insight_login_call)
+        return false;
+    backend->ops->status(backend, &status);
+    return status.leader_id == 0 && !rights_barrier_is_rebuilding(backend);
+}
+
 static int auth_handle(struct grpc_call *call, const struct auth_method *method,
                        const uint8_t *message, size_t size)
 {
@@ -784,6 +804,7 @@ static int auth_handle(struct grpc_call *call, const struct auth_method *method,
 
     if (task == NULL)
         return 0;
+    task->login.is_alone = login_is_alone(call);
     if (!auth_request_read(&task->request, task->method, (struct kv_bytes){task->message, size}))
         (void)auth_task_fail(task, ETCD_MALFORMED_REQUEST);
     else if (size > AUTH_REQUEST_BYTES_MAX)
@@ -802,6 +823,7 @@ static int auth_handle(struct grpc_call *call, const struct auth_method *method,
     }
 
 AUTH_HANDLER(auth_authenticate_call, auth_login_begin, AUTH_LOGIN, BYTES(user), BYTES(password))
+AUTH_HANDLER(insight_login_call, auth_login_begin, AUTH_LOGIN, BYTES(user), BYTES(password))
 AUTH_HANDLER(auth_status_call, auth_list_status, 0, {0})
 AUTH_HANDLER(auth_enable_call, auth_change_begin, AUTH_ENABLE, {0})
 AUTH_HANDLER(auth_disable_call, auth_change_begin, AUTH_DISABLE, {0})

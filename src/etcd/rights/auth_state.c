@@ -93,5 +93,6 @@ void auth_state_release(struct auth_state *auth)
 {
     auth->backend->on_auth_command = NULL;
     token_table_release(&auth->tokens.table);
+    token_table_release(&auth->tokens.alone);
     explicit_bzero(&auth->login_cache, sizeof(auth->login_cache));
 }

@@ -7,6 +7,7 @@
 #include "simple_token.h"
 
 #define SIMPLE_TOKENS_MAX 131072u
+#define ALONE_TOKENS_MAX 1024u
 #define CACHED_JWTS_MAX 32768u
 #define WASTED_NS_MAX UINT64_C(100000000) /* in a second */
 
@@ -59,6 +60,35 @@ static enum etcd_error tokens_find_simple(struct auth_tokens *tokens, const stru
         return ETCD_INVALID_AUTH_TOKEN;
     *ret_token = token;
     return ETCD_OK;
+}
+
+/* ---- logins without a quorum ---- */
+
+void auth_tokens_note_alone(struct auth_tokens *tokens, const struct command *login)
+{
+    simple_token_note(&tokens->alone, login, etcd_wall_ms(tokens->ports), tokens_uptime_ms(tokens),
+                      tokens->life_ms);
+}
+
+/* Any change of users or roles ends these tokens, so they cannot outlast a time without authentication. */
+bool auth_tokens_verify_alone(struct auth_tokens *tokens, struct kv_bytes text,
+                              struct caller *ret_caller)
+{
+    const struct known_token *token = tokens->alone.count == 0
+                                          ? NULL
+                                          : simple_token_use(&tokens->alone, tokens->ports->crypto,
+                                                             text, tokens_uptime_ms(tokens),
+                                                             tokens->life_ms);
+
+    if (token == NULL ||
+        token->revision != kv_auth_revision(tokens->backend->ops->kv(tokens->backend)))
+        return false;
+    ret_caller->kind = CALLER_USER;
+    ret_caller->revision = token->revision;
+    ret_caller->is_outdated = false;
+    ret_caller->name_size = token->account->name_size;
+    memcpy(ret_caller->name, token->account->name, token->account->name_size);
+    return true;
 }
 
 /* ---- JWTs ---- */
@@ -162,6 +192,7 @@ bool auth_tokens_may_learn(const struct auth_tokens *tokens, struct kv_bytes tex
 
 void auth_tokens_sweep(struct auth_tokens *tokens)
 {
+    token_table_sweep(&tokens->alone, tokens_uptime_ms(tokens));
     token_table_sweep(&tokens->table, auth_tokens_are_jwts(tokens) ? etcd_wall_ms(tokens->ports)
                                                                    : tokens_uptime_ms(tokens));
 }
@@ -173,7 +204,9 @@ int auth_tokens_init(struct auth_tokens *tokens, struct backend *backend,
                                    .backend = backend,
                                    .life_ms = seconds * UINT64_C(1000),
                                    .started_ns = etcd_now_ns(ports)};
-    return token_table_init(&tokens->table,
-                            auth_tokens_are_jwts(tokens) ? CACHED_JWTS_MAX : SIMPLE_TOKENS_MAX,
-                            etcd_random(ports));
+    if (token_table_init(&tokens->table,
+                         auth_tokens_are_jwts(tokens) ? CACHED_JWTS_MAX : SIMPLE_TOKENS_MAX,
+                         etcd_random(ports)) != 0)
+        return DECREE_NOMEM;
+    return token_table_init(&tokens->alone, ALONE_TOKENS_MAX, tokens->table.seed);
 }

@@ -13,6 +13,8 @@
 
 struct auth_tokens {
     struct token_table table;
+    struct token_table
+        alone; /* simple tokens of logins without a quorum, which no other member knows */
     const struct etcd_ports *ports;
     struct backend *backend;
     uint64_t life_ms; /* of simple tokens */
@@ -21,7 +23,7 @@ struct auth_tokens {
     uint64_t wasted_ns, wasted_second; /* time spent on invalid JWTs in this second of the uptime */
 };
 
-/* seconds: the life of a simple token. The table is to be released after an error too.
+/* seconds: the life of a simple token. The tables are to be released after an error too.
  * Errors: NOMEM. */
 int auth_tokens_init(struct auth_tokens *tokens, struct backend *backend,
                      const struct etcd_ports *ports, uint32_t seconds);
@@ -34,6 +36,13 @@ static inline bool auth_tokens_are_jwts(const struct auth_tokens *tokens)
 /* Errors: INVALID_AUTH_TOKEN; NO_MEMORY, also if invalid tokens take too much time. */
 enum etcd_error auth_tokens_verify(struct auth_tokens *tokens, struct kv_bytes text,
                                    struct caller *ret_caller);
+
+/* For a login that this member has checked by itself. The command is as for the log. */
+void auth_tokens_note_alone(struct auth_tokens *tokens, const struct command *login);
+
+/* Returns true if the token is of such a login, and no user or role has changed since. */
+bool auth_tokens_verify_alone(struct auth_tokens *tokens, struct kv_bytes text,
+                              struct caller *ret_caller);
 
 /* See caller_token_may_be_new(). */
 bool auth_tokens_may_learn(const struct auth_tokens *tokens, struct kv_bytes text);

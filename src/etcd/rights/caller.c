@@ -62,8 +62,10 @@ enum etcd_error caller_identify(struct auth_state *auth, const struct caller_pro
 bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token)
 {
     struct backend_status status;
+    struct caller alone;
 
-    if (!auth_tokens_may_learn(&auth->tokens, token))
+    if (!auth_tokens_may_learn(&auth->tokens, token) ||
+        auth_tokens_verify_alone(&auth->tokens, token, &alone))
         return false;
     if (auth_is_on(auth))
         return true;
@@ -112,6 +114,14 @@ static struct kv_bytes call_token(const struct grpc_call *call)
     return token;
 }
 
+static bool call_takes_alone(const struct grpc_call *call)
+{
+    enum method_alone alone = call_method(call)->alone;
+
+    return alone == ALONE_ALWAYS ||
+           (alone == ALONE_IF_STALE_LOGINS && call_settings(call)->stale_logins);
+}
+
 static enum etcd_error call_prove(const struct grpc_call *call, struct caller *ret_caller)
 {
     struct auth_state *auth = call_services(call)->auth;
@@ -121,6 +131,9 @@ static enum etcd_error call_prove(const struct grpc_call *call, struct caller *r
         caller_reset(ret_caller, auth_is_on(auth) ? CALLER_SERVER : CALLER_NOBODY);
         return ETCD_OK;
     }
+    if (auth->tokens.alone.count > 0 && call_takes_alone(call) && auth_is_on(auth) &&
+        auth_tokens_verify_alone(&auth->tokens, proof.token, ret_caller))
+        return ETCD_OK;
     if (proof.token.size == 0 && auth->settings->cert_auth)
         proof.common_name = grpc_call_peer(call)->common_name;
     return caller_identify(auth, &proof, ret_caller);

@@ -232,17 +232,16 @@ static bool explain_awaits_hello(const struct explanation *why)
 
 static void explain_end(struct explanation *why)
 {
-    const X509 *own = SSL_get_certificate(why->session);
-
     explain_add(why, "%s closed the connection", why->other);
     if (SSL_get_state(why->session) == TLS_ST_OK)
         return;
     explain_add(why, " during the handshake");
     if (!why->is_accepting && explain_awaits_hello(why))
         explain_add(why, ": perhaps it does not speak TLS");
-    else if (why->is_accepting && !explain_awaits_hello(why) && own != NULL)
-        explain_add(why, ": it must trust the CA '%s' and connect to one of %s",
-                    tls_words_issuer(own).text, tls_words_hosts(own).text);
+    else if (why->is_accepting && !explain_awaits_hello(why))
+        explain_add(
+            why,
+            ", without an alert: it may have run out of time; if not, its own error has the cause");
 }
 
 static bool reason_is_garbage(int reason)

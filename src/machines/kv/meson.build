@@ -6,6 +6,7 @@ kv_lib = static_library('kv',
   'index_leaf.c', 'key_index.c', 'kv.c', 'kv_alarm.c', 'kv_build.c', 'kv_lease.c', 'kv_record.c', 'lease.c', 'lease_keys.c',
   'member_list.c', 'range.c', 'snapshot_format.c', 'snapshot_load.c', 'snapshot_read.c', 'snapshot_write.c', 'span.c', 'store.c',
   'migration.c', 'migration_copy.c', 'users_difference.c', 'kv_digest.c', 'kv_scrub.c', 'kv_walk.c', 'slab_sums.c',
+  'kv_usage.c',
   'store_gap.c', 'txn.c', 'watch.c',
   include_directories: include_directories('.'), dependencies: base_dep, pic: true)
 kv_dep = declare_dependency(link_with: kv_lib, include_directories: include_directories('.'), dependencies: base_dep)

@@ -10,6 +10,7 @@
 #include <decree/error.h>
 
 #include "command.h"
+#include "grpc_meter.h"
 #include "method_table.h"
 #include "protobuf_json.h"
 
@@ -22,7 +23,8 @@ struct gateway_question {
     struct gateway *gateway;
     struct http_call *call;
     const ProtobufCMessageDescriptor *output;
-    struct byte_buffer answer; /* has the message, when the method is done */
+    struct byte_buffer answer;  /* has the message, when the method is done */
+    char hint[GRPC_HINT_BYTES]; /* of an error; may be empty */
     struct gateway_pieces pieces;
     struct grpc_call
         *sender; /* not NULL: the answer comes in pieces; call is NULL if its client is gone */
@@ -81,7 +83,7 @@ static void answer(struct http_call *call, unsigned status, struct byte_buffer *
 }
 
 static void fail_as(struct http_call *call, unsigned http_status, enum grpc_status status,
-                    const char *text)
+                    const char *text, const char *hint)
 {
     struct byte_buffer json = {0};
     char number[32];
@@ -91,13 +93,17 @@ static void fail_as(struct http_call *call, unsigned http_status, enum grpc_stat
     protobuf_json_write_string(&json, text);
     put_text(&json, number);
     protobuf_json_write_string(&json, text);
+    if (hint[0] != '\0') {
+        put_text(&json, ",\"hint\":");
+        protobuf_json_write_string(&json, hint);
+    }
     put_text(&json, ",\"details\":[]}");
     answer(call, http_status, &json);
 }
 
 void gateway_fail(struct http_call *call, enum grpc_status status, const char *text)
 {
-    fail_as(call, gateway_http_status(status), status, text);
+    fail_as(call, gateway_http_status(status), status, text, "");
 }
 
 void gateway_answer(struct gateway *gateway, struct http_call *call,
@@ -174,7 +180,7 @@ static void on_done(void *context, enum grpc_status status, const char *text,
         if (status == GRPC_OK)
             gateway_answer(question->gateway, question->call, question->output, message, size);
         else
-            gateway_fail(question->call, status, text);
+            fail_as(question->call, gateway_http_status(status), status, text, question->hint);
     }
     byte_buffer_release(&question->answer);
     free(question);
@@ -263,6 +269,7 @@ static void ask(struct gateway *gateway, struct http_call *call, const char *met
                                               .pieces = {.output = descriptor->output}};
         request.piece = on_piece;
         request.answer = &question->answer;
+        request.hint = question->hint;
         error = grpc_local_call(gateway->grpc, &request);
         if (error == 0) {
             http_call_keep(call);
@@ -304,7 +311,7 @@ void gateway_handle(struct gateway *gateway, struct http_call *call)
     }
     if (strcmp(request->method, "POST") != 0) {
         http_call_add_header(call, (struct http_field){"Allow", "POST"});
-        fail_as(call, 405, GRPC_UNIMPLEMENTED, "Method Not Allowed");
+        fail_as(call, 405, GRPC_UNIMPLEMENTED, "Method Not Allowed", "");
         return;
     }
     descriptor = grpc_method_descriptor(gateway->grpc, route->path);

@@ -11,9 +11,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <decree/version.h>
+
 #include "auth_state.h"
 #include "etcd_version.h"
 #include "grpc_port.h"
+#include "insight.h"
 #include "member_memory.h"
 #include "metrics_inside.h"
 #include "metrics_text.h"
@@ -303,6 +306,8 @@ struct sample {
       "Total number of bytes received from gRPC clients.")                                         \
     X(etcd_network_client_grpc_sent_bytes_total, counter, sample->bytes_sent,                      \
       "Total number of bytes sent to gRPC clients.")                                               \
+    X(decree_slow_requests_total, counter, insight_slow_requests(web->insight),                    \
+      "Total number of slow requests, whether they were logged or not.")                           \
     X(decree_round, gauge, sample->status.term, "Round of the leader's ballot.")                   \
     X(decree_store_changes, gauge, sample->store.changes,                                          \
       "Current number of records in the store, with their history.")                               \
@@ -370,6 +375,9 @@ static void put_version_metrics(struct byte_buffer *out, uint64_t member_id)
 {
     char label[METRICS_LABELS_BYTES];
 
+    metrics_family(out, "decree_version", "gauge",
+                   "Release of decree that this member runs: the label version.");
+    metrics_number(out, "decree_version", "version=\"" DECREE_VERSION_STRING "\"", 1);
     metrics_family(out, "etcd_server_version", "gauge",
                    "Version of the etcd API that this member has: the label server_version.");
     metrics_number(out, "etcd_server_version", "server_version=\"" ETCD_VERSION "\"", 1);

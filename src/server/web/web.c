@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <decree/version.h>
+
 #include "auth_state.h"
 #include "console.h"
 #include "etcd.h"
@@ -40,7 +42,28 @@ static void web_console(struct http_call *call)
     console_answer(web->console, call);
 }
 
+static void front_page(struct http_call *call)
+{
+    static const char TEXT[] =
+        "This is the client port of a member of decree " DECREE_VERSION_STRING ".\n"
+        "\n"
+        "/v3/...    etcd's API as JSON; gRPC has this port too\n"
+        "/console/  a page for browsers, if this member has it\n"
+        "/health    also /livez and /readyz\n"
+        "/metrics   for Prometheus\n"
+        "\n"
+        "`decree diagnose` shows what is wrong.\n";
+    const struct web *web = http_call_context(call);
+    bool has_console = web->console != NULL && web->console->file_count > 0;
+
+    if (has_console)
+        http_call_add_header(call, (struct http_field){"Location", "." CONSOLE_PATH "/"});
+    http_call_answer(call, has_console ? 302 : 200, "text/plain; charset=utf-8", TEXT,
+                     sizeof(TEXT) - 1);
+}
+
 static const struct http_route ROUTES[] = {
+    {"GET", "/", front_page},
     {NULL, "/v3/*", api},
     {NULL, "/v3beta/*", api},
     {"GET", "/version", version},
@@ -155,6 +178,7 @@ void web_serve(struct web *web, struct etcd *etcd, struct grpc_port *port,
     web->grpc = etcd_calls(etcd);
     web->auth = etcd_services(etcd)->auth;
     web->watch_hub = etcd_services(etcd)->watch_hub;
+    web->insight = etcd_services(etcd)->insight;
     web->port = port;
     web->system = system;
     gateway_init(&web->gateway, web->loop, web->grpc, web->backend);

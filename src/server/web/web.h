@@ -2,6 +2,7 @@
 /* web.h -- what the client port says in HTTP, beside gRPC.
  *
  *     POST /v3/...   /v3beta/...   the API as JSON            gateway.h
+ *     GET  /                       leads to the console, or lists these
  *     GET  /console/...            a page for operators       console.h
  *     GET  /version                what is spoken here
  *     GET  /health /livez /readyz  whether this member can do its work     health.h
@@ -22,6 +23,7 @@
 struct auth_state;
 struct etcd;
 struct grpc_port;
+struct insight;
 struct system_ports;
 struct watch_hub;
 
@@ -39,7 +41,8 @@ struct web {
     uv_loop_t *loop;
     const struct logger *logger;
     struct gateway gateway;
-    struct watch_hub *watch_hub; /* borrowed */
+    struct watch_hub *watch_hub;   /* borrowed */
+    const struct insight *insight; /* likewise */
     struct metrics_grpc calls;
     struct metrics_space *space;
     struct web_access access;

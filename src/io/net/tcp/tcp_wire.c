@@ -98,7 +98,8 @@ static void note_hang_up(struct tcp_link *link)
 
     if (peer_link_note_silence(&link->base))
         log_warn(base->links->config.logger, "hello_refused",
-                 "peer=%u host=%s port=%u reason=\"it has closed the connection: it sees another "
+                 "peer=%u host=%s port=%u reason=\"it has closed the connection without an answer. "
+                 "That is usual while members change, start or stop; if it lasts, it sees another "
                  "cluster, or the same with other settings%s\"",
                  base->peer, base->host, base->port,
                  base->endpoint.tls == NULL ? ", or takes only TLS" : "");

@@ -85,6 +85,7 @@ static void answer_error(struct grpc_call *call, const char *http_status, enum g
 {
     static const char TYPE[] = "application/grpc";
     char number[4], escaped[GRPC_ERROR_TEXT_BYTES_MAX];
+    char hint[GRPC_HINT_BYTES], escaped_hint[GRPC_ERROR_TEXT_BYTES_MAX];
     int number_size = snprintf(number, sizeof(number), "%d", (int)status);
     size_t escaped_size = grpc_escape(text, escaped, sizeof(escaped));
     nghttp2_nv headers[] = {
@@ -108,6 +109,12 @@ static void answer_error(struct grpc_call *call, const char *http_status, enum g
     headers[3].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
     if (port_of(call)->inflate == NULL)
         headers[4].valuelen = strlen("identity");
+    if (count == 4 && grpc_hint(call, text, hint)) {
+        headers[count] = (nghttp2_nv)GRPC_CONSTANT_NV(GRPC_HINT_HEADER, "");
+        headers[count].value = (uint8_t *)escaped_hint;
+        headers[count].valuelen = grpc_escape(hint, escaped_hint, sizeof(escaped_hint));
+        headers[count++].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
+    }
     byte_buffer_reset(&stream_of(call)->out, 0);
     http2_answer(stream_of(call), headers, count, NULL, 0);
 }
@@ -666,6 +673,7 @@ static const struct http2_handler HANDLER = {
     .late = grpc_on_late,
     .request = grpc_on_request,
     .refused = grpc_on_refused,
+    .abandoned = grpc_on_refused,
     .closed = grpc_on_stream_closed,
 };
 

@@ -34,22 +34,22 @@ static int hex_digit(uint8_t character)
 }
 
 /* grpc-message is percent-encoded; what is not well encoded is taken as it stands. */
-static void decode_text(struct reply *reply, const uint8_t *value, size_t size)
+static void decode_text(char text[REPLY_TEXT_BYTES], const uint8_t *value, size_t size)
 {
     size_t length = 0;
 
-    for (size_t i = 0; i < size && length + 1 < sizeof(reply->text); i++) {
+    for (size_t i = 0; i < size && length + 1 < REPLY_TEXT_BYTES; i++) {
         int high = value[i] == '%' && i + 2 < size ? hex_digit(value[i + 1]) : -1;
         int low = high >= 0 ? hex_digit(value[i + 2]) : -1;
 
         if (low >= 0) {
-            reply->text[length++] = (char)(high * 16 + low);
+            text[length++] = (char)(high * 16 + low);
             i += 2;
         } else {
-            reply->text[length++] = (char)value[i];
+            text[length++] = (char)value[i];
         }
     }
-    reply->text[length] = '\0';
+    text[length] = '\0';
 }
 
 static bool is_name(const uint8_t *name, size_t size, const char *wanted)
@@ -71,7 +71,9 @@ void reply_header(struct reply *reply, const uint8_t *name, size_t name_size, co
         reply->has_status = true;
         reply->code = grpc_status_parse(number);
     } else if (is_name(name, name_size, "grpc-message")) {
-        decode_text(reply, value, value_size);
+        decode_text(reply->text, value, value_size);
+    } else if (is_name(name, name_size, GRPC_HINT_HEADER)) {
+        decode_text(reply->hint, value, value_size);
     }
 }
 

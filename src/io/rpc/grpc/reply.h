@@ -31,6 +31,7 @@ struct reply {
     bool too_large;              /* the body was dropped */
     enum grpc_status code;       /* set by reply_finish() */
     char text[REPLY_TEXT_BYTES]; /* the sentence that came with an error, cut to fit */
+    char hint[REPLY_TEXT_BYTES]; /* advice beside it; may be empty */
     struct byte_buffer body;
 };
 

@@ -92,6 +92,8 @@ struct http2_handler {
     int (*request)(struct http2_stream *stream);
     /* The server has ended the stream itself, and it takes no answer any more. May be NULL. */
     void (*refused)(struct http2_stream *stream);
+    /* The stream is about to be gone without an answer, and still has its request and its peer. May be NULL. */
+    void (*abandoned)(struct http2_stream *stream);
     /* The stream is gone, answered or not, or was not claimed. It lives on while it is referenced. */
     void (*closed)(struct http2_stream *stream);
 };

@@ -258,6 +258,8 @@ void http2_stream_detach(struct http2_stream *stream)
     size_t unsent = stream->out.size - stream->out_sent;
 
     assert(connection->stream_count > 0);
+    if (!stream->answered && stream->handler->abandoned != NULL)
+        stream->handler->abandoned(stream);
     http2_forget_request(stream);
     if (stream->answered || stream->begun) {
         connection->answer_bytes -= unsent;

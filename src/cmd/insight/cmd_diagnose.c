@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: MIT */
+/* cmd_diagnose.c -- decree diagnose: what is wrong with the cluster, in sentences. */
+#include <inttypes.h>
+#include <poll.h>
+
+#include <uv.h>
+
+#include "command_line.h"
+#include "commands.h"
+#include "merged_findings.h"
+#include "message_json.h"
+#include "output_finish.h"
+#include "screen.h"
+#include "table.h"
+
+#define PROBE_NS UINT64_C(800000000)
+#define PROBE_PAUSE_MS 100
+
+struct diagnose_arguments {
+    struct survey_settings survey; /* first: see command_line_default() */
+    bool skips_probe;
+};
+
+static const char doc[] =
+    "Asks all members what is wrong, and prints that in sentences: how many more failures the cluster survives, "
+    "members that are down, links that flap, slow disks, greedy clients, keys that grow, watchers that lag, and "
+    "alarms. It needs no quorum.\v"
+    "Examples:\n"
+    "  decree diagnose\n"
+    "  decree diagnose --endpoints 10.0.0.1:2379,10.0.0.2:2379 --user root\n"
+    "  decree diagnose --json --no-probe\n"
+    "\n"
+    "An idle disk cannot be judged. So for a second, the command sends requests that pass through the log and change "
+    "nothing. With authentication on, findings about clients and keys need root, and a caller without a user sees ids "
+    "in place of names.\n"
+    "\n"
+    "Exit status: 0 nothing is wrong, or there are only notes; 1 a warning or worse, or the members refused; 64 wrong "
+    "command line; 69 no member answered.";
+
+static const struct argp_option options[] = {
+    {"no-probe", FIELD_KEY(diagnose_arguments, skips_probe), 0, 0,
+     "Only read, and do not make the members write", 1},
+    {0},
+};
+
+static error_t diagnose_parse_option(int key, char *argument, struct argp_state *state)
+{
+    return command_line_default(options, key, argument, state);
+}
+
+/* No lease has the id 0, and each member must write its vote to learn that. Returns true if a probe was answered. */
+static bool probe_disks(const struct survey *survey)
+{
+    Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
+    uint64_t until_ns = uv_hrtime() + PROBE_NS;
+    bool has_probed = false;
+
+    for (size_t i = 0; i < survey->count && uv_hrtime() < until_ns; i++) {
+        const struct survey_member *member = &survey->members[i];
+
+        if (member->diagnosis == NULL || member->diagnosis->leader_id == 0)
+            continue;
+        while (uv_hrtime() < until_ns) {
+            enum grpc_status code = client_request_only(member->client, &request.base);
+
+            has_probed = has_probed || code == GRPC_NOT_FOUND || code == GRPC_DEADLINE_EXCEEDED;
+            if (code != GRPC_NOT_FOUND)
+                break;
+            (void)poll(NULL, 0, PROBE_PAUSE_MS);
+        }
+    }
+    return has_probed;
+}
+
+static void add_member_row(struct table *table, const struct survey *survey,
+                           const Decree__V1__Diagnosis *best, const Decree__V1__MemberView *view)
+{
+    const Decree__V1__Diagnosis *own = NULL;
+
+    for (size_t i = 0; i < survey->count && own == NULL; i++)
+        own = survey->members[i].id == view->id ? survey->members[i].diagnosis : NULL;
+    table_add(table, "%s", view->name);
+    table_add(table, "%s",
+              !view->is_heard               ? (own != NULL ? "cut off" : "down")
+              : view->id == best->leader_id ? "leader"
+              : view->is_voter              ? "voter"
+                                            : "learner");
+    table_add(table, "%s", own != NULL ? own->version : "-");
+    table_add(table, "%s",
+              own != NULL ? shown_time((own->now_at_ms - own->started_at_ms) * 1000).text : "-");
+    table_add(table, "%s", own != NULL && own->syncs > 0 ? shown_time(own->sync_us).text : "-");
+    table_add(table, "%s", view->round_trip_us > 0 ? shown_time(view->round_trip_us).text : "-");
+    table_add(table, "%s", own != NULL ? shown_size(own->store_bytes).text : "-");
+}
+
+static int diagnose_print(const struct survey *survey, const struct merged_findings *merged)
+{
+    static const char *const heads[] = {"MEMBER", "STATE",      "DECREE", "UP",
+                                        "SYNC",   "ROUND TRIP", "STORE"};
+    const Decree__V1__Diagnosis *best = merged->best;
+    struct table table;
+
+    merged_findings_print_quorum(merged, stdout);
+    merged_findings_print(merged, stdout,
+                          (struct findings_style){screen_size().columns, 0, true, true});
+    if (merged->count == 0)
+        puts("The members that answered have found nothing wrong.");
+    survey_print_errors(survey, stdout);
+    if (strcmp(best->audience, "root") != 0)
+        puts(
+            strcmp(best->audience, "user") == 0
+                ? "Clients and keys were not examined, because that needs root."
+                : "Only the endpoints were asked, and not about clients or keys. Add --user root.");
+    putchar('\n');
+    table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < best->n_members; i++)
+        add_member_row(&table, survey, best, best->members[i]);
+    return table_print_columns(&table, stdout, "lllrrrr");
+}
+
+static void diagnose_print_json(const struct survey *survey, const struct merged_findings *merged)
+{
+    putchar('{');
+    merged_findings_print_json(merged);
+    printf(",\"members\":[");
+    for (size_t i = 0; i < survey->count; i++) {
+        printf("%s", i > 0 ? "," : "");
+        survey_print_json_open(&survey->members[i]);
+        if (survey->members[i].diagnosis != NULL) {
+            printf(",\"diagnosis\":");
+            message_json_print(stdout, &survey->members[i].diagnosis->base);
+        }
+        putchar('}');
+    }
+    puts("]}");
+}
+
+static int diagnose_run(struct survey *survey, bool skips_probe)
+{
+    static struct merged_findings merged;
+    int status = survey_ask(survey, NULL);
+
+    if (status == EXIT_OK && !skips_probe && probe_disks(survey))
+        status = survey_ask(survey, NULL);
+    if (status == EXIT_OK)
+        status = survey_check(survey);
+    if (status != EXIT_OK)
+        return status;
+    merged_findings_of(&merged, survey);
+    if (survey->settings.client.format == OUTPUT_JSON)
+        diagnose_print_json(survey, &merged);
+    else
+        status = diagnose_print(survey, &merged);
+    return status != EXIT_OK || merged_findings_are_grave(&merged) ? EXIT_FAILED : output_finish();
+}
+
+int cmd_diagnose(int argc, char **argv)
+{
+    static const struct argp argp = {.options = options,
+                                     .parser = diagnose_parse_option,
+                                     .doc = doc,
+                                     .children = survey_options};
+    struct diagnose_arguments arguments = {.survey.client.native = true};
+    struct survey *survey = NULL;
+    int status;
+
+    command_line_parse(&argp, "decree diagnose", argc, argv, &arguments);
+    status = survey_open(&survey, &arguments.survey);
+    if (status == EXIT_OK)
+        status = diagnose_run(survey, arguments.skips_probe);
+    survey_free(survey);
+    return status;
+}

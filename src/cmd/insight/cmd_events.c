@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: MIT */
+/* cmd_events.c -- decree events: what the members remember, as one timeline. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "command_line.h"
+#include "commands.h"
+#include "merged_findings.h"
+#include "message_json.h"
+#include "output_finish.h"
+#include "screen.h"
+#include "table.h"
+
+#define LIMIT_DEFAULT 50u
+#define SAME_EVENT_MS 2000u
+#define SKEW_MS 10000u
+#define MINUTE_MS 60000u
+
+enum { KEY_SINCE = 0x100, KEY_LIMIT };
+
+struct events_arguments {
+    struct survey_settings survey; /* first: see command_line_default() */
+    uint64_t since_ms;             /* 0: not given */
+    size_t limit;                  /* 0: all */
+    bool has_limit, has_figures;
+};
+
+struct timeline_entry {
+    const Decree__V1__MemberEvent *event;
+    const struct survey_member *member;
+    size_t order; /* among equal times */
+    char seen_by[SHOWN_BYTES];
+};
+
+struct timeline {
+    struct timeline_entry *entries;
+    size_t first, count; /* the entries before first are not shown */
+};
+
+static const char doc[] =
+    "Prints what the members remember, oldest first: leaders, peers that were lost and came back, slow disks, alarms, "
+    "repairs, starts and stops. Then it prints what is wrong now, and since when. Each member keeps 384 events across "
+    "restarts, and needs no quorum to show them. With authentication on, the command needs root.\v"
+    "Examples:\n"
+    "  decree events\n"
+    "  decree events --since 15m\n"
+    "  decree events --figures\n"
+    "  decree events --json\n"
+    "\n"
+    "Times are in UTC, by the clock of each member. An event that repeats quickly is shown once, at its last time.\n"
+    "\n"
+    "Exit status: 0 a member answered; 1 the members refused; 64 wrong command line; 69 no member answered.";
+
+static const struct argp_option options[] = {
+    {"since", KEY_SINCE, "TIME", 0, "Show only the last 15m, 2h and so on, up to 24h", 1},
+    {"limit", KEY_LIMIT, "N", 0,
+     "Show the last N events; 0 is all (default 50, or all with --since or --json)", 1},
+    {"figures", FIELD_KEY(events_arguments, has_figures), 0, 0,
+     "Also show load, disk and size for each minute of the last hour", 1},
+    {0},
+};
+
+static error_t events_parse_option(int key, char *argument, struct argp_state *state)
+{
+    struct events_arguments *arguments = state->input;
+
+    switch (key) {
+    case KEY_SINCE:
+        arguments->since_ms = command_line_duration(argument, state);
+        return 0;
+    case KEY_LIMIT:
+        arguments->limit = (size_t)command_line_number(argument, "--limit", 0, UINT32_MAX, state);
+        arguments->has_limit = true;
+        return 0;
+    default:
+        return command_line_default(options, key, argument, state);
+    }
+}
+
+static const Decree__V1__EventsReport *report_of(const struct survey_member *member)
+{
+    static const Decree__V1__EventsReport empty = DECREE__V1__EVENTS_REPORT__INIT;
+
+    return member->answer != NULL ? (const void *)member->answer : &empty;
+}
+
+/* ---- the timeline ---- */
+
+static int compare_entries(const void *a, const void *b)
+{
+    const struct timeline_entry *first = a, *second = b;
+
+    if (first->event->last_at_ms != second->event->last_at_ms)
+        return first->event->last_at_ms < second->event->last_at_ms ? -1 : 1;
+    return (first->order > second->order) - (first->order < second->order);
+}
+
+/* The earlier entry of another member for the same event; NULL: there is none. */
+static struct timeline_entry *timeline_find_same(const struct timeline *timeline,
+                                                 const struct timeline_entry *entry)
+{
+    for (size_t i = timeline->count; i-- > 0;) {
+        struct timeline_entry *other = &timeline->entries[i];
+
+        if (entry->event->last_at_ms - other->event->last_at_ms > SAME_EVENT_MS)
+            break;
+        if (strcmp(other->event->text, entry->event->text) == 0)
+            return other->member != entry->member && other->event->count == entry->event->count
+                       ? other
+                       : NULL;
+    }
+    return NULL;
+}
+
+/* The caller frees the entries, which are NULL without memory. */
+static struct timeline timeline_of(const struct survey *survey, size_t limit)
+{
+    struct timeline timeline = {NULL, 0, 0};
+    size_t all = 0;
+
+    for (size_t i = 0; i < survey->count; i++)
+        all += report_of(&survey->members[i])->n_events;
+    timeline.entries = calloc(all + 1, sizeof(*timeline.entries));
+    if (timeline.entries == NULL)
+        return timeline;
+    for (size_t i = 0, at = 0; i < survey->count; i++)
+        for (size_t j = 0; j < report_of(&survey->members[i])->n_events; j++, at++)
+            timeline.entries[at] = (struct timeline_entry){
+                report_of(&survey->members[i])->events[j], &survey->members[i], at, ""};
+    qsort(timeline.entries, all, sizeof(*timeline.entries), compare_entries);
+    for (size_t i = 0; i < all; i++) {
+        struct timeline_entry entry = timeline.entries[i];
+        struct timeline_entry *same = timeline_find_same(&timeline, &entry);
+
+        if (same == NULL)
+            *(same = &timeline.entries[timeline.count++]) = entry;
+        names_append(same->seen_by, entry.member->name.text);
+    }
+    timeline.first = limit > 0 && timeline.count > limit ? timeline.count - limit : 0;
+    return timeline;
+}
+
+static int timeline_print(const struct timeline *timeline)
+{
+    static const char *const heads[] = {"TIME (UTC)", "AGO", "LEVEL", "SEEN BY", "EVENT"};
+    struct table table;
+
+    if (timeline->first > 0)
+        printf("%zu earlier events are left out; --limit 0 shows all.\n", timeline->first);
+    if (timeline->count == 0)
+        puts("The members remember no event of that time.");
+    table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = timeline->first; i < timeline->count; i++) {
+        const Decree__V1__MemberEvent *event = timeline->entries[i].event;
+        uint64_t now_ms = timeline->entries[i].member->diagnosis->now_at_ms;
+
+        table_add(&table, "%s", shown_date(event->last_at_ms).text);
+        table_add(&table, "%s",
+                  now_ms >= event->last_at_ms + 1000
+                      ? shown_time((now_ms - event->last_at_ms) * 1000).text
+                      : "now");
+        table_add(&table, "%s", event->level);
+        table_add(&table, "%s", timeline->entries[i].seen_by);
+        if (event->count > 1)
+            table_add(&table, "%s (%u times since %s)", event->text, event->count,
+                      shown_date(event->first_at_ms).text);
+        else
+            table_add(&table, "%s", event->text);
+    }
+    return table_print_columns(&table, stdout, "lrlll");
+}
+
+/* ---- figures ---- */
+
+static uint64_t larger(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* sync_us becomes a sum. */
+static void figures_add(Decree__V1__Figures *sum, const Decree__V1__Figures *more)
+{
+    sum->ms += more->ms;
+    sum->reads += more->reads;
+    sum->writes += more->writes;
+    sum->failures += more->failures;
+    sum->slow_requests += more->slow_requests;
+    sum->sent_bytes += more->sent_bytes;
+    sum->syncs += more->syncs;
+    sum->sync_us += more->sync_us * more->syncs;
+    sum->round_trip_us = larger(sum->round_trip_us, more->round_trip_us);
+    sum->store_bytes = more->store_bytes;
+    sum->leaderless_ms += more->leaderless_ms;
+}
+
+static void figures_add_row(struct table *table, const char *name, uint64_t minute,
+                            const Decree__V1__Figures *sum)
+{
+    double seconds = (double)larger(sum->ms, 1) / 1000;
+
+    table_add(table, "%.16s", shown_date(minute * MINUTE_MS).text);
+    table_add(table, "%s", name);
+    table_add(table, "%.1f", (double)sum->reads / seconds);
+    table_add(table, "%.1f", (double)sum->writes / seconds);
+    table_add(table, "%s", shown_size((uint64_t)((double)sum->sent_bytes / seconds)).text);
+    table_add(table, "%" PRIu64, sum->failures);
+    table_add(table, "%" PRIu64, sum->slow_requests);
+    table_add(table, "%s", sum->syncs > 0 ? shown_time(sum->sync_us / sum->syncs).text : "-");
+    table_add(table, "%s", sum->round_trip_us > 0 ? shown_time(sum->round_trip_us).text : "-");
+    table_add(table, "%s",
+              sum->leaderless_ms > 0 ? shown_time(sum->leaderless_ms * 1000).text : "-");
+    table_add(table, "%s", shown_size(sum->store_bytes).text);
+}
+
+static int figures_print(const struct survey_member *member)
+{
+    static const char *const heads[] = {"MINUTE (UTC)", "MEMBER",    "READS/S", "WRITES/S",
+                                        "OUT/S",        "FAILED",    "SLOW",    "SYNC",
+                                        "ROUND TRIP",   "NO LEADER", "STORE"};
+    const Decree__V1__EventsReport *report = report_of(member);
+    Decree__V1__Figures sum = {.ms = 0};
+    struct table table;
+
+    if (report->n_figures == 0)
+        return EXIT_OK;
+    table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < report->n_figures; i++) {
+        uint64_t minute = report->figures[i]->ended_at_ms / MINUTE_MS;
+
+        figures_add(&sum, report->figures[i]);
+        if (i + 1 < report->n_figures && report->figures[i + 1]->ended_at_ms / MINUTE_MS == minute)
+            continue;
+        figures_add_row(&table, member->name.text, minute, &sum);
+        sum = (Decree__V1__Figures){.ms = 0};
+    }
+    putchar('\n');
+    return table_print_columns(&table, stdout, "llrrrrrrrrr");
+}
+
+/* ---- the command ---- */
+
+static void warn_of_clocks(const struct survey *survey, const Decree__V1__Diagnosis *best)
+{
+    for (size_t i = 0; i < survey->count; i++) {
+        const Decree__V1__Diagnosis *diagnosis = survey->members[i].diagnosis;
+        uint64_t now_ms = diagnosis != NULL ? diagnosis->now_at_ms : best->now_at_ms;
+        uint64_t skew_ms = 2 * larger(now_ms, best->now_at_ms) - now_ms - best->now_at_ms;
+
+        if (skew_ms > SKEW_MS + 2 * survey->settings.client.timeout_ms)
+            printf("The clock of %s is about %s off, so its events are out of order.\n",
+                   survey->members[i].name.text, shown_time(skew_ms * 1000).text);
+    }
+}
+
+static int events_print(const struct survey *survey, const struct timeline *timeline,
+                        const struct merged_findings *merged)
+{
+    int status = timeline_print(timeline);
+
+    for (size_t i = 0; i < survey->count && status == EXIT_OK; i++)
+        status = figures_print(&survey->members[i]);
+    putchar('\n');
+    merged_findings_print_quorum(merged, stdout);
+    merged_findings_print(merged, stdout,
+                          (struct findings_style){screen_size().columns, .has_notices = true});
+    survey_print_errors(survey, stdout);
+    warn_of_clocks(survey, merged->best);
+    return status;
+}
+
+static void events_print_json(const struct survey *survey, const struct timeline *timeline,
+                              const struct merged_findings *merged)
+{
+    putchar('{');
+    merged_findings_print_json(merged);
+    printf(",\"events\":[");
+    for (size_t i = timeline->first; i < timeline->count; i++) {
+        printf("%s", i > timeline->first ? "," : "");
+        output_json_open(&timeline->entries[i].event->base);
+        printf(",\"seen_by\":");
+        string_json_print(stdout, timeline->entries[i].seen_by);
+        putchar('}');
+    }
+    printf("],\"members\":[");
+    for (size_t i = 0; i < survey->count; i++) {
+        const Decree__V1__EventsReport *report = report_of(&survey->members[i]);
+
+        printf("%s", i > 0 ? "," : "");
+        survey_print_json_open(&survey->members[i]);
+        printf(",\"figures\":[");
+        for (size_t j = 0; j < report->n_figures; j++) {
+            printf("%s", j > 0 ? "," : "");
+            message_json_print(stdout, &report->figures[j]->base);
+        }
+        printf("]}");
+    }
+    puts("]}");
+}
+
+static int events_run(const struct events_arguments *arguments, struct survey *survey)
+{
+    Decree__V1__EventsRequest request = DECREE__V1__EVENTS_REQUEST__INIT;
+    bool is_json = survey->settings.client.format == OUTPUT_JSON;
+    static struct merged_findings merged;
+    struct timeline timeline;
+    int status;
+
+    request.figures = arguments->has_figures;
+    if (arguments->since_ms > 0)
+        request.since_at_ms = (uint64_t)time(NULL) * 1000 - arguments->since_ms;
+    status = survey_ask(survey, &request.base);
+    if (status == EXIT_OK)
+        status = survey_check(survey);
+    if (status != EXIT_OK)
+        return status;
+    merged_findings_of(&merged, survey);
+    timeline = timeline_of(survey, arguments->has_limit || arguments->since_ms > 0 || is_json
+                                       ? arguments->limit
+                                       : LIMIT_DEFAULT);
+    if (timeline.entries == NULL)
+        return command_fail(EXIT_FAILED, "decree: out of memory\n");
+    if (is_json)
+        events_print_json(survey, &timeline, &merged);
+    else
+        status = events_print(survey, &timeline, &merged);
+    free(timeline.entries);
+    return status;
+}
+
+int cmd_events(int argc, char **argv)
+{
+    static const struct argp argp = {
+        .options = options, .parser = events_parse_option, .doc = doc, .children = survey_options};
+    struct events_arguments arguments = {.survey.client.native = true};
+    struct survey *survey = NULL;
+    int status;
+
+    command_line_parse(&argp, "decree events", argc, argv, &arguments);
+    status = survey_open(&survey, &arguments.survey);
+    if (status == EXIT_OK)
+        status = events_run(&arguments, survey);
+    survey_free(survey);
+    return status == EXIT_OK ? output_finish() : status;
+}

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: MIT */
+/* merged_findings.c -- see merged_findings.h. */
+#include "merged_findings.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+#include "message_json.h"
+
+#define INDENT 10 /* the width of the severity */
+
+const char *diagnosis_name(const Decree__V1__Diagnosis *diagnosis, uint64_t id)
+{
+    for (size_t i = 0; i < diagnosis->n_members; i++)
+        if (diagnosis->members[i]->id == id)
+            return diagnosis->members[i]->name;
+    return "";
+}
+
+struct shown shown_date(uint64_t at_ms)
+{
+    time_t seconds = (time_t)(at_ms / 1000);
+    struct shown date = {""};
+    struct tm parts;
+
+    if (gmtime_r(&seconds, &parts) != NULL)
+        (void)strftime(date.text, sizeof(date.text), "%Y-%m-%d %H:%M:%S", &parts);
+    return date;
+}
+
+void names_append(char names[SHOWN_BYTES], const char *name)
+{
+    size_t used = strlen(names);
+
+    if (used > 0 && used + 2 < SHOWN_BYTES)
+        names[used++] = ',';
+    shown_copy(names + used, SHOWN_BYTES - used, name);
+}
+
+/* ---- merging ---- */
+
+static int gravity(const Decree__V1__Finding *finding)
+{
+    if (strcmp(finding->severity, "critical") == 0)
+        return 2;
+    return strcmp(finding->severity, "warning") == 0;
+}
+
+static bool is_better_view(const Decree__V1__Diagnosis *view, const Decree__V1__Diagnosis *other)
+{
+    if (other == NULL || view->quorum->running != other->quorum->running)
+        return other == NULL || view->quorum->running > other->quorum->running;
+    return view->leader_id == view->member_id;
+}
+
+static void merge_finding(struct merged_findings *merged, const Decree__V1__Diagnosis *diagnosis,
+                          const Decree__V1__Finding *finding)
+{
+    uint64_t age_ms = finding->since_at_ms != 0 && finding->since_at_ms <= diagnosis->now_at_ms
+                          ? diagnosis->now_at_ms - finding->since_at_ms + 1
+                          : 0;
+    struct merged_finding entry = {.finding = finding};
+    size_t at = 0;
+
+    while (at < merged->count && strcmp(merged->list[at].finding->key, finding->key) != 0)
+        at++;
+    if (at < merged->count)
+        entry = merged->list[at];
+    else if (merged->count < MERGED_FINDINGS_MAX)
+        merged->count++;
+    else if (gravity(merged->list[--at].finding) >= gravity(finding))
+        return;
+    if (gravity(finding) > gravity(entry.finding))
+        entry.finding = finding;
+    if (age_ms > entry.age_ms) {
+        entry.age_ms = age_ms;
+        entry.since_at_ms = finding->since_at_ms;
+    }
+    names_append(entry.seen_by, diagnosis_name(diagnosis, diagnosis->member_id));
+    for (; at > 0 && gravity(merged->list[at - 1].finding) < gravity(entry.finding); at--)
+        merged->list[at] = merged->list[at - 1];
+    merged->list[at] = entry;
+}
+
+void merged_findings_add(struct merged_findings *merged, const Decree__V1__Diagnosis *diagnosis)
+{
+    if (is_better_view(diagnosis, merged->best))
+        merged->best = diagnosis;
+    for (size_t i = 0; i < diagnosis->n_findings; i++)
+        merge_finding(merged, diagnosis, diagnosis->findings[i]);
+}
+
+void merged_findings_of(struct merged_findings *ret_merged, const struct survey *survey)
+{
+    ret_merged->best = NULL;
+    ret_merged->count = 0;
+    for (size_t i = 0; i < survey->count; i++)
+        if (survey->members[i].diagnosis != NULL)
+            merged_findings_add(ret_merged, survey->members[i].diagnosis);
+}
+
+bool merged_findings_are_grave(const struct merged_findings *merged)
+{
+    return merged->count > 0 && gravity(merged->list[0].finding) > 0;
+}
+
+/* ---- printing ---- */
+
+static void print_paragraph(FILE *stream, const char *label, const char *sentence, size_t width)
+{
+    size_t room = width > 2 * INDENT ? width - INDENT : SIZE_MAX;
+    char clean[SENTENCE_BYTES];
+    const char *text = clean;
+
+    shown_copy(clean, sizeof(clean), sentence);
+    do {
+        size_t size = strlen(text);
+
+        if (size > room) {
+            size = room;
+            while (size > 0 && text[size] != ' ')
+                size--;
+            size = size > 0 ? size : strcspn(text, " ");
+        }
+        fprintf(stream, "%-*s%.*s\n", INDENT, label, (int)size, text);
+        text += size + strspn(text + size, " ");
+        label = "";
+    } while (*text != '\0');
+}
+
+void merged_findings_print_quorum(const struct merged_findings *merged, FILE *stream)
+{
+    char text[SENTENCE_BYTES];
+
+    if (merged->best == NULL)
+        return;
+    shown_copy(text, sizeof(text), merged->best->quorum->text);
+    fprintf(stream, "%s\n", text);
+}
+
+void merged_findings_print(const struct merged_findings *merged, FILE *stream,
+                           struct findings_style style)
+{
+    static const char *const LABELS[] = {"note:", "WARNING:", "CRITICAL:"};
+
+    for (size_t i = 0; i < merged->count; i++) {
+        const struct merged_finding *entry = &merged->list[i];
+        char text[SENTENCE_BYTES];
+
+        if (gravity(entry->finding) == 0 && !style.has_notices)
+            return;
+        if (style.limit > 0 && i == style.limit) {
+            fprintf(stream, "%*s`decree diagnose` has %zu more.\n", INDENT, "", merged->count - i);
+            return;
+        }
+        if (entry->age_ms >= 1000)
+            (void)snprintf(text, sizeof(text), "%.1000s Since %.19s UTC, for %.16s.",
+                           entry->finding->text, shown_date(entry->since_at_ms).text,
+                           shown_time(entry->age_ms * 1000).text);
+        print_paragraph(stream, LABELS[gravity(entry->finding)],
+                        entry->age_ms >= 1000 ? text : entry->finding->text, style.width);
+        if (style.has_advice && entry->finding->advice[0] != '\0')
+            print_paragraph(stream, "", entry->finding->advice, style.width);
+    }
+}
+
+void merged_findings_print_json(const struct merged_findings *merged)
+{
+    const Decree__V1__Quorum *quorum = merged->best->quorum;
+
+    printf("\"quorum\":{\"voters\":%u,\"running\":%u,\"needed\":%u,\"survives\":%u,\"text\":",
+           quorum->voters, quorum->running, quorum->needed, quorum->survives);
+    string_json_print(stdout, quorum->text);
+    printf("},\"findings\":[");
+    for (size_t i = 0; i < merged->count; i++) {
+        const struct merged_finding *entry = &merged->list[i];
+        const char *const fields[][2] = {{"kind", entry->finding->kind},
+                                         {"severity", entry->finding->severity},
+                                         {"text", entry->finding->text},
+                                         {"advice", entry->finding->advice},
+                                         {"seen_by", entry->seen_by}};
+
+        printf("%s{", i > 0 ? "," : "");
+        for (size_t j = 0; j < sizeof(fields) / sizeof(fields[0]); j++) {
+            printf("\"%s\":", fields[j][0]);
+            string_json_print(stdout, fields[j][1]);
+            putchar(',');
+        }
+        printf("\"since_at_ms\":%" PRIu64 "}", entry->since_at_ms);
+    }
+    putchar(']');
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* screen.h -- the terminal of standard output, for a command that draws it again and again. */
+#ifndef DECREE_CMD_SCREEN_H
+#define DECREE_CMD_SCREEN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct screen_size { /* both 0: the output is no terminal */
+    size_t columns, rows;
+};
+
+struct screen_size screen_size(void);
+
+/* Keys are read at once and without an echo, until the process ends. SIGINT and SIGTERM end it as a success. */
+void screen_begin(void);
+
+/* Replaces what the terminal shows by as much of the lines as fits. */
+void screen_draw(const char *lines);
+
+/* Waits for so long, or for a key. Returns false if that is q. */
+bool screen_wait(uint64_t ms);
+
+#endif

@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: MIT */
+/* survey.c -- see survey.h. */
+#include "survey.h"
+
+#include <stdlib.h>
+
+#include "command_line.h"
+#include "exit_status.h"
+#include "message_json.h"
+
+#define TIMEOUT_MS 3000u
+
+static const struct argp_option options[] = {
+    {"only-endpoints", FIELD_KEY(survey_settings, is_local), 0, 0,
+     "Ask only the endpoints, and not all members", 80},
+    {0},
+};
+
+static error_t survey_parse_option(int key, char *argument, struct argp_state *state)
+{
+    struct survey_settings *settings = state->input;
+
+    if (key == ARGP_KEY_ARG)
+        argp_error(state, "this command takes no arguments: '%s'", argument);
+    if (key == ARGP_KEY_SUCCESS && settings->client.format != OUTPUT_DEFAULT &&
+        settings->client.format != OUTPUT_SIMPLE && settings->client.format != OUTPUT_TABLE &&
+        settings->client.format != OUTPUT_JSON)
+        argp_error(state, "this command prints text, or JSON with --json");
+    return command_line_default(options, key, argument, state);
+}
+
+static const struct argp survey_argp = {
+    options, survey_parse_option, NULL, NULL, client_options_alone, NULL, NULL};
+const struct argp_child survey_options[] = {{&survey_argp, 0, NULL, 0}, {0}};
+
+/* ---- one member ---- */
+
+static void member_forget_answers(struct survey_member *member)
+{
+    protobuf_c_message_free_unpacked((ProtobufCMessage *)member->diagnosis, NULL);
+    protobuf_c_message_free_unpacked(member->answer, NULL);
+    member->diagnosis = NULL;
+    member->answer = NULL;
+}
+
+/* A member that has failed may have restarted, and then lacks the token. */
+static int member_prepare(const struct survey *survey, struct survey_member *member)
+{
+    struct client_settings settings = survey->settings.client;
+
+    member_forget_answers(member);
+    if (member->client != NULL && member->code == GRPC_OK)
+        return EXIT_OK;
+    client_free(member->client);
+    member->client = NULL;
+    member->login.token[0] = '\0';
+    settings.chosen = member->url;
+    if (settings.access.login != NULL)
+        settings.access.login = &member->login;
+    return client_connect(&settings, &member->client);
+}
+
+static void *member_ask(void *argument)
+{
+    struct survey_member *member = argument;
+    Decree__V1__DiagnoseRequest request = DECREE__V1__DIAGNOSE_REQUEST__INIT;
+
+    member->code = client_request(member->client, &request.base,
+                                  (ProtobufCMessage **)&member->diagnosis);
+    if (member->code == GRPC_OK && member->diagnosis->quorum == NULL) {
+        member_forget_answers(member);
+        member->code = GRPC_UNIMPLEMENTED;
+    }
+    if (member->code == GRPC_OK && member->request != NULL)
+        member->code = client_request(member->client, member->request, &member->answer);
+    return NULL;
+}
+
+const char *survey_error(const struct survey_member *member)
+{
+    if (member->code == GRPC_UNIMPLEMENTED)
+        return "it runs etcd, or a release of decree before 0.3.0";
+    return member->code != GRPC_OK ? client_error_text(member->client) : NULL;
+}
+
+/* ---- all members ---- */
+
+static struct survey_member *survey_add(struct survey *survey, const char *url)
+{
+    const struct client_login *login = survey->settings.client.access.login;
+    struct survey_member *member = &survey->members[survey->count++];
+
+    (void)snprintf(member->url, sizeof(member->url), "%s", url);
+    member->name = shown_text(url);
+    if (login != NULL) {
+        client_login_init(&member->login, login->user, login->password);
+        member->login.path = "/decree.v1.Insight/Login";
+    }
+    return member;
+}
+
+static int survey_ask_from(struct survey *survey, size_t first, const ProtobufCMessage *request)
+{
+    pthread_t threads[SURVEY_MEMBERS_MAX];
+    bool has_thread[SURVEY_MEMBERS_MAX];
+    size_t count = survey->count;
+
+    for (size_t i = first; i < count; i++) {
+        int status = member_prepare(survey, &survey->members[i]);
+
+        if (status != EXIT_OK)
+            return status;
+        survey->members[i].request = request;
+    }
+    for (size_t i = first; i < count; i++)
+        has_thread[i] = i + 1 < count &&
+                        pthread_create(&threads[i], NULL, member_ask, &survey->members[i]) == 0;
+    for (size_t i = first; i < count; i++)
+        if (!has_thread[i])
+            (void)member_ask(&survey->members[i]);
+    for (size_t i = first; i < count; i++) {
+        if (has_thread[i])
+            (void)pthread_join(threads[i], NULL);
+        if (survey->members[i].diagnosis != NULL)
+            survey->members[i].id = survey->members[i].diagnosis->member_id;
+    }
+    return EXIT_OK;
+}
+
+const char *url_address(const char *url)
+{
+    const char *scheme_end = strstr(url, "://");
+
+    return scheme_end != NULL ? scheme_end + strlen("://") : url;
+}
+
+static bool member_is(const struct survey_member *member, const Decree__V1__MemberView *view)
+{
+    for (size_t i = 0; member->diagnosis == NULL && i < view->n_client_urls; i++)
+        if (strcmp(url_address(member->url), url_address(view->client_urls[i])) == 0)
+            return true;
+    return member->id == view->id;
+}
+
+static void survey_learn(struct survey *survey, const Decree__V1__MemberView *view)
+{
+    struct survey_member *member = NULL;
+    struct endpoints parsed;
+    const char *url, *reason;
+
+    for (size_t i = 0; i < survey->count && member == NULL; i++)
+        member = member_is(&survey->members[i], view) ? &survey->members[i] : NULL;
+    if (member == NULL) {
+        if (survey->settings.is_local || view->n_client_urls == 0 ||
+            survey->count == SURVEY_MEMBERS_MAX)
+            return;
+        url = client_choose_url(&survey->settings.client, view->client_urls, view->n_client_urls);
+        if (endpoints_parse(url, &parsed, &reason) != 0 || parsed.count != 1)
+            return;
+        member = survey_add(survey, parsed.items[0].url);
+    }
+    member->id = view->id;
+    shown_copy(member->name.text, sizeof(member->name.text), view->name);
+}
+
+static void survey_learn_from(struct survey *survey, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const Decree__V1__Diagnosis *diagnosis = survey->members[i].diagnosis;
+
+        for (size_t j = 0; diagnosis != NULL && j < diagnosis->n_members; j++)
+            survey_learn(survey, diagnosis->members[j]);
+    }
+}
+
+/* A member that answers at two addresses counts once. */
+static void survey_drop_twins(struct survey *survey)
+{
+    for (size_t i = 0; i < survey->count; i++)
+        for (size_t j = 0; j < i && survey->members[i].diagnosis != NULL; j++)
+            if (survey->members[j].diagnosis != NULL &&
+                survey->members[j].id == survey->members[i].id)
+                member_forget_answers(&survey->members[i]);
+}
+
+int survey_ask(struct survey *survey, const ProtobufCMessage *request)
+{
+    size_t known = survey->count;
+    int status = survey_ask_from(survey, 0, request);
+
+    if (status != EXIT_OK)
+        return status;
+    survey_learn_from(survey, known);
+    status = survey_ask_from(survey, known, request);
+    survey_drop_twins(survey);
+    return status;
+}
+
+/* A member that refuses says more than one that is down. */
+int survey_check(const struct survey *survey)
+{
+    const struct survey_member *failed = &survey->members[0];
+
+    for (size_t i = 0; i < survey->count; i++) {
+        if (survey->members[i].code == GRPC_OK)
+            return EXIT_OK;
+        if (client_was_answered(survey->members[i].client))
+            failed = &survey->members[i];
+    }
+    if (failed->code == GRPC_UNIMPLEMENTED)
+        return command_fail(EXIT_FAILED, "decree: %s cannot answer: %s\n", failed->url,
+                            survey_error(failed));
+    return client_failure(failed->client, failed->code);
+}
+
+void survey_print_errors(const struct survey *survey, FILE *stream)
+{
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct survey_member *member = &survey->members[i];
+        char error[SENTENCE_BYTES];
+
+        if (survey_error(member) == NULL)
+            continue;
+        shown_copy(error, sizeof(error), survey_error(member));
+        fprintf(stream, "No answer from %s at %s: %s\n",
+                member->id != 0 ? member->name.text : "the endpoint", shown_text(member->url).text,
+                error);
+    }
+}
+
+void survey_print_json_open(const struct survey_member *member)
+{
+    printf("{\"name\":");
+    string_json_print(stdout, member->name.text);
+    printf(",\"endpoint\":");
+    string_json_print(stdout, member->url);
+    if (survey_error(member) != NULL) {
+        printf(",\"error\":");
+        string_json_print(stdout, survey_error(member));
+    }
+}
+
+int survey_open(struct survey **ret_survey, const struct survey_settings *settings)
+{
+    static struct endpoints endpoints;
+    int status = client_endpoints(&settings->client, &endpoints);
+    struct survey *survey;
+
+    if (status != EXIT_OK)
+        return status;
+    survey = calloc(1, sizeof(*survey));
+    if (survey == NULL)
+        return command_fail(EXIT_FAILED, "decree: out of memory\n");
+    survey->settings = *settings;
+    if (settings->client.timeout_ms == 0)
+        survey->settings.client.timeout_ms = TIMEOUT_MS;
+    for (size_t i = 0; i < endpoints.count; i++)
+        (void)survey_add(survey, endpoints.items[i].url);
+    *ret_survey = survey;
+    return EXIT_OK;
+}
+
+void survey_free(struct survey *survey)
+{
+    for (size_t i = 0; survey != NULL && i < survey->count; i++) {
+        member_forget_answers(&survey->members[i]);
+        client_free(survey->members[i].client);
+        explicit_bzero(survey->members[i].login.token, CLIENT_TOKEN_BYTES);
+    }
+    free(survey);
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: MIT */
+/* survey.h -- asks all members at once, each for itself, so that one which is silent delays the others only once.
+ *
+ * The endpoints are asked first, and their answers name the other members. Each member gets a login of its own,
+ * which needs no quorum.
+ */
+#ifndef DECREE_CMD_SURVEY_H
+#define DECREE_CMD_SURVEY_H
+
+#include <decree/paxos.h>
+
+#include "client_connection.h"
+#include "client_login.h"
+#include "insight.pb-c.h"
+#include "shown.h"
+
+#define SURVEY_MEMBERS_MAX (ENDPOINTS_MAX + DECREE_MEMBERS_MAX)
+
+struct survey_settings {
+    struct client_settings client; /* first: see command_line_default() */
+    bool is_local;                 /* only the endpoints are asked */
+};
+
+/* For commands that take no arguments, in place of client_options_alone. */
+extern const struct argp_child survey_options[];
+
+struct survey_member {
+    char url[ENDPOINT_URL_BYTES];
+    struct shown name; /* its URL, while that is unknown */
+    uint64_t id;       /* 0: unknown */
+    struct client *client;
+    struct client_login login;
+    const ProtobufCMessage *request;
+    enum grpc_status code;            /* of the last call */
+    Decree__V1__Diagnosis *diagnosis; /* NULL: it has not answered */
+    ProtobufCMessage *answer;         /* to the request; likewise */
+};
+
+struct survey {
+    struct survey_settings settings;
+    size_t count;
+    struct survey_member members[SURVEY_MEMBERS_MAX];
+};
+
+/* These return 0, or an exit status after an error text. */
+int survey_open(struct survey **ret_survey, const struct survey_settings *settings);
+
+/* Asks for the diagnosis, and then sends the request, which may be NULL. Members that fail are no error. */
+int survey_ask(struct survey *survey, const ProtobufCMessage *request);
+
+/* Fails unless a member has answered in full. */
+int survey_check(const struct survey *survey);
+
+/* Why the member's answer is missing; NULL if it is not. */
+const char *survey_error(const struct survey_member *member);
+
+/* Prints a line for each member whose answer is missing. */
+void survey_print_errors(const struct survey *survey, FILE *stream);
+
+/* Prints {"name":...,"endpoint":..., and perhaps "error", without the closing brace. */
+void survey_print_json_open(const struct survey_member *member);
+
+/* The URL without its scheme. */
+const char *url_address(const char *url);
+
+void survey_free(struct survey *survey); /* NULL is fine */
+
+#endif

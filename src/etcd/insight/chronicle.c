@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: MIT */
+/* chronicle.c -- see chronicle.h. */
+#include "chronicle.h"
+
+#include <stdlib.h>
+
+#include "checksum.h"
+#include "shown.h"
+
+#define VERSION 1u
+#define EVENT_BYTES 512u
+#define FIGURES_BYTES 128u
+#define FIGURES_AT (CHRONICLE_PLACES * EVENT_BYTES)
+#define FOLD_MS 300000u
+#define UNFOLDED_MAX 3u
+#define NUMBER_MAX (UINT64_C(1) << 62)
+
+_Static_assert(FIGURES_AT + CHRONICLE_PLACES * FIGURES_BYTES == CHRONICLE_BYTES,
+               "places fill pages");
+_Static_assert(8 + 8 * FIGURES == FIGURES_BYTES, "figures fill their place");
+
+static void chronicle_touch(struct chronicle *chronicle, size_t offset)
+{
+    chronicle->changed_pages |= UINT64_C(1) << offset / CHRONICLE_PAGE_BYTES;
+}
+
+/* ---- events ---- */
+
+/* The event that takes this one as a repeat; NULL: it gets a place of its own. */
+static struct chronicle_event *find_fold(struct chronicle *chronicle,
+                                         const struct chronicle_event *event)
+{
+    struct chronicle_event *latest = NULL;
+    uint64_t recent = 0;
+
+    for (size_t i = 0; i < CHRONICLE_PLACES; i++) {
+        struct chronicle_event *other = &chronicle->events[i];
+
+        if (other->number == 0 || event->last_at_ms - other->last_at_ms > FOLD_MS ||
+            strcmp(other->kind, event->kind) != 0 || strcmp(other->subject, event->subject) != 0)
+            continue;
+        recent += other->count > 1 ? UNFOLDED_MAX + 1 : 1;
+        latest = latest == NULL || other->number > latest->number ? other : latest;
+    }
+    return recent > UNFOLDED_MAX ? latest : NULL;
+}
+
+static struct chronicle_event *find_place(struct chronicle *chronicle)
+{
+    struct kind_tally {
+        struct chronicle_event *oldest;
+        uint32_t count;
+    } kinds[CHRONICLE_PLACES], *most = kinds;
+    size_t kind_count = 0;
+
+    for (size_t i = 0; i < CHRONICLE_PLACES; i++)
+        if (chronicle->events[i].number == 0)
+            return &chronicle->events[i];
+    for (size_t i = 0; i < CHRONICLE_PLACES; i++) {
+        struct chronicle_event *event = &chronicle->events[i];
+        struct kind_tally *tally = kinds;
+
+        while (tally < kinds + kind_count && strcmp(tally->oldest->kind, event->kind) != 0)
+            tally++;
+        if (tally == kinds + kind_count)
+            kinds[kind_count++] = (struct kind_tally){event, 0};
+        tally->oldest = event->number < tally->oldest->number ? event : tally->oldest;
+        most = ++tally->count > most->count ? tally : most;
+    }
+    return most->oldest;
+}
+
+void chronicle_add(struct chronicle *chronicle, uint64_t at_ms, const struct chronicle_news *news)
+{
+    struct chronicle_event event = {.number = ++chronicle->last_number,
+                                    .first_at_ms = at_ms,
+                                    .last_at_ms = at_ms,
+                                    .count = 1,
+                                    .level = news->level};
+    struct chronicle_event *place;
+
+    shown_copy(event.kind, sizeof(event.kind), news->kind);
+    shown_copy(event.subject, sizeof(event.subject), news->subject);
+    shown_copy(event.text, sizeof(event.text), news->text);
+    place = find_fold(chronicle, &event);
+    if (place != NULL) {
+        event.first_at_ms = place->first_at_ms;
+        event.count = place->count + (place->count < UINT32_MAX);
+    } else {
+        place = find_place(chronicle);
+    }
+    *place = event;
+    chronicle_touch(chronicle, (size_t)(place - chronicle->events) * EVENT_BYTES);
+    chronicle->is_due = true;
+}
+
+static int compare_numbers(const void *a, const void *b)
+{
+    uint64_t first = (*(const struct chronicle_event *const *)a)->number;
+    uint64_t second = (*(const struct chronicle_event *const *)b)->number;
+
+    return (first > second) - (first < second);
+}
+
+size_t chronicle_list(const struct chronicle *chronicle,
+                      const struct chronicle_event *ret_events[CHRONICLE_PLACES])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < CHRONICLE_PLACES; i++)
+        if (chronicle->events[i].number != 0)
+            ret_events[count++] = &chronicle->events[i];
+    qsort(ret_events, count, sizeof(const struct chronicle_event *), compare_numbers);
+    return count;
+}
+
+const struct chronicle_event *chronicle_latest(const struct chronicle *chronicle, const char *kind)
+{
+    const struct chronicle_event *latest = NULL;
+
+    for (size_t i = 0; i < CHRONICLE_PLACES; i++) {
+        const struct chronicle_event *event = &chronicle->events[i];
+
+        if (event->number > (latest != NULL ? latest->number : 0) && strcmp(event->kind, kind) == 0)
+            latest = event;
+    }
+    return latest;
+}
+
+void chronicle_add_figures(struct chronicle *chronicle, const struct figures *figures)
+{
+    chronicle->figures[chronicle->next_figures] = *figures;
+    chronicle_touch(chronicle, FIGURES_AT + chronicle->next_figures * FIGURES_BYTES);
+    chronicle->next_figures = (chronicle->next_figures + 1) % CHRONICLE_PLACES;
+}
+
+/* ---- bytes ---- */
+
+static void event_write(const struct chronicle_event *event, struct writer *writer)
+{
+    write_u64(writer, event->number);
+    write_u64(writer, event->first_at_ms);
+    write_u64(writer, event->last_at_ms);
+    write_u32(writer, event->count);
+    write_u32(writer, (uint32_t)event->level);
+    write_bytes(writer, event->kind, sizeof(event->kind));
+    write_bytes(writer, event->subject, sizeof(event->subject));
+    write_bytes(writer, event->text, sizeof(event->text));
+}
+
+void chronicle_write_page(const struct chronicle *chronicle, uint32_t page,
+                          uint8_t ret_bytes[CHRONICLE_PAGE_BYTES])
+{
+    size_t first = (size_t)page * CHRONICLE_PAGE_BYTES;
+    size_t size = first < FIGURES_AT ? EVENT_BYTES : FIGURES_BYTES;
+
+    assert(page < CHRONICLE_PAGES);
+    for (size_t at = 0; at < CHRONICLE_PAGE_BYTES; at += size) {
+        struct writer writer;
+
+        writer_init(&writer, ret_bytes + at + 8, size - 8);
+        if (first < FIGURES_AT)
+            event_write(&chronicle->events[(first + at) / size], &writer);
+        for (size_t i = 0; first >= FIGURES_AT && i < FIGURES; i++)
+            write_u64(&writer, chronicle->figures[(first + at - FIGURES_AT) / size].of[i]);
+        assert(!writer.failed && writer.at == writer.end);
+        writer_init(&writer, ret_bytes + at, 8);
+        write_u64(&writer, checksum(ret_bytes + at + 8, size - 8, VERSION));
+    }
+}
+
+/* Returns false if the place is missing or damaged. Otherwise the reader is behind its checksum. */
+static bool place_open(struct reader *reader, const uint8_t *data, size_t data_size, size_t at,
+                       size_t size)
+{
+    if (at + size > data_size)
+        return false;
+    reader_init(reader, data + at, size);
+    return read_u64(reader) == checksum(data + at + 8, size - 8, VERSION);
+}
+
+static void text_read(struct reader *reader, char *target, size_t size)
+{
+    char text[CHRONICLE_TEXT_BYTES + 1] = "";
+    const uint8_t *bytes = read_bytes(reader, size);
+
+    assert(bytes != NULL);
+    memcpy(text, bytes, size);
+    shown_copy(target, size, text);
+}
+
+static void event_read(struct reader *reader, struct chronicle_event *event)
+{
+    uint64_t number = read_u64(reader);
+    uint32_t level;
+
+    if (number == 0 || number > NUMBER_MAX)
+        return;
+    event->number = number;
+    event->first_at_ms = read_u64(reader);
+    event->last_at_ms = read_u64(reader);
+    event->count = read_u32(reader);
+    level = read_u32(reader);
+    event->level = level == DECREE_LOG_ERROR  ? DECREE_LOG_ERROR
+                   : level == DECREE_LOG_WARN ? DECREE_LOG_WARN
+                                              : DECREE_LOG_INFO;
+    text_read(reader, event->kind, sizeof(event->kind));
+    text_read(reader, event->subject, sizeof(event->subject));
+    text_read(reader, event->text, sizeof(event->text));
+}
+
+void chronicle_load(struct chronicle *chronicle, const uint8_t *data, size_t size)
+{
+    uint64_t latest_ms = 0;
+    struct reader reader;
+
+    for (uint32_t i = 0; i < CHRONICLE_PLACES; i++) {
+        if (place_open(&reader, data, size, (size_t)i * EVENT_BYTES, EVENT_BYTES))
+            event_read(&reader, &chronicle->events[i]);
+        if (chronicle->events[i].number > chronicle->last_number)
+            chronicle->last_number = chronicle->events[i].number;
+        if (!place_open(&reader, data, size, FIGURES_AT + (size_t)i * FIGURES_BYTES, FIGURES_BYTES))
+            continue;
+        for (size_t j = 0; j < FIGURES; j++)
+            chronicle->figures[i].of[j] = read_u64(&reader);
+        if (chronicle->figures[i].of[FIGURE_ENDED_AT_MS] > latest_ms) {
+            latest_ms = chronicle->figures[i].of[FIGURE_ENDED_AT_MS];
+            chronicle->next_figures = (i + 1) % CHRONICLE_PLACES;
+        }
+    }
+    if (size < CHRONICLE_BYTES) /* the file takes its room while the disk has some */
+        chronicle->changed_pages = (UINT64_C(1) << CHRONICLE_PAGES) - 1;
+}

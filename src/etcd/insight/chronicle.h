@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: MIT */
+/* chronicle.h -- what a member remembers for its operator: its last 384 events, and an hour of figures.
+ *
+ * One kind of event cannot push out the others. Frequent repeats are folded into one event, and a new event takes
+ * the place of the oldest one of the most numerous kind.
+ *
+ * THE FILE "events" has 384 places of 512 bytes for events, and then 384 places of 128 bytes for figures. Places are
+ * overwritten where they are, so a crash harms only those that were being written, and a full disk none. A place
+ * with a wrong checksum is empty. Numbers are little-endian, and texts end with zeros.
+ *
+ *     event      8 checksum;  8 number, which rises;  8 first time;  8 last time;  4 count;  1 level;  3 zeros;
+ *                32 kind;  56 subject;  384 text
+ *     figures    8 checksum;  8 for each of enum figure
+ *
+ * The checksum is that of checksum.h over the rest of the place, with the version, 1, as its seed. Times are
+ * milliseconds since 1970, and the level is a decree_log_level.
+ */
+#ifndef DECREE_ETCD_CHRONICLE_H
+#define DECREE_ETCD_CHRONICLE_H
+
+#include "logger.h"
+#include "roster.h"
+
+#define CHRONICLE_PLACES 384u
+#define CHRONICLE_PAGE_BYTES 4096u
+#define CHRONICLE_PAGES 60u
+#define CHRONICLE_BYTES (CHRONICLE_PAGES * CHRONICLE_PAGE_BYTES)
+#define CHRONICLE_TEXT_BYTES 384u
+#define FIGURES_MS 10000u
+
+enum figure { /* the fields of Figures in insight.proto, in their order */
+              FIGURE_ENDED_AT_MS = 0,
+              FIGURE_MS,
+              FIGURE_READS,
+              FIGURE_WRITES,
+              FIGURE_FAILURES,
+              FIGURE_SLOW_REQUESTS,
+              FIGURE_RECEIVED_BYTES,
+              FIGURE_SENT_BYTES,
+              FIGURE_SYNCS,
+              FIGURE_SYNC_US,
+              FIGURE_ROUND_TRIP_US,
+              FIGURE_STORE_BYTES,
+              FIGURE_KEYS,
+              FIGURE_LEADERLESS_MS,
+              FIGURE_PEERS_LOST,
+              FIGURES
+};
+
+struct figures {
+    uint64_t of[FIGURES];
+};
+
+struct chronicle_event {
+    uint64_t number; /* 0: the place is empty */
+    uint64_t first_at_ms, last_at_ms;
+    uint32_t count;
+    enum decree_log_level level;
+    char kind[32], subject[56], text[CHRONICLE_TEXT_BYTES];
+};
+
+struct chronicle { /* all zero at first */
+    uint64_t last_number;
+    uint64_t changed_pages; /* a bit for each page that differs from the file */
+    bool is_due;            /* they should be written now; new figures alone can wait */
+    uint32_t next_figures;
+    uint32_t link_breaks[ROSTER_SEATS]; /* connections to each peer that have ended; not stored */
+    struct chronicle_event events[CHRONICLE_PLACES];
+    struct figures figures[CHRONICLE_PLACES];
+};
+
+struct chronicle_news { /* texts that are too long are cut */
+    enum decree_log_level level;
+    const char *kind, *subject, *text;
+};
+
+void chronicle_add(struct chronicle *chronicle, uint64_t at_ms, const struct chronicle_news *news);
+void chronicle_add_figures(struct chronicle *chronicle, const struct figures *figures);
+
+/* Writes the events, oldest first, and returns their number. */
+size_t chronicle_list(const struct chronicle *chronicle,
+                      const struct chronicle_event *ret_events[CHRONICLE_PLACES]);
+
+/* The latest event of this kind; NULL: there is none. */
+const struct chronicle_event *chronicle_latest(const struct chronicle *chronicle, const char *kind);
+
+/* Fills an empty chronicle from the bytes of its file, which may be anything. */
+void chronicle_load(struct chronicle *chronicle, const uint8_t *data, size_t size);
+void chronicle_write_page(const struct chronicle *chronicle, uint32_t page,
+                          uint8_t ret_bytes[CHRONICLE_PAGE_BYTES]);
+
+#endif

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: MIT */
+/* findings.c -- what is wrong with the cluster and this member, in sentences. Causes come before their effects. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "insight_inside.h"
+#include "memory_budget.h"
+#include "publisher.h"
+
+#define BREAKS_MANY 3u
+#define LEADERS_MANY 3u
+#define STARTS_MANY 3u
+#define DISK_NOTABLE_US 10000u
+#define DISK_STUCK_MS 500u
+#define LINK_SLOW_US 50000u
+#define BEHIND_SLOTS 10000u
+
+#define CHECK_DISK \
+    "Look for other writers on that disk with `iostat -x 1`, or give the member a faster one."
+
+struct shown insight_member_name(struct backend *backend, uint64_t member_id,
+                                 enum audience audience)
+{
+    const struct kv_member *published = publisher_find(backend->ops->kv(backend), member_id);
+    const struct roster_member *member = backend_find_member(backend, member_id);
+    struct shown name;
+
+    if (audience != AUDIENCE_STRANGER && published != NULL && published->name.size > 0)
+        return shown_bytes(published->name.data, published->name.size);
+    if (audience != AUDIENCE_STRANGER && member != NULL && member->contact.name[0] != '\0')
+        return shown_text(member->contact.name);
+    (void)snprintf(name.text, sizeof(name.text), "%" PRIx64, member_id);
+    return name;
+}
+
+/* ---- the quorum ---- */
+
+struct quorum_view insight_quorum(struct backend *backend)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+    struct quorum_view quorum = {0, 0, 1};
+
+    for (uint32_t i = 0; roster != NULL && i < roster->count; i++) {
+        struct engine_progress progress;
+
+        if ((roster->members[i].flags & ROSTER_VOTER) == 0)
+            continue;
+        progress = backend->ops->progress(backend, roster->members[i].id);
+        quorum.voters++;
+        quorum.running += progress.heard && !progress.in_doubt && !progress.emptied;
+    }
+    if (quorum.voters > 0)
+        quorum.needed = roster_quorums_need(roster->quorums, quorum.voters);
+    return quorum;
+}
+
+void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size)
+{
+    uint32_t spare = quorum.running - quorum.needed;
+
+    if (quorum.running < quorum.needed)
+        (void)snprintf(text, size, "%s has no quorum: it reaches %u of %u voters, and needs %u.",
+                       self, quorum.running, quorum.voters, quorum.needed);
+    else if (quorum.voters == 1)
+        (void)snprintf(text, size, "The cluster has one voter, so it survives no failure.");
+    else if (spare == 0)
+        (void)snprintf(text, size, "%u of %u voters run: one more failure stops the cluster.",
+                       quorum.running, quorum.voters);
+    else
+        (void)snprintf(text, size, "%u of %u voters run: the cluster survives %u more failure%s.",
+                       quorum.running, quorum.voters, spare, spare > 1 ? "s" : "");
+}
+
+static void find_no_quorum(struct findings *findings, struct backend *backend)
+{
+    const struct vitals *vitals = &findings->insight->vitals;
+    struct quorum_view quorum = insight_quorum(backend);
+    char text[2 * SHOWN_BYTES];
+
+    quorum_describe(quorum, findings->self.text, text, sizeof(text));
+    if (quorum.running < quorum.needed)
+        findings_add(
+            findings,
+            &(struct finding){
+                "no_quorum",
+                "Start the missing members, or mend the network. If a majority is lost for "
+                "good, see `decree recover --help`.",
+                SEVERITY_CRITICAL, backend->member_id, .since_ms = vitals->quorumless_ms},
+            "%s", text);
+    else if (vitals->leaderless_ms != 0 &&
+             vitals->now_ms - vitals->leaderless_ms >= vitals->grace_ms)
+        findings_add(findings,
+                     &(struct finding){"no_leader", "`decree events` shows what came before.",
+                                       SEVERITY_CRITICAL, backend->member_id,
+                                       .since_ms = vitals->leaderless_ms},
+                     "%s knows no leader, although it reaches a quorum.", findings->self.text);
+}
+
+/* ---- peers ---- */
+
+static void find_in_link(struct findings *findings, const struct peer_vitals *peer,
+                         uint64_t peer_id, const char *name)
+{
+    uint64_t self_id = findings->insight->services->backend->member_id;
+    uint32_t breaks = occasions_recent(&peer->breaks, findings->insight->vitals.now_ms);
+    uint64_t low = self_id < peer_id ? self_id : peer_id, high = self_id ^ peer_id ^ low;
+
+    if (breaks >= BREAKS_MANY)
+        findings_add(findings,
+                     &(struct finding){"link_flaps",
+                                       "Check the network between the two, and whether one of them "
+                                       "restarts or stalls; `decree events` shows that.",
+                                       SEVERITY_WARNING, low, high, peer->breaks.series_ms, ""},
+                     "The link between %s and %s flaps: it broke %s%u times within three minutes.",
+                     findings->self.text, name, breaks == OCCASIONS_MAX ? "at least " : "", breaks);
+    if (peer->is_heard && peer->round_trip_us >= LINK_SLOW_US)
+        findings_add(findings,
+                     &(struct finding){"link_slow",
+                                       "Writes that need this link take as long. Between distant "
+                                       "sites, raise --heartbeat-ms and --election-ms.",
+                                       SEVERITY_NOTICE, low, .other = high},
+                     "The link between %s and %s is slow: a round trip takes %s.",
+                     findings->self.text, name, shown_time(peer->round_trip_us).text);
+}
+
+static void find_in_peer(struct findings *findings, const struct roster_member *member,
+                         const struct backend_status *status)
+{
+    struct backend *backend = findings->insight->services->backend;
+    const struct peer_vitals *peer = &findings->insight->vitals.peers[roster_seat(member->id)];
+    struct engine_progress progress = backend->ops->progress(backend, member->id);
+    struct shown name = insight_member_name(backend, member->public_id, findings->audience);
+    struct finding unfit = {"peer_unfit", "`decree member status` shows what to do.",
+                            SEVERITY_WARNING, .subject = member->public_id};
+
+    if (peer->id != member->id)
+        return;
+    find_in_link(findings, peer, member->public_id, name.text);
+    if (progress.emptied)
+        findings_add(findings, &unfit, "%s has lost its data, and must be replaced.", name.text);
+    else if (!progress.heard)
+        findings_add(
+            findings,
+            &(struct finding){"peer_lost",
+                              "Start it, or mend the network. Stop no other member "
+                              "meanwhile, unless the cluster survives that.",
+                              SEVERITY_WARNING, member->public_id,
+                              .since_ms = peer->is_heard ? peer->received_ms : peer->since_ms},
+            "%s is down or cut off: %s does not hear it.", name.text, findings->self.text);
+    else if (progress.in_doubt)
+        findings_add(findings, &unfit, "%s repairs its data, and does not vote meanwhile.",
+                     name.text);
+    else if (!progress.caught_up && status->decided > progress.applied + BEHIND_SLOTS)
+        findings_add(findings, &unfit, "%s is %" PRIu64 " slots of the log behind.", name.text,
+                     status->decided - progress.applied);
+}
+
+/* ---- this member ---- */
+
+static void find_in_disk(struct findings *findings, uint64_t self_id)
+{
+    const struct vitals *vitals = &findings->insight->vitals;
+    struct disk_verdict disk = vitals_disk(vitals);
+    struct finding slow = {"disk_slow", CHECK_DISK,
+                           vitals->disk_slow_ms != 0 ? SEVERITY_WARNING : SEVERITY_NOTICE, self_id,
+                           .since_ms = vitals->disk_slow_ms};
+
+    if (vitals->disk_waits_ms != 0 && vitals->now_ms - vitals->disk_waits_ms >= DISK_STUCK_MS)
+        findings_add(findings,
+                     &(struct finding){"disk_stuck", CHECK_DISK, SEVERITY_WARNING, self_id,
+                                       .since_ms = vitals->disk_waits_ms},
+                     "The disk of %s is slow or stuck: a write has waited for %s.",
+                     findings->self.text,
+                     shown_time((vitals->now_ms - vitals->disk_waits_ms) * 1000).text);
+    if (disk.mean_us >= DISK_NOTABLE_US && (vitals->disk_slow_ms != 0 || disk.syncs > 2))
+        findings_add(findings, &slow,
+                     "The disk of %s is slow: a sync takes %s, and should take less than 10 ms.",
+                     findings->self.text, shown_time(disk.mean_us).text);
+    else if (vitals->disk_slow_ms != 0)
+        findings_add(findings, &slow,
+                     "The disk of %s is slow at times: %" PRIu64
+                     " syncs took more than %u ms within a minute.",
+                     findings->self.text, disk.long_syncs, NODE_LONG_SYNC_MS);
+}
+
+static void find_in_process(struct findings *findings, uint64_t self_id)
+{
+    const struct insight *insight = findings->insight;
+    const struct vitals *vitals = &insight->vitals;
+    uint32_t stalls = occasions_recent(&vitals->stalls, vitals->now_ms);
+
+    if (insight->recent_starts >= STARTS_MANY &&
+        vitals->now_ms - insight->started_ms < VITALS_RECENT_MS)
+        findings_add(findings,
+                     &(struct finding){"restarts", "`decree events` shows how each run ended.",
+                                       SEVERITY_WARNING, .subject = self_id},
+                     "%s has started %u times within ten minutes.", findings->self.text,
+                     insight->recent_starts);
+    if (stalls > 0)
+        findings_add(
+            findings,
+            &(struct finding){"stalled", "Its host may swap, lack CPU time, or pause the process.",
+                              stalls > 1 ? SEVERITY_WARNING : SEVERITY_NOTICE, self_id,
+                              .since_ms = vitals->stalls.series_ms},
+            "%s has stalled %u time%s within three minutes, last for %s.", findings->self.text,
+            stalls, stalls > 1 ? "s" : "", shown_time(vitals->stall_length_ms * 1000).text);
+}
+
+static void find_trouble(struct findings *findings, struct backend *backend,
+                         const struct backend_status *status)
+{
+    if (status->trouble != NULL)
+        findings_add(findings,
+                     &(struct finding){"trouble", "The member's log has more.", SEVERITY_WARNING,
+                                       .subject = backend->member_id},
+                     "%s reports: %s.", findings->self.text,
+                     findings->audience == AUDIENCE_STRANGER ? "a problem, which users may read"
+                                                             : status->trouble);
+    if (member_memory_is_full(backend->memory))
+        findings_add(findings,
+                     &(struct finding){"memory_full",
+                                       "Delete keys and compact, or raise its limit. `decree du` "
+                                       "shows where the keys are.",
+                                       SEVERITY_CRITICAL, .subject = backend->member_id},
+                     "%s refuses writes, because its memory is full.", findings->self.text);
+}
+
+/* ---- the store ---- */
+
+bool insight_has_alarm(struct backend *backend, enum alarm_type type)
+{
+    size_t count;
+    const struct kv_alarm *alarms = kv_alarms(backend->ops->kv(backend), &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (alarms[i].type == type)
+            return true;
+    return false;
+}
+
+static void find_in_store(struct findings *findings, struct backend *backend,
+                          const struct backend_status *status)
+{
+    bool is_full = insight_has_alarm(backend, ALARM_NOSPACE);
+    uint64_t quota = status->storage_quota_bytes > 0 ? (uint64_t)status->storage_quota_bytes : 0;
+    bool is_near = quota > 0 && status->storage_in_use_bytes >= quota / 5 * 4;
+    char culprit[GROWTH_TEXT_BYTES + 1] = "";
+
+    if (findings->audience == AUDIENCE_ROOT && (is_full || is_near) &&
+        growth_name_culprit(&findings->insight->growth, culprit + 1))
+        culprit[0] = ' ';
+    if (is_full)
+        findings_add(findings,
+                     &(struct finding){"alarm",
+                                       "`decree du` shows what fills it. Delete keys or history "
+                                       "(`decree compact`), then run `decree alarm disarm`.",
+                                       SEVERITY_CRITICAL, .subject = ALARM_NOSPACE},
+                     "Writes fail with the alarm NOSPACE; the store holds %s.%s",
+                     shown_size(status->storage_in_use_bytes).text, culprit);
+    else if (is_near)
+        findings_add(findings,
+                     &(struct finding){"quota_near", "`decree du` shows what fills it.",
+                                       .severity = SEVERITY_WARNING},
+                     "The store holds %s of its quota of %s.%s",
+                     shown_size(status->storage_in_use_bytes).text, shown_size(quota).text,
+                     culprit);
+    if (insight_has_alarm(backend, ALARM_CORRUPT))
+        findings_add(findings,
+                     &(struct finding){"alarm", "`decree hash --cluster` compares the members.",
+                                       SEVERITY_CRITICAL, .subject = ALARM_CORRUPT},
+                     "All changes fail with the alarm CORRUPT.");
+}
+
+void findings_judge(struct insight *insight, enum audience audience, bool with_watchers)
+{
+    struct findings *findings = &insight->findings;
+    struct backend *backend = insight->services->backend;
+    const struct roster *roster = backend->ops->roster(backend);
+    uint32_t leaders = occasions_recent(&insight->vitals.leaders, insight->vitals.now_ms);
+    struct backend_status status;
+
+    backend->ops->status(backend, &status);
+    findings->insight = insight;
+    findings->audience = audience;
+    findings->self = insight_member_name(backend, backend->member_id, audience);
+    findings->count = 0;
+    find_no_quorum(findings, backend);
+    find_in_store(findings, backend, &status);
+    find_trouble(findings, backend, &status);
+    find_in_disk(findings, backend->member_id);
+    find_in_process(findings, backend->member_id);
+    for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
+        find_in_peer(findings, &roster->members[i], &status);
+    if (leaders >= LEADERS_MANY)
+        findings_add(findings,
+                     &(struct finding){"leader_changes", "`decree events` shows what came before.",
+                                       SEVERITY_WARNING,
+                                       .since_ms = insight->vitals.leaders.series_ms},
+                     "The leader has changed %u times within three minutes.", leaders);
+    if (audience != AUDIENCE_ROOT)
+        return;
+    findings_of_growth(findings, &status);
+    findings_of_clients(findings, with_watchers);
+}

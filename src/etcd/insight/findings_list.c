@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+/* findings_list.c -- keeps findings in the order of their severity, and among equals in that of their coming. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "insight_inside.h"
+
+static uint64_t known_since_ms(const struct insight *insight, const struct finding *finding)
+{
+    for (size_t i = 0; i < FINDINGS_MAX; i++) {
+        const struct known_finding *known = &insight->known[i];
+
+        if (known->kind != NULL && strcmp(known->kind, finding->kind) == 0 &&
+            known->subject == finding->subject && known->other == finding->other)
+            return known->since_ms;
+    }
+    return 0;
+}
+
+void findings_add(struct findings *findings, const struct finding *head, const char *format, ...)
+{
+    char text[2 * FINDING_TEXT_BYTES];
+    struct finding *finding;
+    size_t at = findings->count;
+    va_list arguments;
+
+    while (at > 0 && findings->list[at - 1].severity < head->severity)
+        at--;
+    if (at == FINDINGS_MAX)
+        return;
+    findings->count += findings->count < FINDINGS_MAX;
+    finding = &findings->list[at];
+    memmove(finding + 1, finding, (findings->count - 1 - at) * sizeof(*finding));
+    *finding = *head;
+    if (finding->since_ms == 0)
+        finding->since_ms = known_since_ms(findings->insight, finding);
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    shown_copy(finding->text, sizeof(finding->text), text);
+}

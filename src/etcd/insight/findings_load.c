@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: MIT */
+/* findings_load.c -- the clients that load this member most, and the keys that fill the store, in sentences.
+ *
+ * A cluster may well have one busy client. So a large share alone gives a notice, and a warning needs more: ranges
+ * that are read again and again, or a rate that few programs mean.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "checksum.h"
+#include "insight_inside.h"
+#include "watch_lag.h"
+
+#define MINUTE (PERIODS - 1)
+#define LATELY 2u /* periods */
+#define NAMED_MAX 3u
+
+#define LARGE_READS_MIN 5u
+#define LARGE_READ_BYTES 100000u
+#define LARGE_READS_BYTES 4000000u
+#define BYTES_PER_SECOND_HIGH 1000000u
+#define CALLS_PER_SECOND_NOTABLE 100u
+#define CALLS_PER_SECOND_HIGH 1000u
+#define SLOW_READ_MS 10u
+
+#define KEY_WRITES_MIN 5u
+#define KEY_RISE_BYTES 2000u
+#define KEY_BYTES 1000000u
+#define PREFIX_BYTES 2000000u
+#define QUOTA_SOON_MS 3600000u
+#define WATCHER_REVISIONS 100u
+
+/* ---- clients ---- */
+
+struct heavy_search {
+    enum load_table table;
+    struct amounts total; /* lately */
+    uint64_t covered_ms;
+    bool is_cluster_slow; /* so the time of a call is not its client's fault */
+};
+
+static struct finding heavy_head(const struct findings *findings, const struct hitter *row,
+                                 bool is_grave)
+{
+    return (struct finding){
+        "heavy_client", "`decree top` shows all load. A client that polls should watch instead.",
+        is_grave ? SEVERITY_WARNING : SEVERITY_NOTICE,
+        findings->insight->services->backend->member_id,
+        .other = checksum(row->label, row->label_size, 0)};
+}
+
+static void name_client(const struct load_row *texts, char *text, size_t size)
+{
+    bool has_user = texts->user.text[0] != '\0', has_prefix = texts->prefix.text[0] != '\0';
+
+    (void)snprintf(text, size, "The client %s%s%s%s%s%s%s%s%s", texts->client.text,
+                   has_user ? " (user \"" : "", texts->user.text, has_user ? "\")" : "",
+                   texts->method[0] != '\0' ? " calls " : " calls", texts->method,
+                   has_prefix ? " on \"" : "", texts->prefix.text, has_prefix ? "\"" : "");
+}
+
+/* Returns true if it has added a finding. */
+static bool find_heavy(struct findings *findings, const struct heavy_search *search,
+                       const struct hitter *row)
+{
+    const struct hitters *table = &findings->insight->meter.tables[search->table];
+    struct amounts minute = hitters_sum(table, row, MINUTE),
+                   lately = hitters_sum(table, row, LATELY);
+    uint64_t bytes = lately.of[LOAD_RECEIVED] + lately.of[LOAD_SENT], calls = lately.of[LOAD_CALLS];
+    uint64_t all_bytes = search->total.of[LOAD_RECEIVED] + search->total.of[LOAD_SENT];
+    uint64_t rate = calls * 1000 / search->covered_ms,
+             byte_rate = bytes * 1000 / search->covered_ms;
+    uint64_t call_share = calls * 100 / (search->total.of[LOAD_CALLS] + !calls);
+    bool rereads = minute.of[LOAD_CALLS] >= LARGE_READS_MIN &&
+                   minute.of[LOAD_SENT] >= LARGE_READS_BYTES &&
+                   minute.of[LOAD_SENT] / minute.of[LOAD_CALLS] >= LARGE_READ_BYTES;
+    bool has_bytes = byte_rate >= BYTES_PER_SECOND_HIGH && bytes > all_bytes / 2;
+    bool has_calls = rate >= CALLS_PER_SECOND_NOTABLE && call_share >= 50;
+    bool has_time = !search->is_cluster_slow && calls >= LARGE_READS_MIN &&
+                    lately.of[LOAD_MS] >= calls * SLOW_READ_MS &&
+                    lately.of[LOAD_MS] > search->covered_ms / 4 &&
+                    lately.of[LOAD_MS] > search->total.of[LOAD_MS] / 2;
+    struct load_row texts;
+    struct finding head;
+    char who[4 * SHOWN_BYTES];
+    bool reads;
+
+    if (!rereads && !has_bytes && !has_calls && !has_time)
+        return false;
+    texts = load_meter_row(search->table, row);
+    reads = strncmp(texts.method, "KV/Range", strlen("KV/Range")) == 0;
+    if (!rereads && !has_bytes && !has_calls && !reads)
+        return false;
+    name_client(&texts, who, sizeof(who));
+    head = heavy_head(findings, row,
+                      (rereads && (reads || strcmp(texts.method, "KV/Txn") == 0)) ||
+                          (reads && (has_bytes || has_time)) ||
+                          (rate >= CALLS_PER_SECOND_HIGH && call_share >= 80));
+    if (rereads)
+        findings_add(findings, &head,
+                     "%s at %s again and again: %" PRIu64 " times within a minute, for %s in all.",
+                     who, findings->self.text, minute.of[LOAD_CALLS],
+                     shown_size(minute.of[LOAD_SENT]).text);
+    else
+        findings_add(findings, &head,
+                     "%s at %s %" PRIu64 " times a second, with %s a second and %s for each call. "
+                     "That is %" PRIu64 " %% of the member's calls, and %" PRIu64
+                     " %% of its bytes.",
+                     who, findings->self.text, rate, shown_size(byte_rate).text,
+                     shown_time(lately.of[LOAD_MS] * 1000 / (calls + !calls)).text, call_share,
+                     bytes * 100 / (all_bytes + !all_bytes));
+    return true;
+}
+
+/* A client that spreads its calls over many prefixes has no heavy flow, but a heavy connection. */
+static void find_heavy_clients(struct findings *findings)
+{
+    const struct load_meter *meter = &findings->insight->meter;
+    uint64_t covered_ms = load_meter_covered_ms(meter, LATELY);
+    struct heavy_search search = {.total = load_meter_total(meter, LATELY),
+                                  .covered_ms = covered_ms > 1000 ? covered_ms : 1000,
+                                  .is_cluster_slow = findings->count > 0};
+    static const enum load_table TABLES[] = {LOAD_FLOWS, LOAD_CONNECTIONS};
+    uint32_t named = 0;
+
+    for (size_t i = 0; i < 2 && named == 0; i++) {
+        const struct hitters *table = &meter->tables[TABLES[i]];
+
+        search.table = TABLES[i];
+        for (uint32_t at = 0; at < table->count && named < 2 * NAMED_MAX; at++)
+            named += find_heavy(findings, &search, &table->rows[at]);
+    }
+}
+
+static void find_slow_requests(struct findings *findings)
+{
+    const struct load_meter *meter = &findings->insight->meter;
+    const struct slow_request *worst = load_meter_slowest(meter, 0);
+    uint64_t count = 0;
+
+    for (uint32_t age = 0; age < PERIODS; age++)
+        count += meter->slow_in_period[age];
+    for (uint32_t age = 0; count > 0 && age < PERIODS; age++)
+        for (size_t i = 0; i < SLOWEST_PER_PERIOD; i++)
+            if (load_meter_slowest(meter, age)[i].ms > worst->ms)
+                worst = &load_meter_slowest(meter, age)[i];
+    if (count == 0 || worst->ms == 0)
+        return;
+    findings_add(findings,
+                 &(struct finding){"slow_requests", "`decree top --window 1m` lists the slowest.",
+                                   SEVERITY_NOTICE,
+                                   .subject = findings->insight->services->backend->member_id},
+                 "%s had %" PRIu64
+                 " slow request%s within a minute. The slowest, %s of %s, took %s.",
+                 findings->self.text, count, count > 1 ? "s" : "", worst->method, worst->client,
+                 shown_time(worst->ms * 1000).text);
+}
+
+static void find_lagging_watchers(struct findings *findings)
+{
+    struct watch_lag lags[WATCH_LAGS_MAX];
+    size_t count = watch_hub_lags(findings->insight->services->watch_hub, lags), at = 0;
+
+    while (at < count && !lags[at].is_blocked)
+        at++;
+    if (at == count || lags[at].revisions < WATCHER_REVISIONS)
+        return;
+    findings_add(findings,
+                 &(struct finding){
+                     "watcher_lags",
+                     "A compaction will cancel that watch. `decree top` lists others.",
+                     SEVERITY_WARNING, .subject = findings->insight->services->backend->member_id},
+                 "The client %s at %s reads its watch on \"%s\" too slowly: it is %" PRIu64
+                 " revisions behind.",
+                 grpc_call_peer(lags[at].call)->address, findings->self.text,
+                 shown_bytes(lags[at].key.data, lags[at].key.size).text, lags[at].revisions);
+}
+
+void findings_of_clients(struct findings *findings, bool with_watchers)
+{
+    find_heavy_clients(findings);
+    if (with_watchers)
+        find_lagging_watchers(findings);
+    find_slow_requests(findings);
+}
+
+/* ---- keys ---- */
+
+struct growth_search {
+    uint64_t free_bytes; /* of the quota */
+    uint64_t covered_ms;
+};
+
+/* Returns true if the quota would be reached soon. */
+static bool describe_pace(const struct growth_search *search, uint64_t bytes, char *text,
+                          size_t size)
+{
+    uint64_t minutes = search->free_bytes / bytes;
+    uint64_t ms = minutes > 24 * 60 ? UINT64_MAX
+                                    : search->free_bytes / (bytes / search->covered_ms + 1);
+
+    text[0] = '\0';
+    if (ms != UINT64_MAX && search->free_bytes > 0)
+        (void)snprintf(text, size,
+                       " At this pace, and without a compaction, the store is full in %.16s.",
+                       shown_time(ms * 1000).text);
+    return ms < QUOTA_SOON_MS;
+}
+
+/* Returns the bytes that it has named. */
+static uint64_t find_growing_key(struct findings *findings, const struct growth_search *search,
+                                 const struct hitter *row)
+{
+    struct amounts sum = hitters_sum(&findings->insight->growth.keys, row, MINUTE);
+    uint64_t risen = sum.of[GROWTH_RISEN], bytes = sum.of[GROWTH_BYTES];
+    bool grows = risen >= KEY_RISE_BYTES && sum.of[GROWTH_FALLEN] <= risen / 8;
+    struct finding head = {"key_grows",
+                           "`decree top` shows who writes it, and `decree du` how much it holds.",
+                           SEVERITY_NOTICE, .subject = checksum(row->label, row->label_size, 0)};
+    char pace[SHOWN_BYTES];
+
+    if (sum.of[GROWTH_WRITES] < KEY_WRITES_MIN || bytes == 0 || (!grows && bytes < KEY_BYTES))
+        return 0;
+    if (describe_pace(search, bytes, pace, sizeof(pace)) || grows)
+        head.severity = SEVERITY_WARNING;
+    findings_add(findings, &head,
+                 "The key \"%s\" %s %s. About %" PRIu64
+                 " writes have added %s of history within a minute.%s",
+                 shown_bytes(row->label, row->label_size).text,
+                 grows ? "grows: its value has reached" : "is rewritten often, with a value of",
+                 shown_size(row->mark - 1).text, sum.of[GROWTH_WRITES], shown_size(bytes).text,
+                 pace);
+    return bytes;
+}
+
+/* named_bytes: of single keys. A prefix that has little more is left out. */
+static bool find_growing_prefix(struct findings *findings, const struct growth_search *search,
+                                const struct hitter *row, uint64_t named_bytes)
+{
+    struct amounts sum = hitters_sum(&findings->insight->growth.prefixes, row, MINUTE);
+    struct finding head = {
+        "prefix_grows", "`decree top` shows who writes there, and `decree du` how much it holds.",
+        SEVERITY_NOTICE, .subject = checksum(row->label, row->label_size, 0)};
+    char pace[SHOWN_BYTES];
+
+    if (sum.of[GROWTH_BYTES] < PREFIX_BYTES + named_bytes)
+        return false;
+    if (describe_pace(search, sum.of[GROWTH_BYTES], pace, sizeof(pace)) &&
+        hitters_sum(&findings->insight->growth.prefixes, row, 1).of[GROWTH_BYTES] > 0)
+        head.severity = SEVERITY_WARNING;
+    findings_add(findings, &head,
+                 "The prefix \"%s\" grows: about %" PRIu64
+                 " writes have added %s within a minute.%s",
+                 shown_bytes(row->label, row->label_size).text, sum.of[GROWTH_WRITES],
+                 shown_size(sum.of[GROWTH_BYTES]).text, pace);
+    return true;
+}
+
+void findings_of_growth(struct findings *findings, const struct backend_status *status)
+{
+    const struct growth *growth = &findings->insight->growth;
+    uint64_t quota = status->storage_quota_bytes > 0 ? (uint64_t)status->storage_quota_bytes
+                                                     : UINT64_MAX;
+    const struct growth_search search = {
+        quota > status->storage_in_use_bytes ? quota - status->storage_in_use_bytes : 0,
+        load_meter_covered_ms(&findings->insight->meter, MINUTE)};
+    uint64_t named_bytes = 0;
+    uint32_t named = 0;
+
+    for (uint32_t i = 0; i < growth->keys.count && named < NAMED_MAX; i++) {
+        uint64_t bytes = find_growing_key(findings, &search, &growth->keys.rows[i]);
+
+        named += bytes > 0;
+        named_bytes += bytes;
+    }
+    for (uint32_t i = 0; i < growth->prefixes.count && named < 2 * NAMED_MAX; i++)
+        named += find_growing_prefix(findings, &search, &growth->prefixes.rows[i], named_bytes);
+}

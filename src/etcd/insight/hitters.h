@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: MIT */
+/* hitters.h -- sums of the last minute for the heaviest of any number of labels, in a table of fixed size.
+ *
+ * This is Space-Saving (Metwally, Agrawal and El Abbadi, 2005): a new label takes the row with the least weight, and
+ * inherits that weight. So a label with more than 1/64 of all weight always has a row. Sums are not inherited, and so
+ * are never too high. Weights shrink with each period, so that the past gives way.
+ */
+#ifndef DECREE_ETCD_HITTERS_H
+#define DECREE_ETCD_HITTERS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define HITTERS_ROWS 64u
+#define HITTER_LABEL_BYTES 184u
+#define PERIOD_MS 5000u
+#define PERIODS 13u /* the present one, and a minute before it */
+#define AMOUNTS 4u
+
+struct amounts { /* the owner gives them their meanings */
+    uint64_t of[AMOUNTS];
+};
+
+struct hitter {
+    struct amounts periods[PERIODS];
+    uint64_t mark; /* the owner's; 0 in a new row */
+    size_t label_size;
+    uint8_t label[HITTER_LABEL_BYTES];
+};
+
+struct hitters { /* all zero at first */
+    uint32_t count, period;
+    uint64_t hashes[HITTERS_ROWS], weights[HITTERS_ROWS];
+    struct hitter rows[HITTERS_ROWS];
+};
+
+static inline void amounts_add(struct amounts *sum, const struct amounts *more)
+{
+    for (size_t i = 0; i < AMOUNTS; i++)
+        sum->of[i] += more->of[i];
+}
+
+/* Returns the label's row, which is valid until the next call. A longer label is cut. */
+struct hitter *hitters_add(struct hitters *hitters, const void *label, size_t size, uint64_t weight,
+                           const struct amounts *amounts);
+
+/* Begins the next period, and drops the rows that have nothing left. */
+void hitters_advance(struct hitters *hitters);
+
+/* The sum of the present period and so many before it. */
+struct amounts hitters_sum(const struct hitters *hitters, const struct hitter *row,
+                           uint32_t periods);
+
+#endif

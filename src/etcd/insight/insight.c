@@ -1,0 +1,367 @@
+/* SPDX-License-Identifier: MIT */
+/* insight.c -- see insight.h.
+ *
+ * An idle member writes nothing. So figures are stored only along with an event or with writes of the journal, and
+ * the chronicle does not record the end of a load.
+ */
+#include "insight.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "grpc_counters.h"
+#include "grpc_meter.h"
+#include "insight_inside.h"
+#include "rights.h"
+
+#define TICK_MS 200u
+#define JUDGE_MS 1000u
+#define FORGET_MS 30000u /* a finding that pauses for less is still the same */
+#define RECORD_MS 10000u /* between two findings of one kind in the log */
+#define STARTS_MS 600000u
+
+static void insight_record(struct insight *insight, const struct chronicle_news *news)
+{
+    uint64_t at_ms = etcd_wall_ms(insight->services->ports);
+
+    chronicle_add(insight_lock(insight), at_ms, news);
+    insight_unlock(insight);
+}
+
+/* ---- links, disk and leaders ---- */
+
+static void insight_on_change(void *context, enum vitals_change change, uint32_t seat, uint64_t ms)
+{
+    static const struct {
+        const char *kind, *words;
+        bool is_bad, has_time;
+    } ROWS[] = {
+        [VITALS_PEER_LOST] = {"peer_lost", "does not answer", true, false},
+        [VITALS_PEER_BACK] = {"peer_back", "answers again, after ", false, true},
+        [VITALS_QUORUM_LOST] = {"quorum_lost", "has no quorum", true, false},
+        [VITALS_QUORUM_BACK] = {"quorum_back", "has a quorum again, after ", false, true},
+        [VITALS_DISK_RECOVERED] = {"disk_recovered", "has a quick disk again, after ", false, true},
+        [VITALS_STALLED] = {"stalled", "has stalled for ", true, true},
+    };
+    struct insight *insight = context;
+    struct backend *backend = insight->services->backend;
+    const struct roster_member *peer = seat == 0 ? NULL
+                                                 : roster_find(backend->ops->roster(backend),
+                                                               insight->vitals.peers[seat].id);
+    struct shown name = insight_member_name(
+        backend, peer != NULL ? peer->public_id : backend->member_id, AUDIENCE_ROOT);
+    char text[CHRONICLE_TEXT_BYTES];
+
+    (void)snprintf(text, sizeof(text), "%s %s%.16s.", name.text, ROWS[change].words,
+                   ROWS[change].has_time ? shown_time(ms * 1000).text : "");
+    insight_record(insight,
+                   &(struct chronicle_news){ROWS[change].is_bad ? DECREE_LOG_WARN : DECREE_LOG_INFO,
+                                            ROWS[change].kind, name.text, text});
+}
+
+static void read_vitals(struct insight *insight, const struct backend_status *status)
+{
+    struct backend *backend = insight->services->backend;
+    const struct roster *roster = backend->ops->roster(backend);
+    struct quorum_view quorum = insight_quorum(backend);
+    struct vitals_reading reading = {.now_ms = tasks_now_ms(insight->services->tasks),
+                                     .has_leader = status->leader_id != 0,
+                                     .has_quorum = quorum.running >= quorum.needed};
+
+    if (roster == NULL || !insight->port.read_node(backend, &reading.node))
+        return;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+
+        if (member->public_id == backend->member_id ||
+            (member->flags & (ROSTER_REMOVED | ROSTER_REPLACED)) != 0)
+            continue;
+        reading.peers[roster_seat(member->id)] = member->id;
+        if (backend->ops->progress(backend, member->id).heard)
+            reading.heard |= roster_seat_bit(member->id);
+    }
+    memcpy(reading.link_breaks, insight_lock(insight)->link_breaks, sizeof(reading.link_breaks));
+    insight_unlock(insight);
+    vitals_take(&insight->vitals, &reading);
+}
+
+/* ---- figures ---- */
+
+/* The counters since the start, at the places of their figures. */
+static struct figures read_sums(const struct insight *insight)
+{
+    const struct grpc_method_counters *method;
+    struct figures sums = {{[FIGURE_SLOW_REQUESTS] = insight->meter.slow_count,
+                            [FIGURE_SYNCS] = insight->vitals.last.syncs,
+                            [FIGURE_SYNC_US] = insight->vitals.last.sync_ns / 1000}};
+
+    for (size_t i = 0; (method = grpc_method_counters(insight->calls, i)) != NULL; i++) {
+        if (method_table[i].metric != METHOD_READS && method_table[i].metric != METHOD_WRITES)
+            continue;
+        sums.of[method_table[i].metric == METHOD_READS ? FIGURE_READS : FIGURE_WRITES] +=
+            method->started;
+        sums.of[FIGURE_FAILURES] += method->handled[GRPC_CANCELLED] +
+                                    method->handled[GRPC_DEADLINE_EXCEEDED] +
+                                    method->handled[GRPC_UNAVAILABLE];
+    }
+    grpc_message_bytes(insight->calls, &sums.of[FIGURE_RECEIVED_BYTES],
+                       &sums.of[FIGURE_SENT_BYTES]);
+    return sums;
+}
+
+static void end_figures(struct insight *insight, const struct backend_status *status,
+                        uint64_t now_ms)
+{
+    struct backend *backend = insight->services->backend;
+    struct figures sums = read_sums(insight), *figures = &insight->figures;
+    struct kv_stats stats;
+
+    kv_stats(backend->ops->kv(backend), &stats);
+    for (size_t i = 0; i < FIGURES; i++)
+        figures->of[i] += sums.of[i] - insight->sums.of[i];
+    figures->of[FIGURE_SYNC_US] /= figures->of[FIGURE_SYNCS] + (figures->of[FIGURE_SYNCS] == 0);
+    figures->of[FIGURE_ENDED_AT_MS] = insight_wall_ms(insight, now_ms);
+    figures->of[FIGURE_MS] = now_ms - insight->figures_ms;
+    figures->of[FIGURE_STORE_BYTES] = status->storage_in_use_bytes;
+    figures->of[FIGURE_KEYS] = stats.keys;
+    chronicle_add_figures(insight_lock(insight), figures);
+    insight_unlock(insight);
+    *figures = (struct figures){{0}};
+    insight->sums = sums;
+    insight->figures_ms = now_ms;
+}
+
+static void gather_figures(struct insight *insight, const struct backend_status *status,
+                           uint64_t passed_ms)
+{
+    uint64_t *of = insight->figures.of, now_ms = insight->meter.now_ms, lost = 0;
+
+    for (size_t i = 0; i < ROSTER_SEATS; i++) {
+        const struct peer_vitals *peer = &insight->vitals.peers[i];
+
+        lost += peer->id != 0 && !peer->is_heard;
+        if (peer->round_trip_us > of[FIGURE_ROUND_TRIP_US])
+            of[FIGURE_ROUND_TRIP_US] = peer->round_trip_us;
+    }
+    of[FIGURE_PEERS_LOST] = lost > of[FIGURE_PEERS_LOST] ? lost : of[FIGURE_PEERS_LOST];
+    of[FIGURE_LEADERLESS_MS] += status->leader_id == 0 ? passed_ms : 0;
+    if (now_ms - insight->figures_ms >= FIGURES_MS)
+        end_figures(insight, status, now_ms);
+    if (status->applied != insight->applied) {
+        struct chronicle *chronicle = insight_lock(insight);
+
+        chronicle->is_due = chronicle->changed_pages != 0;
+        insight_unlock(insight);
+    }
+    insight->applied = status->applied;
+}
+
+/* ---- findings that begin ---- */
+
+/* The others have events of their own, or repeat what the chronicle has. */
+static bool is_recorded(const struct insight *insight, const struct finding *finding)
+{
+    static const char *const KINDS[] = {"heavy_client", "key_grows",  "prefix_grows", "quota_near",
+                                        "disk_slow",    "disk_stuck", "link_flaps",   "no_leader"};
+
+    if (strcmp(finding->kind, "alarm") == 0)
+        return finding->subject != ALARM_NOSPACE || insight->growth.has_scanned;
+    for (size_t i = 0; i < sizeof(KINDS) / sizeof(KINDS[0]); i++)
+        if (strcmp(finding->kind, KINDS[i]) == 0)
+            return finding->severity >= SEVERITY_WARNING;
+    return false;
+}
+
+/* NULL: there is no room. */
+static struct known_finding *know_finding(struct insight *insight, const struct finding *finding,
+                                          uint64_t now_ms)
+{
+    struct known_finding *room = NULL;
+
+    for (size_t i = 0; i < FINDINGS_MAX; i++) {
+        struct known_finding *known = &insight->known[i];
+
+        if (known->kind == NULL)
+            room = known;
+        else if (strcmp(known->kind, finding->kind) == 0 && known->subject == finding->subject &&
+                 known->other == finding->other)
+            return known;
+    }
+    if (room != NULL)
+        *room = (struct known_finding){finding->kind, finding->subject, finding->other,
+                                       .since_ms = now_ms};
+    return room;
+}
+
+/* Clients can make findings, so these must not fill the log. */
+static bool may_record(const struct insight *insight, const char *kind, uint64_t now_ms)
+{
+    for (size_t i = 0; i < FINDINGS_MAX; i++) {
+        const struct known_finding *known = &insight->known[i];
+
+        if (known->kind != NULL && known->recorded_ms != 0 &&
+            now_ms - known->recorded_ms < RECORD_MS && strcmp(known->kind, kind) == 0)
+            return false;
+    }
+    return true;
+}
+
+static void record_finding(struct insight *insight, const struct finding *finding)
+{
+    enum decree_log_level level = finding->severity == SEVERITY_CRITICAL ? DECREE_LOG_ERROR
+                                                                         : DECREE_LOG_WARN;
+    char subject[FINDING_KEY_BYTES], text[FINDING_TEXT_BYTES];
+
+    (void)snprintf(subject, sizeof(subject), "%" PRIx64 "-%" PRIx64, finding->subject,
+                   finding->other);
+    insight_record(insight, &(struct chronicle_news){level, finding->kind, subject, finding->text});
+    memcpy(text, finding->text, sizeof(text));
+    for (char *quote = text; (quote = strchr(quote, '"')) != NULL;)
+        *quote = '\''; /* a double quote could end the value */
+    logger_write(insight->logger, level, finding->kind, "reason=\"%s\" hint=\"%s\"", text,
+                 finding->advice);
+}
+
+static void follow_findings(struct insight *insight, uint64_t now_ms)
+{
+    for (size_t i = 0; i < FINDINGS_MAX; i++) {
+        struct known_finding *known = &insight->known[i];
+
+        if (known->kind != NULL && (now_ms - known->seen_ms > FORGET_MS ||
+                                    (!insight->has_alarm && strcmp(known->kind, "alarm") == 0)))
+            known->kind = NULL;
+    }
+    findings_judge(insight, AUDIENCE_ROOT, false);
+    for (size_t i = 0; i < insight->findings.count; i++) {
+        const struct finding *finding = &insight->findings.list[i];
+        struct known_finding *known = know_finding(insight, finding, now_ms);
+
+        if (known == NULL)
+            continue;
+        known->seen_ms = now_ms;
+        if (known->recorded_ms == 0 && is_recorded(insight, finding) &&
+            may_record(insight, finding->kind, now_ms)) {
+            known->recorded_ms = now_ms;
+            record_finding(insight, finding);
+        }
+    }
+}
+
+/* Returns true if that has changed. */
+static bool follow_alarms(struct insight *insight)
+{
+    struct backend *backend = insight->services->backend;
+    bool had_alarm = insight->has_alarm;
+    size_t count;
+
+    (void)kv_alarms(backend->ops->kv(backend), &count);
+    insight->has_alarm = count > 0;
+    if (had_alarm && count == 0)
+        insight_record(insight, &(struct chronicle_news){DECREE_LOG_INFO, "alarm_disarmed", "",
+                                                         "The alarms are disarmed."});
+    return had_alarm != insight->has_alarm;
+}
+
+/* ---- ticks ---- */
+
+static uint32_t count_recent_starts(const struct insight *insight)
+{
+    const struct chronicle *chronicle = insight_lock(insight);
+    uint64_t now_ms = etcd_wall_ms(insight->services->ports);
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < CHRONICLE_PLACES; i++) {
+        const struct chronicle_event *event = &chronicle->events[i];
+
+        if (event->number != 0 && strcmp(event->kind, "started") == 0 &&
+            now_ms - event->last_at_ms < STARTS_MS) /* folded ones are five minutes apart at most */
+            count += now_ms - event->first_at_ms < STARTS_MS || event->count < 3 ? event->count : 3;
+    }
+    insight_unlock(insight);
+    return count;
+}
+
+void insight_take_reading(struct insight *insight)
+{
+    struct backend *backend = insight->services->backend;
+    uint64_t now_ms = tasks_now_ms(insight->services->tasks);
+    uint64_t passed_ms = now_ms - insight->meter.now_ms;
+    struct backend_status status;
+
+    if (insight->recent_starts == 0 && insight->judged_ms == 0)
+        insight->recent_starts = count_recent_starts(insight);
+    backend->ops->status(backend, &status);
+    load_meter_tick(&insight->meter, now_ms);
+    growth_tick(&insight->growth, insight_has_alarm(backend, ALARM_NOSPACE));
+    read_vitals(insight, &status);
+    gather_figures(insight, &status, passed_ms);
+    if (follow_alarms(insight) || now_ms - insight->judged_ms >= JUDGE_MS ||
+        (insight->has_alarm && now_ms - insight->judged_ms >= TICK_MS)) {
+        insight->judged_ms = now_ms;
+        follow_findings(insight, now_ms);
+    }
+}
+
+static void insight_on_tick(struct task *task)
+{
+    struct insight *insight = list_owner(task, struct insight, tick);
+
+    tasks_add_in(insight->services->tasks, task, TICK_MS);
+    insight_take_reading(insight);
+}
+
+/* ---- opening ---- */
+
+/* Clients compare the text of NOSPACE, so the prefix travels beside it. Not every user may know that. */
+static bool insight_hint(const struct grpc_call *call, const char *text,
+                         char ret_hint[GRPC_HINT_BYTES])
+{
+    _Static_assert(GROWTH_TEXT_BYTES <= GRPC_HINT_BYTES, "a hint has room for the sentence");
+    return strcmp(text, etcd_error_text(ETCD_NO_SPACE)) == 0 && rights_on_root(call) == ETCD_OK &&
+           growth_name_culprit(&call_services(call)->insight->growth, ret_hint);
+}
+
+struct insight *insight_new(const struct services *services, struct grpc_server *calls,
+                            const struct insight_port *port, const struct logger *logger)
+{
+    struct insight *insight = calloc(1, sizeof(*insight));
+    uint64_t now_ms = tasks_now_ms(services->tasks);
+
+    if (insight != NULL && port->lock == NULL)
+        insight->own_chronicle = calloc(1, sizeof(*insight->own_chronicle));
+    if (insight == NULL || (port->lock == NULL && insight->own_chronicle == NULL)) {
+        free(insight);
+        return NULL;
+    }
+    insight->services = services;
+    insight->calls = calls;
+    insight->port = *port;
+    insight->logger = logger;
+    insight->started_ms = insight->figures_ms = now_ms;
+    insight->vitals.on_change = insight_on_change;
+    insight->vitals.context = insight;
+    vitals_init(&insight->vitals, services->settings->heartbeat_ms,
+                services->settings->election_ms);
+    load_meter_init(&insight->meter, services->settings, logger, now_ms);
+    growth_init(&insight->growth, services->backend, services->tasks,
+                services->settings->quota_bytes);
+    grpc_set_meter(calls, &(struct grpc_meter){&insight->meter, load_meter_count, insight_hint});
+    task_init(&insight->tick, insight_on_tick, NULL);
+    tasks_add(services->tasks, &insight->tick);
+    return insight;
+}
+
+void insight_free(struct insight *insight)
+{
+    if (insight == NULL)
+        return;
+    assert(insight->scans == 0 && !task_is_queued(&insight->tick));
+    growth_release(&insight->growth);
+    free(insight->own_chronicle);
+    free(insight);
+}
+
+uint64_t insight_slow_requests(const struct insight *insight)
+{
+    return insight->meter.slow_count;
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: MIT */
+/* insight_inside.h -- what the files of the service decree.v1.Insight share.
+ *
+ *     insight_service.c    the calls
+ *     insight.c            takes readings, keeps figures, and records what begins
+ *     findings.c           puts what is wrong into sentences: the cluster and this member
+ *     findings_load.c      ... clients and keys
+ *     findings_list.c      the list of findings
+ *     load_meter.h   growth.h   vitals.h   chronicle.h
+ *
+ * Each file calls only those below it.
+ */
+#ifndef DECREE_ETCD_INSIGHT_INSIDE_H
+#define DECREE_ETCD_INSIGHT_INSIDE_H
+
+#include "chronicle.h"
+#include "growth.h"
+#include "load_meter.h"
+#include "services.h"
+#include "vitals.h"
+
+#define FINDINGS_MAX 48u
+#define FINDING_KEY_BYTES 56u
+#define FINDING_TEXT_BYTES 768u
+
+enum audience { AUDIENCE_STRANGER = 1, AUDIENCE_USER, AUDIENCE_ROOT };
+enum severity { SEVERITY_NOTICE = 1, SEVERITY_WARNING, SEVERITY_CRITICAL };
+
+struct finding {
+    const char *kind, *advice; /* static */
+    enum severity severity;
+    uint64_t subject, other; /* with the kind, they tell findings apart */
+    uint64_t since_ms;       /* by the clock of the tasks; 0: unknown */
+    char text[FINDING_TEXT_BYTES];
+};
+
+struct findings {
+    const struct insight *insight;
+    enum audience audience;
+    struct shown self; /* the name of this member */
+    size_t count;
+    struct finding list[FINDINGS_MAX];
+};
+
+struct known_finding { /* one that was found lately */
+    const char *kind;
+    uint64_t subject, other;
+    uint64_t since_ms, seen_ms;
+    uint64_t recorded_ms; /* 0: it is not in the chronicle */
+};
+
+struct quorum_view {
+    uint32_t voters, running, needed;
+};
+
+struct insight {
+    const struct services *services;
+    struct grpc_server *calls;
+    struct insight_port port;
+    struct chronicle *own_chronicle; /* NULL: the port has one */
+    const struct logger *logger;
+    struct task tick;
+    uint64_t started_ms, judged_ms;
+    uint32_t recent_starts; /* within ten minutes before this one, and this one */
+    uint32_t scans;         /* calls of Usage that run */
+    bool has_alarm;
+    uint64_t applied;             /* at the last tick */
+    uint64_t figures_ms;          /* when the present figures began */
+    struct figures figures, sums; /* those that are gathered tick by tick; counters at that time */
+    struct known_finding known[FINDINGS_MAX];
+    struct findings findings; /* of the last judgement */
+    struct vitals vitals;
+    struct growth growth;
+    struct load_meter meter;
+};
+
+static inline struct chronicle *insight_lock(const struct insight *insight)
+{
+    return insight->port.lock != NULL ? insight->port.lock(insight->port.context)
+                                      : insight->own_chronicle;
+}
+
+static inline void insight_unlock(const struct insight *insight)
+{
+    if (insight->port.unlock != NULL)
+        insight->port.unlock(insight->port.context);
+}
+
+/* From the clock of the tasks to milliseconds since 1970. 0 stays 0. */
+static inline uint64_t insight_wall_ms(const struct insight *insight, uint64_t ms)
+{
+    return ms == 0 ? 0
+                   : etcd_wall_ms(insight->services->ports) -
+                         (tasks_now_ms(insight->services->tasks) - ms);
+}
+
+/* ---- insight.c ---- */
+
+/* Brings all up to the present, as each tick does. */
+void insight_take_reading(struct insight *insight);
+
+/* ---- findings.c ---- */
+
+/* Fills insight->findings, the gravest first. Watchers cost a walk over all streams. */
+void findings_judge(struct insight *insight, enum audience audience, bool with_watchers);
+
+struct quorum_view insight_quorum(struct backend *backend);
+void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size);
+bool insight_has_alarm(struct backend *backend, enum alarm_type type);
+struct shown insight_member_name(struct backend *backend, uint64_t member_id,
+                                 enum audience audience);
+
+/* ---- findings_load.c ---- */
+
+void findings_of_clients(struct findings *findings, bool with_watchers);
+void findings_of_growth(struct findings *findings, const struct backend_status *status);
+
+/* ---- findings_list.c ---- */
+
+/* head has all but the text. If the list is full, the mildest finding is dropped. */
+__attribute__((format(printf, 3, 4))) void findings_add(struct findings *findings,
+                                                        const struct finding *head,
+                                                        const char *format, ...);
+
+#endif

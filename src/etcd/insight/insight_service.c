@@ -1,0 +1,456 @@
+/* SPDX-License-Identifier: MIT */
+/* insight_service.c -- the calls of decree.v1.Insight, but for Login. Answers are written field by field, with the
+ * numbers of insight.proto. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include <decree/version.h>
+
+#include "insight.pb-c.h"
+#include "insight_inside.h"
+#include "kept_call.h"
+#include "kv_messages.h"
+#include "publisher.h"
+#include "rights.h"
+#include "watch_lag.h"
+
+#define LOAD_SECONDS_DEFAULT 10u
+#define FIGURES_KEPT_MS 3600000u
+#define SCANS_MAX 8u
+#define DEPTH_DEFAULT 3u
+#define LIMIT_DEFAULT 30u
+#define PREFIX_BYTES_MAX 65536u
+
+static void bytes_write(struct byte_buffer *out, uint32_t field, const void *data, size_t size)
+{
+    size_t begun;
+
+    if (size == 0)
+        return;
+    begun = message_begin(out, field);
+    byte_buffer_append(out, data, size);
+    message_end(out, begun);
+}
+
+static void text_write(struct byte_buffer *out, uint32_t field, const char *text)
+{
+    bytes_write(out, field, text, strlen(text));
+}
+
+/* Returns the request. NULL: the call is answered. */
+static const void *insight_request(struct grpc_call *call,
+                                   const ProtobufCMessageDescriptor *descriptor,
+                                   const uint8_t *message, size_t size)
+{
+    if (call_services(call)->insight != NULL)
+        return grpc_decode(call, descriptor, message, size);
+    grpc_fail(call, GRPC_UNIMPLEMENTED, "decree: this member does not have the service Insight");
+    return NULL;
+}
+
+/* A member that rebuilds its store passes through states in which authentication was still off. */
+static enum audience audience_of(const struct grpc_call *call)
+{
+    if (!kv_auth_is_enabled(call_kv(call)))
+        return rights_barrier_is_rebuilding(call_backend(call)) ? AUDIENCE_USER : AUDIENCE_ROOT;
+    if (rights_on_root(call) == ETCD_OK)
+        return AUDIENCE_ROOT;
+    return rights_on_user(call) == ETCD_OK ? AUDIENCE_USER : AUDIENCE_STRANGER;
+}
+
+static uint64_t quota_of(const struct backend_status *status)
+{
+    return status->storage_quota_bytes > 0 ? (uint64_t)status->storage_quota_bytes : 0;
+}
+
+/* ---- Diagnose ---- */
+
+static void quorum_write(struct byte_buffer *out, struct quorum_view quorum, const char *self)
+{
+    size_t begun = message_begin(out, 8);
+    char text[2 * SHOWN_BYTES];
+
+    quorum_describe(quorum, self, text, sizeof(text));
+    number_write(out, 1, quorum.voters);
+    number_write(out, 2, quorum.running);
+    number_write(out, 3, quorum.needed);
+    number_write(out, 4, quorum.running > quorum.needed ? quorum.running - quorum.needed : 0);
+    text_write(out, 5, text);
+    message_end(out, begun);
+}
+
+static void member_view_write(struct byte_buffer *out, const struct insight *insight,
+                              const struct roster_member *member, enum audience audience)
+{
+    struct backend *backend = insight->services->backend;
+    const struct kv_member *published = publisher_find(backend->ops->kv(backend),
+                                                       member->public_id);
+    const struct peer_vitals *peer = &insight->vitals.peers[roster_seat(member->id)];
+    size_t begun = message_begin(out, 9);
+
+    number_write(out, 1, member->public_id);
+    text_write(out, 2, insight_member_name(backend, member->public_id, audience).text);
+    for (size_t i = 0;
+         audience != AUDIENCE_STRANGER && published != NULL && i < published->url_count; i++)
+        bytes_write(out, 3, published->urls[i].data, published->urls[i].size);
+    number_write(out, 4, (member->flags & ROSTER_VOTER) != 0);
+    number_write(out, 5, backend->ops->progress(backend, member->id).heard);
+    number_write(out, 6,
+                 insight_wall_ms(insight, peer->id != 0 ? peer->since_ms : insight->started_ms));
+    number_write(out, 7, peer->round_trip_us);
+    message_end(out, begun);
+}
+
+static void finding_write(struct byte_buffer *out, const struct insight *insight,
+                          const struct finding *finding)
+{
+    static const char *const SEVERITIES[] = {[SEVERITY_NOTICE] = "notice",
+                                             [SEVERITY_WARNING] = "warning",
+                                             [SEVERITY_CRITICAL] = "critical"};
+    size_t begun = message_begin(out, 10);
+    char key[FINDING_KEY_BYTES];
+
+    (void)snprintf(key, sizeof(key), "%.16s-%" PRIx64 "-%" PRIx64, finding->kind, finding->subject,
+                   finding->other);
+    text_write(out, 1, finding->kind);
+    text_write(out, 2, key);
+    text_write(out, 3, SEVERITIES[finding->severity]);
+    text_write(out, 4, finding->text);
+    text_write(out, 5, finding->advice);
+    number_write(out, 6, insight_wall_ms(insight, finding->since_ms));
+    message_end(out, begun);
+}
+
+static void diagnosis_reply(struct grpc_call *call)
+{
+    static const char *const AUDIENCES[] = {
+        [AUDIENCE_STRANGER] = "stranger", [AUDIENCE_USER] = "user", [AUDIENCE_ROOT] = "root"};
+    struct insight *insight = call_services(call)->insight;
+    struct backend *backend = call_backend(call);
+    const struct roster *roster = backend->ops->roster(backend);
+    struct byte_buffer *out = grpc_reply_begin(call);
+    enum audience audience = audience_of(call);
+    struct backend_status status;
+
+    insight_take_reading(insight);
+    findings_judge(insight, audience, true);
+    backend->ops->status(backend, &status);
+    number_write(out, 1, backend->member_id);
+    number_write(out, 2, backend->cluster_id);
+    number_write(out, 3, status.leader_id);
+    text_write(out, 4, AUDIENCES[audience]);
+    text_write(out, 5, DECREE_VERSION_STRING);
+    number_write(out, 6, etcd_wall_ms(insight->services->ports));
+    number_write(out, 7, insight_wall_ms(insight, insight->started_ms));
+    quorum_write(out, insight_quorum(backend), insight->findings.self.text);
+    for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
+        if ((roster->members[i].flags & (ROSTER_REMOVED | ROSTER_REPLACED)) == 0)
+            member_view_write(out, insight, &roster->members[i], audience);
+    for (size_t i = 0; i < insight->findings.count; i++)
+        finding_write(out, insight, &insight->findings.list[i]);
+    number_write(out, 11, vitals_disk(&insight->vitals).mean_us);
+    number_write(out, 12, vitals_disk(&insight->vitals).syncs);
+    number_write(out, 13, status.storage_in_use_bytes);
+    number_write(out, 14, quota_of(&status));
+    number_write(out, 15, (uint64_t)kv_revision(call_kv(call)));
+    grpc_reply_end(call);
+}
+
+int insight_diagnose_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    if (insight_request(call, &decree__v1__diagnose_request__descriptor, message, size) != NULL)
+        diagnosis_reply(call);
+    return 0;
+}
+
+/* ---- Load ---- */
+
+static void load_rows_write(struct byte_buffer *out, const struct load_meter *meter,
+                            enum load_table which, uint32_t periods)
+{
+    const struct hitters *table = &meter->tables[which];
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        struct amounts sum = hitters_sum(table, &table->rows[i], periods);
+        struct load_row texts;
+        size_t begun;
+
+        if (sum.of[LOAD_CALLS] + sum.of[LOAD_SENT] == 0)
+            continue;
+        texts = load_meter_row(which, &table->rows[i]);
+        begun = message_begin(out, 2 + (uint32_t)which);
+        text_write(out, 1, texts.client.text);
+        text_write(out, 2, texts.user.text);
+        text_write(out, 3, texts.method);
+        text_write(out, 4, texts.prefix.text);
+        for (uint32_t amount = 0; amount < AMOUNTS; amount++)
+            number_write(out, 5 + amount, sum.of[amount]);
+        message_end(out, begun);
+    }
+}
+
+static void slow_request_write(struct byte_buffer *out, const struct insight *insight,
+                               const struct slow_request *request)
+{
+    size_t begun = message_begin(out, 9);
+
+    text_write(out, 1, request->client);
+    text_write(out, 2, shown_bytes(request->user, request->user_size).text);
+    text_write(out, 3, request->method);
+    text_write(out, 4, shown_bytes(request->key, request->key_size).text);
+    text_write(out, 5, shown_bytes(request->range_end, request->range_end_size).text);
+    number_write(out, 6, request->received_bytes);
+    number_write(out, 7, request->sent_bytes);
+    number_write(out, 8, request->ms);
+    number_write(out, 9, insight_wall_ms(insight, request->ended_ms));
+    text_write(out, 10, grpc_status_name(request->status));
+    message_end(out, begun);
+}
+
+static void watchers_write(struct byte_buffer *out, const struct watch_hub *hub)
+{
+    struct watch_lag lags[WATCH_LAGS_MAX];
+    size_t count = watch_hub_lags(hub, lags);
+    struct watch_stats stats;
+
+    for (size_t i = 0; i < count; i++) {
+        size_t begun = message_begin(out, 10);
+
+        text_write(out, 1, grpc_call_peer(lags[i].call)->address);
+        text_write(out, 2, load_user_of(lags[i].call).text);
+        text_write(out, 3, shown_bytes(lags[i].key.data, lags[i].key.size).text);
+        text_write(out, 4, shown_bytes(lags[i].range_end.data, lags[i].range_end.size).text);
+        number_write(out, 5, lags[i].revisions);
+        number_write(out, 6, lags[i].is_blocked);
+        message_end(out, begun);
+    }
+    watch_hub_stats(hub, &stats);
+    number_write(out, 11, stats.watchers);
+}
+
+int insight_load_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Decree__V1__LoadRequest *request = insight_request(
+        call, &decree__v1__load_request__descriptor, message, size);
+    struct insight *insight = call_services(call)->insight;
+    struct byte_buffer *out;
+    uint32_t periods;
+
+    if (request == NULL)
+        return 0;
+    if (request->seconds > 60) {
+        grpc_fail(call, GRPC_INVALID_ARGUMENT, "decree: a member keeps its load for 60 seconds");
+        return 0;
+    }
+    periods = ((request->seconds > 0 ? request->seconds : LOAD_SECONDS_DEFAULT) * 1000 + PERIOD_MS -
+               1) /
+              PERIOD_MS;
+    insight_take_reading(insight);
+    out = grpc_reply_begin(call);
+    number_write(out, 1, load_meter_covered_ms(&insight->meter, periods));
+    for (enum load_table table = LOAD_TOTAL; table < LOAD_TABLES; table++)
+        load_rows_write(out, &insight->meter, table, periods);
+    for (uint32_t age = 0; age <= periods; age++)
+        for (size_t i = 0; i < SLOWEST_PER_PERIOD; i++)
+            if (load_meter_slowest(&insight->meter, age)[i].ms > 0)
+                slow_request_write(out, insight, &load_meter_slowest(&insight->meter, age)[i]);
+    watchers_write(out, call_services(call)->watch_hub);
+    grpc_reply_end(call);
+    return 0;
+}
+
+/* ---- Events ---- */
+
+static bool event_names_keys(const struct chronicle_event *event)
+{
+    return strcmp(event->kind, "heavy_client") == 0 || strstr(event->kind, "_grows") != NULL ||
+           strcmp(event->kind, "quota_near") == 0 || strcmp(event->kind, "alarm") == 0;
+}
+
+static void events_write(struct byte_buffer *out, const struct chronicle *chronicle,
+                         uint64_t since_ms, enum audience audience)
+{
+    const struct chronicle_event *events[CHRONICLE_PLACES];
+    size_t count = chronicle_list(chronicle, events);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct chronicle_event *event = events[i];
+        size_t begun;
+
+        if (event->last_at_ms < since_ms || (audience != AUDIENCE_ROOT && event_names_keys(event)))
+            continue;
+        begun = message_begin(out, 1);
+        number_write(out, 1, event->last_at_ms);
+        number_write(out, 2, event->first_at_ms);
+        number_write(out, 3, event->count);
+        text_write(out, 4,
+                   event->level == DECREE_LOG_ERROR  ? "error"
+                   : event->level == DECREE_LOG_WARN ? "warn"
+                                                     : "info");
+        text_write(out, 5, event->kind);
+        text_write(out, 6, event->subject);
+        text_write(out, 7, event->text);
+        message_end(out, begun);
+    }
+}
+
+static void figures_write(struct byte_buffer *out, const struct chronicle *chronicle,
+                          uint64_t since_ms, uint64_t now_ms)
+{
+    for (uint32_t i = 0; i < CHRONICLE_PLACES; i++) {
+        const uint64_t *of =
+            chronicle->figures[(chronicle->next_figures + i) % CHRONICLE_PLACES].of;
+        size_t begun;
+
+        if (of[FIGURE_ENDED_AT_MS] < since_ms || now_ms - of[FIGURE_ENDED_AT_MS] > FIGURES_KEPT_MS)
+            continue;
+        begun = message_begin(out, 2);
+        for (uint32_t figure = 0; figure < FIGURES; figure++)
+            number_write(out, 1 + figure, of[figure]);
+        message_end(out, begun);
+    }
+}
+
+int insight_events_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Decree__V1__EventsRequest *request = insight_request(
+        call, &decree__v1__events_request__descriptor, message, size);
+    struct insight *insight = call_services(call)->insight;
+    const struct chronicle *chronicle;
+    struct byte_buffer *out;
+    enum audience audience;
+
+    if (request == NULL)
+        return 0;
+    audience = audience_of(call);
+    insight_take_reading(insight);
+    out = grpc_reply_begin(call);
+    chronicle = insight_lock(insight);
+    events_write(out, chronicle, request->since_at_ms, audience);
+    if (request->figures)
+        figures_write(out, chronicle, request->since_at_ms, etcd_wall_ms(insight->services->ports));
+    insight_unlock(insight);
+    grpc_reply_end(call);
+    return 0;
+}
+
+/* ---- Usage ---- */
+
+struct usage_call { /* in the state of the call */
+    struct deferred_call deferred;
+    struct usage_scan *scan;
+};
+
+static void usage_write(struct byte_buffer *out, uint32_t field, const struct usage_entry *entry)
+{
+    size_t begun = message_begin(out, field);
+
+    bytes_write(out, 1, entry->name,
+                entry->size < USAGE_NAME_BYTES ? entry->size : USAGE_NAME_BYTES);
+    number_write(out, 2, entry->size > USAGE_NAME_BYTES);
+    number_write(out, 3, entry->depth);
+    number_write(out, 4, entry->usage.keys);
+    number_write(out, 5, entry->usage.live_bytes);
+    number_write(out, 6, entry->usage.history_bytes);
+    number_write(out, 7, entry->usage.revisions);
+    message_end(out, begun);
+}
+
+static enum etcd_error usage_verdict(const struct grpc_call *call, const struct usage_scan *scan)
+{
+    struct kv_bytes prefix = scan->options.prefix;
+
+    return rights_on_keys(call, AUTH_READ,
+                          prefix.size > 0 ? prefix : (struct kv_bytes){(const uint8_t *)"", 1},
+                          scan->reader.range_end);
+}
+
+/* The caller may have lost its right during the scan. */
+static void usage_reply(struct grpc_call *call, const struct usage_scan *scan)
+{
+    struct backend_status status;
+    struct byte_buffer *out;
+
+    if (!rights_enforce(call, scan->reader.key.failed ? ETCD_NO_MEMORY : usage_verdict(call, scan)))
+        return;
+    call_backend(call)->ops->status(call_backend(call), &status);
+    out = grpc_reply_begin(call);
+    usage_write(out, 1, &(struct usage_entry){.usage = scan->total});
+    for (uint32_t i = 0; i < scan->folders.count; i++)
+        usage_write(out, 2, &scan->folders.entries[i]);
+    for (uint32_t order = 0; order < USAGE_ORDERS; order++)
+        for (uint32_t i = 0; i < scan->keys[order].count; i++)
+            usage_write(out, 3 + order, &scan->keys[order].entries[i]);
+    bytes_write(out, 6, scan->reader.key.data, scan->reader.key.size);
+    number_write(out, 7, (uint64_t)kv_revision(call_kv(call)));
+    number_write(out, 8, status.storage_in_use_bytes);
+    number_write(out, 9, quota_of(&status));
+    grpc_reply_end(call);
+}
+
+/* A scan rests while its client has not read earlier answers. */
+static enum deferred_state usage_step(struct deferred_call *deferred, bool stop)
+{
+    struct usage_scan *scan = list_owner(deferred, struct usage_call, deferred)->scan;
+    struct grpc_call *call = deferred->call;
+
+    if (!stop && !grpc_may_answer(call))
+        return DEFERRED_WAITS;
+    for (unsigned steps = 1; !stop && usage_scan_step(scan, call_kv(call)); steps++)
+        if (steps == 16 || !tasks_spend(call_tasks(call)))
+            return DEFERRED_WORKS;
+    call_services(call)->insight->scans--;
+    if (deferred_call_resume(deferred, stop))
+        usage_reply(call, scan);
+    usage_scan_free(scan);
+    return DEFERRED_DONE;
+}
+
+static void usage_begin(struct grpc_call *call, const struct usage_options *options)
+{
+    struct usage_call *usage = (struct usage_call *)(void *)call->state;
+    struct insight *insight = call_services(call)->insight;
+    struct usage_scan *scan = usage_scan_new(options);
+
+    _Static_assert(sizeof(*usage) <= GRPC_STATE_BYTES, "a call has room for it");
+    if (scan == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+    } else if (!rights_pass(call, usage_verdict(call, scan))) {
+        usage_scan_free(scan);
+    } else if (insight->scans == SCANS_MAX) {
+        usage_scan_free(scan);
+        grpc_fail(call, GRPC_RESOURCE_EXHAUSTED,
+                  "decree: this member runs eight scans already; try again later");
+    } else {
+        insight->scans++;
+        *usage = (struct usage_call){{.call = call, .step = usage_step}, scan};
+        grpc_keep(call);
+        grpc_lift_own_deadline(call);
+        deferred_call_add(&usage->deferred);
+    }
+}
+
+int insight_usage_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Decree__V1__UsageRequest *request = insight_request(
+        call, &decree__v1__usage_request__descriptor, message, size);
+
+    if (request == NULL)
+        return 0;
+    if (request->depth > USAGE_DEPTH_MAX || request->limit > USAGE_LIMIT_MAX ||
+        request->separator.len > 1 || request->prefix.len > PREFIX_BYTES_MAX) {
+        grpc_fail(call, GRPC_INVALID_ARGUMENT,
+                  "decree: the depth may be 16 at most, the limit 1000, the separator one byte, "
+                  "and the prefix 64 KiB");
+        return 0;
+    }
+    usage_begin(call,
+                &(struct usage_options){
+                    .prefix = {request->prefix.data, request->prefix.len},
+                    .start = {request->start.data, request->start.len},
+                    .separator = request->separator.len > 0 ? request->separator.data[0] : '/',
+                    .depth = request->depth > 0 ? request->depth : DEPTH_DEFAULT,
+                    .limit = request->limit > 0 ? request->limit : LIMIT_DEFAULT,
+                    .lists = request->lists});
+    return 0;
+}

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: MIT */
+/* load_meter.h -- counts the calls of the last minute by client, user, method and prefix, keeps the slowest, and
+ * logs slow ones.
+ *
+ * Counting a call in all tables costs a tenth of a put. So after the first calls of each second, only one in several
+ * is counted, with the weight of those that were skipped. The gaps are random, so no pattern of calls can hide in
+ * them. A call that is large, or much slower than the others, is always counted by itself.
+ */
+#ifndef DECREE_ETCD_LOAD_METER_H
+#define DECREE_ETCD_LOAD_METER_H
+
+#include "grpc.h"
+#include "hitters.h"
+#include "logger.h"
+#include "prng.h"
+#include "shown.h"
+
+#define LOAD_USER_BYTES_MAX 56u
+#define SLOWEST_PER_PERIOD 8u
+#define SLOW_KEY_BYTES 160u
+#define SLOW_LINES_MAX 20u /* in ten seconds */
+
+enum load_amount { LOAD_CALLS = 0, LOAD_RECEIVED, LOAD_SENT, LOAD_MS };
+
+enum load_table {
+    LOAD_TOTAL = 0, /* one row */
+    LOAD_CLIENTS,
+    LOAD_CONNECTIONS,
+    LOAD_USERS,
+    LOAD_METHODS,
+    LOAD_PREFIXES,
+    LOAD_FLOWS,
+    LOAD_TABLES
+};
+
+struct slow_request {
+    uint64_t ms; /* 0: the place is free */
+    uint64_t ended_ms, received_bytes, sent_bytes;
+    const char *method;
+    enum grpc_status status;
+    char client[CHANNEL_ADDRESS_BYTES];
+    size_t user_size, key_size, range_end_size;
+    uint8_t user[LOAD_USER_BYTES_MAX], key[SLOW_KEY_BYTES], range_end[SLOW_KEY_BYTES];
+};
+
+struct load_meter {
+    uint64_t notable_ms;    /* the least of the three times below */
+    uint32_t gap_left, gap; /* calls until the next sample, and since the last one */
+    uint64_t slow_ms, slowest_ms, unusual_ms;
+    uint64_t slow_keys_ms, slow_other_ms;
+    uint64_t second_ms, second_calls, second_time_ms;
+    uint64_t began_ms, period_ms, now_ms;
+    uint64_t slow_count, slow_in_period[PERIODS];
+    struct prng prng;
+    const struct logger *logger;
+    struct {
+        uint64_t since_ms, suppressed;
+        uint32_t count;
+        uint64_t sources[SLOW_LINES_MAX]; /* hashes of host and method */
+    } lines;
+    struct slow_request slowest[PERIODS][SLOWEST_PER_PERIOD];
+    struct hitters tables[LOAD_TABLES];
+};
+
+struct load_row { /* texts are empty if the table does not have them */
+    struct shown client, user, prefix;
+    const char *method;
+};
+
+struct settings;
+
+/* meter is all zero. logger is borrowed. */
+void load_meter_init(struct load_meter *meter, const struct settings *settings,
+                     const struct logger *logger, uint64_t now_ms);
+
+/* As grpc_meter.count; context is the meter. */
+void load_meter_count(void *context, const struct grpc_call *call, enum grpc_status status,
+                      uint64_t ms);
+
+/* To be called several times a second. */
+void load_meter_tick(struct load_meter *meter, uint64_t now_ms);
+
+/* The time that the present period and so many before it cover; not 0. */
+uint64_t load_meter_covered_ms(const struct load_meter *meter, uint32_t periods);
+
+struct amounts load_meter_total(const struct load_meter *meter, uint32_t periods);
+struct load_row load_meter_row(enum load_table table, const struct hitter *row);
+
+/* The slow requests of the period of this age. */
+const struct slow_request *load_meter_slowest(const struct load_meter *meter, uint32_t age);
+
+/* The name of the call's user, or else the common name of its certificate. */
+struct shown load_user_of(const struct grpc_call *call);
+
+#endif

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: MIT */
+/* request_keys.h -- finds the keys that a request is about, and the prefix under which a key is counted. */
+#ifndef DECREE_ETCD_REQUEST_KEYS_H
+#define DECREE_ETCD_REQUEST_KEYS_H
+
+#include "command.h"
+#include "method_table.h"
+
+#define KEY_PREFIX_BYTES_MAX 64u
+
+struct request_keys { /* borrowed from the request */
+    struct kv_bytes key, range_end;
+};
+
+/* The message may be any bytes, and may be cut off. A txn has the keys of its first operation, or else of its first
+ * compare. Both are empty if there are none. */
+struct request_keys request_keys_find(enum method_keys place, struct kv_bytes message);
+
+/* The beginning that similar keys share: "/registry/pods/", "jobs/" for jobs/17/state, "session:" for session:ab,
+ * "key" for key17. It is empty only for an empty key. */
+struct kv_bytes key_prefix(struct kv_bytes key);
+
+#endif

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: MIT */
+/* shown.c -- see shown.h. */
+#include "shown.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "utf8.h"
+
+/* Returns the size of the first character, or 0 if a terminal would obey it: controls, and the marks for lines and
+ * for the direction of writing. */
+static size_t printable_size(const uint8_t *text, size_t size)
+{
+    size_t bytes = utf8_character(text, size);
+    uint32_t code;
+
+    if (bytes == 1)
+        return text[0] >= ' ' && text[0] != 0x7f;
+    if (bytes == 2)
+        return text[0] == 0xc2 && text[1] < 0xa0 ? 0 : bytes;
+    if (bytes != 3)
+        return bytes;
+    code = (text[0] & 0x0fu) << 12 | (text[1] & 0x3fu) << 6 | (text[2] & 0x3fu);
+    return code == 0x200e || code == 0x200f || (code >= 0x2028 && code <= 0x202e) ||
+                   (code >= 0x2066 && code <= 0x2069)
+               ? 0
+               : bytes;
+}
+
+struct shown shown_bytes(const void *data, size_t size)
+{
+    const uint8_t *bytes = data;
+    struct shown shown = {""};
+    size_t used = 0, at = 0;
+
+    while (at < size && used + strlen("\\xNN...") < sizeof(shown.text)) {
+        size_t count = strchr("\\\"`", bytes[at]) != NULL ? 0
+                                                          : printable_size(bytes + at, size - at);
+
+        if (count == 0)
+            used += (size_t)snprintf(shown.text + used, sizeof("\\xNN"), "\\x%02x", bytes[at++]);
+        memcpy(shown.text + used, bytes + at, count);
+        used += count;
+        at += count;
+    }
+    if (at < size)
+        memcpy(shown.text + used, "...", sizeof("..."));
+    return shown;
+}
+
+struct shown shown_text(const char *text)
+{
+    return shown_bytes(text, strlen(text));
+}
+
+/* One decimal below ten. */
+static struct shown shown_in(uint64_t number, uint64_t unit, const char *name)
+{
+    uint64_t tenths = unit < 10 ? UINT64_MAX : (number + unit / 20) / (unit / 10);
+    struct shown shown;
+
+    if (tenths < 100)
+        (void)snprintf(shown.text, sizeof(shown.text), "%" PRIu64 ".%" PRIu64 " %s", tenths / 10,
+                       tenths % 10, name);
+    else
+        (void)snprintf(shown.text, sizeof(shown.text), "%" PRIu64 " %s", (number + unit / 2) / unit,
+                       name);
+    return shown;
+}
+
+struct shown shown_size(uint64_t bytes)
+{
+    static const char *const NAMES[] = {"B", "kB", "MB", "GB", "TB"};
+    uint64_t unit = 1;
+    size_t i = 0;
+
+    for (; i < 4 && (bytes + unit / 2) / unit >= 1000; i++)
+        unit *= 1000;
+    return shown_in(bytes, unit, NAMES[i]);
+}
+
+struct shown shown_time(uint64_t us)
+{
+    const uint64_t second = 1000000, minute = 60 * second, hour = 60 * minute;
+
+    if (us < second)
+        return shown_in(us, 1000, "ms");
+    if (us < 2 * minute)
+        return shown_in(us, second, "s");
+    if (us < 2 * hour)
+        return shown_in((us + minute / 2) / minute, 1, "min");
+    return us < 48 * hour ? shown_in(us, hour, "h") : shown_in(us, 24 * hour, "days");
+}
+
+void shown_copy(char *target, size_t target_bytes, const char *text)
+{
+    size_t size = strlen(text), at = 0;
+
+    while (at < size) {
+        size_t count = printable_size((const uint8_t *)text + at, size - at);
+
+        if (at + (count > 0 ? count : 1) >= target_bytes)
+            break;
+        memcpy(target + at, count > 0 ? text + at : "?", count > 0 ? count : 1);
+        at += count > 0 ? count : 1;
+    }
+    target[at] = '\0';
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* shown.h -- users' bytes, sizes and times as short texts that are safe in a log, a terminal and a sentence. */
+#ifndef DECREE_ETCD_SHOWN_H
+#define DECREE_ETCD_SHOWN_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define SHOWN_BYTES 160u
+
+struct shown {
+    char text[SHOWN_BYTES];
+};
+
+/* Printable UTF-8 stays. Other bytes, backslashes and all that could end a quotation become \xNN, and "..." ends
+ * a text that is too long. */
+struct shown shown_bytes(const void *data, size_t size);
+struct shown shown_text(const char *text);
+
+struct shown shown_size(uint64_t bytes); /* "1.2 MB", in powers of 1000 */
+struct shown shown_time(uint64_t us);    /* "0.4 ms", "12 s", "3 min" */
+
+/* Copies a sentence as far as it fits, with "?" for what is not printable. */
+void shown_copy(char *target, size_t target_bytes, const char *text);
+
+#endif

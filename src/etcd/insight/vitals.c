@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: MIT */
+/* vitals.c -- see vitals.h. */
+#include "vitals.h"
+
+#define STALL_MS 1500u /* between two readings */
+#define LATE_MS 450u   /* likewise; the peers' silence may then be this member's fault */
+#define SETTLE_MS 1000u
+#define SYNCS_ENOUGH 5u
+#define LONG_SYNCS_MANY 3u
+
+enum { SYNC_COUNT = 0, SYNC_NS, SYNC_LONG };
+
+static uint64_t occasions_last(const struct occasions *occasions)
+{
+    return occasions->times_ms[(occasions->count - 1) % OCCASIONS_MAX];
+}
+
+static void occasions_add(struct occasions *occasions, uint64_t now_ms)
+{
+    if (occasions->count == 0 || now_ms - occasions_last(occasions) > VITALS_RECENT_MS)
+        occasions->series_ms = now_ms;
+    occasions->times_ms[occasions->count++ % OCCASIONS_MAX] = now_ms;
+}
+
+uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms)
+{
+    uint32_t count = 0;
+
+    for (size_t i = 0; i < OCCASIONS_MAX && i < occasions->count; i++)
+        count += now_ms - occasions->times_ms[i] <= VITALS_RECENT_MS;
+    return count;
+}
+
+/* ---- peers ---- */
+
+/* One outage may show as silence first, and as the end of the connection when it is over. It counts once. */
+static void follow_link(const struct vitals *vitals, struct peer_vitals *peer, bool has_ended,
+                        bool has_received)
+{
+    bool is_silent = !peer->is_heard || vitals->now_ms - peer->received_ms > vitals->silence_ms;
+
+    if (peer->is_broken && has_received && !is_silent) {
+        peer->is_broken = false;
+        peer->mended_ms = vitals->now_ms;
+    } else if (!peer->is_broken &&
+               (is_silent || (has_ended && vitals->now_ms - peer->mended_ms >= SETTLE_MS))) {
+        peer->is_broken = true;
+        occasions_add(&peer->breaks, vitals->now_ms);
+    }
+}
+
+/* Members of a cluster start at about the same time, so one that was never heard gets a grace. */
+static void follow_hearing(struct vitals *vitals, uint32_t seat, bool is_heard)
+{
+    struct peer_vitals *peer = &vitals->peers[seat];
+    uint64_t lasted_ms = vitals->now_ms - peer->since_ms;
+
+    if (is_heard != peer->is_heard)
+        peer->since_ms = is_heard ? vitals->now_ms : peer->received_ms;
+    peer->is_heard = is_heard;
+    peer->was_heard = peer->was_heard || is_heard;
+    if (is_heard != peer->is_reported || (!peer->was_heard && lasted_ms < vitals->grace_ms))
+        return;
+    peer->is_reported = !is_heard;
+    vitals->on_change(vitals->context, is_heard ? VITALS_PEER_BACK : VITALS_PEER_LOST, seat,
+                      lasted_ms);
+}
+
+static void follow_peer(struct vitals *vitals, const struct vitals_reading *reading, uint32_t seat)
+{
+    struct peer_vitals *peer = &vitals->peers[seat];
+    const struct link_figures *link = &reading->node.links[seat];
+    bool has_received = link->received_bytes != peer->last.received_bytes;
+    bool has_ended = reading->link_breaks[seat] != peer->link_breaks;
+
+    if (peer->id != reading->peers[seat])
+        *peer = (struct peer_vitals){.id = reading->peers[seat],
+                                     .is_broken = true,
+                                     .since_ms = vitals->now_ms,
+                                     .received_ms = vitals->now_ms,
+                                     .period_start = *link};
+    if (peer->id == 0)
+        return;
+    peer->last = *link;
+    peer->link_breaks = reading->link_breaks[seat];
+    if (has_received)
+        peer->received_ms = vitals->now_ms;
+    if (vitals->now_ms < vitals->blind_until_ms)
+        return;
+    follow_hearing(vitals, seat, (reading->heard >> seat & 1) != 0);
+    follow_link(vitals, peer, has_ended, has_received);
+}
+
+static void end_period(struct vitals *vitals)
+{
+    vitals->period = (vitals->period + 1) % PERIODS;
+    vitals->syncs[vitals->period] = (struct amounts){{0}};
+    for (size_t i = 0; i < ROSTER_SEATS; i++) {
+        struct peer_vitals *peer = &vitals->peers[i];
+        uint64_t count = peer->last.round_trips - peer->period_start.round_trips;
+        uint64_t ns = peer->last.round_trip_ns - peer->period_start.round_trip_ns;
+
+        peer->round_trip_us = count > 0 ? ns / count / 1000 : 0;
+        peer->period_start = peer->last;
+    }
+}
+
+/* ---- the disk ---- */
+
+struct disk_verdict vitals_disk(const struct vitals *vitals)
+{
+    struct disk_verdict verdict = {0};
+    uint64_t ns = 0;
+
+    for (uint32_t age = 0; age < PERIODS; age++) {
+        const struct amounts *period = &vitals->syncs[(vitals->period + PERIODS - age) % PERIODS];
+        uint64_t count = period->of[SYNC_COUNT];
+
+        verdict.long_syncs += period->of[SYNC_LONG];
+        if (verdict.syncs >= SYNCS_ENOUGH || count == 0)
+            continue;
+        if (verdict.syncs > 0 && count > SYNCS_ENOUGH - verdict.syncs)
+            count = SYNCS_ENOUGH - verdict.syncs; /* a busy past must not outweigh the present */
+        verdict.syncs += count;
+        ns += period->of[SYNC_NS] / period->of[SYNC_COUNT] * count;
+    }
+    verdict.mean_us = verdict.syncs > 0 ? ns / verdict.syncs / 1000 : 0;
+    return verdict;
+}
+
+/* A single sync must be long to count. A slow disk must become twice as quick as the limit to recover. */
+static void judge_disk(struct vitals *vitals)
+{
+    struct disk_verdict disk = vitals_disk(vitals);
+    uint64_t limit_us = disk.syncs < 2              ? NODE_LONG_SYNC_MS * UINT64_C(1000)
+                        : vitals->disk_slow_ms != 0 ? DISK_SLOW_US / 2
+                                                    : DISK_SLOW_US;
+
+    if (disk.mean_us >= limit_us || disk.long_syncs >= LONG_SYNCS_MANY) {
+        vitals->disk_slow_ms = vitals->disk_slow_ms != 0 ? vitals->disk_slow_ms : vitals->now_ms;
+        return;
+    }
+    if (vitals->disk_slow_ms != 0 && vitals->syncs[vitals->period].of[SYNC_COUNT] > 0)
+        vitals->on_change(vitals->context, VITALS_DISK_RECOVERED, 0,
+                          vitals->now_ms - vitals->disk_slow_ms);
+    vitals->disk_slow_ms = 0;
+}
+
+static void follow_disk(struct vitals *vitals, const struct node_figures *node, bool has_stalled)
+{
+    const struct amounts more = {{node->syncs - vitals->last.syncs,
+                                  node->sync_ns - vitals->last.sync_ns,
+                                  node->long_syncs - vitals->last.long_syncs}};
+
+    if (!has_stalled ||
+        more.of[SYNC_COUNT] > 1) /* a sync seems to last as long as the process rests */
+        amounts_add(&vitals->syncs[vitals->period], &more);
+    if (!node->waits_for_disk)
+        vitals->disk_waits_ms = 0;
+    else if (vitals->disk_waits_ms == 0 || node->durable != vitals->last.durable || has_stalled)
+        vitals->disk_waits_ms = vitals->now_ms;
+    judge_disk(vitals);
+}
+
+/* ---- the cluster ---- */
+
+static void follow_quorum(struct vitals *vitals, bool has_quorum)
+{
+    uint64_t lasted_ms = vitals->now_ms - vitals->quorumless_ms;
+
+    if (has_quorum && vitals->is_quorum_reported)
+        vitals->on_change(vitals->context, VITALS_QUORUM_BACK, 0, lasted_ms);
+    if (has_quorum || vitals->quorumless_ms == 0)
+        vitals->quorumless_ms = has_quorum ? 0 : vitals->now_ms;
+    if (has_quorum || vitals->now_ms - vitals->began_ms < vitals->grace_ms) {
+        vitals->is_quorum_reported = false;
+    } else if (!vitals->is_quorum_reported) {
+        vitals->is_quorum_reported = true;
+        vitals->on_change(vitals->context, VITALS_QUORUM_LOST, 0, 0);
+    }
+}
+
+/* The elections of a start do not count. */
+static void follow_leader(struct vitals *vitals, const struct vitals_reading *reading)
+{
+    if (reading->has_leader || vitals->leaderless_ms == 0)
+        vitals->leaderless_ms = reading->has_leader ? 0 : vitals->now_ms;
+    if (reading->node.leader_changes != vitals->last.leader_changes &&
+        vitals->now_ms - vitals->began_ms >= vitals->grace_ms)
+        occasions_add(&vitals->leaders, vitals->now_ms);
+}
+
+void vitals_take(struct vitals *vitals, const struct vitals_reading *reading)
+{
+    uint64_t gap_ms, periods;
+
+    if (vitals->began_ms == 0) {
+        vitals->began_ms = vitals->now_ms = vitals->period_ms = reading->now_ms;
+        vitals->last = reading->node;
+    }
+    gap_ms = reading->now_ms - vitals->now_ms;
+    vitals->now_ms = reading->now_ms;
+    periods = (vitals->now_ms - vitals->period_ms) / PERIOD_MS;
+    vitals->period_ms += periods * PERIOD_MS;
+    for (uint64_t i = 0; i < periods && i < PERIODS; i++)
+        end_period(vitals);
+    if (gap_ms >= LATE_MS)
+        vitals->blind_until_ms = vitals->now_ms + vitals->silence_ms;
+    if (gap_ms >= STALL_MS) {
+        vitals->stall_length_ms = gap_ms;
+        occasions_add(&vitals->stalls, vitals->now_ms);
+        vitals->on_change(vitals->context, VITALS_STALLED, 0, gap_ms);
+    }
+    for (uint32_t seat = 0; seat < ROSTER_SEATS; seat++)
+        if (reading->peers[seat] != 0 || vitals->peers[seat].id != 0)
+            follow_peer(vitals, reading, seat);
+    if (vitals->now_ms >= vitals->blind_until_ms)
+        follow_quorum(vitals, reading->has_quorum);
+    follow_leader(vitals, reading);
+    follow_disk(vitals, &reading->node, gap_ms >= STALL_MS);
+    vitals->last = reading->node;
+}
+
+void vitals_init(struct vitals *vitals, uint32_t heartbeat_ms, uint32_t election_ms)
+{
+    vitals->silence_ms = heartbeat_ms > 100 ? 4 * (uint64_t)heartbeat_ms : 400;
+    vitals->grace_ms = 2000 + (uint64_t)election_ms;
+}

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: MIT */
+/* vitals.h -- follows a member's links, disk and leaders over time, and notices when they change.
+ *
+ * It gets a reading several times a second, and has no clock and no other input. A link has a break when its
+ * connection ends, or when nothing arrives for several heartbeats. That is less than an election timeout, so a link
+ * can flap while its peer never counts as lost.
+ */
+#ifndef DECREE_ETCD_VITALS_H
+#define DECREE_ETCD_VITALS_H
+
+#include "hitters.h"
+#include "insight_port.h"
+
+#define VITALS_RECENT_MS 180000u
+#define OCCASIONS_MAX 32u
+#define DISK_SLOW_US 25000u
+
+struct occasions { /* the times of the latest ones */
+    uint64_t times_ms[OCCASIONS_MAX];
+    uint64_t count;
+    uint64_t series_ms; /* of the first one after a quiet time of VITALS_RECENT_MS */
+};
+
+struct peer_vitals {
+    decree_node_id id; /* 0: the seat is free */
+    bool is_heard, is_broken, was_heard, is_reported;
+    uint64_t since_ms;    /* when is_heard last changed */
+    uint64_t received_ms; /* when bytes last came */
+    uint64_t mended_ms;   /* when the last break ended */
+    uint32_t link_breaks;
+    struct occasions breaks;
+    uint64_t round_trip_us; /* the mean of the last period */
+    struct link_figures last, period_start;
+};
+
+struct disk_verdict {
+    uint64_t syncs, mean_us; /* of the latest syncs within a minute */
+    uint64_t long_syncs;     /* within a minute */
+};
+
+struct vitals_reading {
+    uint64_t now_ms;
+    decree_node_id peers[ROSTER_SEATS]; /* by seat; 0: none, or this member */
+    uint32_t heard;                     /* a bit for each seat */
+    uint32_t link_breaks[ROSTER_SEATS];
+    bool has_leader, has_quorum;
+    struct node_figures node;
+};
+
+enum vitals_change {
+    VITALS_PEER_LOST = 1,
+    VITALS_PEER_BACK,
+    VITALS_QUORUM_LOST,
+    VITALS_QUORUM_BACK,
+    VITALS_DISK_RECOVERED,
+    VITALS_STALLED
+};
+
+struct vitals {
+    uint64_t silence_ms, grace_ms;
+    /* seat: of the peer. ms: how long the state before has lasted. */
+    void (*on_change)(void *context, enum vitals_change change, uint32_t seat, uint64_t ms);
+    void *context;
+    uint64_t began_ms, now_ms, period_ms, blind_until_ms;
+    uint64_t leaderless_ms, quorumless_ms; /* since when; 0: it has one */
+    bool is_quorum_reported;
+    uint64_t disk_slow_ms, disk_waits_ms; /* likewise */
+    uint64_t stall_length_ms;             /* of the last one */
+    struct occasions leaders, stalls;
+    struct node_figures last;
+    uint32_t period;
+    struct amounts syncs[PERIODS];
+    struct peer_vitals peers[ROSTER_SEATS];
+};
+
+/* vitals is all zero, but for on_change and its context. */
+void vitals_init(struct vitals *vitals, uint32_t heartbeat_ms, uint32_t election_ms);
+void vitals_take(struct vitals *vitals, const struct vitals_reading *reading);
+
+struct disk_verdict vitals_disk(const struct vitals *vitals);
+
+/* How many lie within VITALS_RECENT_MS, up to OCCASIONS_MAX. */
+uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: MIT */
+/* watch_lag.c -- see watch_lag.h. */
+#include "watch_lag.h"
+
+#include "watch_hub_inside.h"
+
+#define SEEN_OF_STREAM_MAX 2u
+#define SEEN_OF_PLACE_MAX 1024u
+
+struct lag_search {
+    struct watch_lag *lags;
+    size_t count;
+    int64_t revision;
+};
+
+static void lag_offer(struct lag_search *search, const struct watcher *watcher, int64_t next)
+{
+    uint64_t revisions = next <= search->revision ? (uint64_t)(search->revision - next) + 1 : 0;
+    size_t at = search->count;
+
+    if (revisions == 0 || (at == WATCH_LAGS_MAX && search->lags[at - 1].revisions >= revisions))
+        return;
+    search->count += at < WATCH_LAGS_MAX;
+    for (at = search->count - 1; at > 0 && search->lags[at - 1].revisions < revisions; at--)
+        search->lags[at] = search->lags[at - 1];
+    search->lags[at] = (struct watch_lag){
+        .call = list_owner(watcher->stream, struct grpc_call, state),
+        .key = watcher_key(watcher),
+        .range_end = watcher_range_end(watcher),
+        .revisions = revisions,
+        .is_blocked = watcher->place == WATCHER_BLOCKED};
+}
+
+/* The watchers of a group move on with it, so their own revision may be older than its next one. */
+static void lag_search_in(struct lag_search *search, const struct list_link *place, int64_t next,
+                          size_t seen_max)
+{
+    for (const struct list_link *at = place->next; at != place && seen_max-- > 0; at = at->next) {
+        const struct watcher *watcher = list_owner(at, struct watcher, place_link);
+
+        lag_offer(search, watcher, watcher->next > next ? watcher->next : next);
+    }
+}
+
+size_t watch_hub_lags(const struct watch_hub *hub, struct watch_lag ret_lags[WATCH_LAGS_MAX])
+{
+    struct lag_search search = {ret_lags, 0, kv_revision(hub->backend->ops->kv(hub->backend))};
+
+    for (const struct list_link *at = hub->streams.next; at != &hub->streams; at = at->next)
+        lag_search_in(&search, &list_owner(at, struct watch_stream, hub_link)->blocked, 1,
+                      SEEN_OF_STREAM_MAX);
+    lag_search_in(&search, &hub->behind.members, hub->behind.next, SEEN_OF_PLACE_MAX);
+    lag_search_in(&search, &hub->waiting, 1, SEEN_OF_PLACE_MAX);
+    lag_search_in(&search, &hub->large.watchers, 1, SEEN_OF_PLACE_MAX);
+    return search.count;
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT */
+/* watch_lag.h -- finds the watchers that lag most. */
+#ifndef DECREE_ETCD_WATCH_LAG_H
+#define DECREE_ETCD_WATCH_LAG_H
+
+#include "watch_hub.h"
+
+#define WATCH_LAGS_MAX 16u
+
+struct watch_lag { /* borrows until the hub is next called */
+    const struct grpc_call *call;
+    struct kv_bytes key, range_end;
+    uint64_t revisions;
+    bool is_blocked; /* its client does not read */
+};
+
+/* The streams of the hub must be those of gRPC calls. Looks at the first few watchers of each stream and place, which
+ * have waited longest. Writes the worst first, and returns their number. */
+size_t watch_hub_lags(const struct watch_hub *hub, struct watch_lag ret_lags[WATCH_LAGS_MAX]);
+
+#endif

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_usage.c -- see kv_usage.h. */
+#include "kv_usage.h"
+
+#include "kv_inside.h"
+
+#define RECORDS_PER_STEP 64u /* each may need a page from the disk */
+
+/* Adds the key's next revisions to the reader's sums. Returns true after the last one. */
+static bool usage_count(struct kv_usage_reader *reader, const struct kv *kv,
+                        struct key_index key_index, uint32_t *records_left)
+{
+    uint32_t count = key_index_size(key_index);
+    uint32_t obsolete = kv_obsolete_count(kv, key_index, kv->compacted);
+
+    for (; obsolete + reader->counted<count && * records_left> 0; (*records_left)--) {
+        uint32_t at = obsolete + reader->counted++;
+        bool is_live = at + 1 == count && key_index_alive(key_index);
+        struct record record;
+        uint64_t bytes;
+
+        store_read(&kv->store, key_index_at(key_index, at), &record);
+        bytes = record.key.size + record.value.size;
+        reader->usage.revisions++;
+        reader->usage.keys += is_live;
+        *(is_live ? &reader->usage.live_bytes : &reader->usage.history_bytes) += bytes;
+        reader->usage.recent_bytes += record.revision.main > reader->revision ? bytes : 0;
+    }
+    return obsolete + reader->counted >= count;
+}
+
+static bool usage_stop_at(struct kv_usage_reader *reader, struct kv_bytes key)
+{
+    reader->key.size = 0;
+    byte_buffer_append(&reader->key, key.data, key.size);
+    return !reader->key.failed;
+}
+
+static void usage_forget_key(struct kv_usage_reader *reader)
+{
+    reader->counted = 0;
+    reader->usage = (struct kv_usage){0};
+}
+
+bool kv_usage_step(struct kv_usage_reader *reader, const struct kv *kv, kv_visit_usage *visit,
+                   void *context)
+{
+    struct kv_bytes first = {reader->key.data, reader->key.size};
+    uint32_t records_left = RECORDS_PER_STEP;
+    struct key_index *key_index;
+    struct span span;
+    bool has_keys = span_find(kv,
+                              first.size > 0 ? first : (struct kv_bytes){(const uint8_t *)"", 1},
+                              reader->range_end, &span);
+
+    for (; has_keys && (key_index = span_at(kv, &span)) != NULL; index_next(&span.from)) {
+        struct kv_bytes key = store_key(&kv->store, key_index_last(*key_index));
+
+        if (reader->counted > 0 && key_compare(key, first) != 0) /* a compaction has removed it */
+            usage_forget_key(reader);
+        index_prefetch(&kv->index, &span.from);
+        if (records_left == 0 || !usage_count(reader, kv, *key_index, &records_left))
+            return usage_stop_at(reader, key);
+        if (reader->usage.revisions == 0) {
+            records_left--;
+        } else if (!visit(context, key, &reader->usage)) {
+            (void)usage_stop_at(reader, key);
+            return false;
+        }
+        usage_forget_key(reader);
+    }
+    reader->key.size = 0;
+    return false;
+}

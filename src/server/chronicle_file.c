@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: MIT */
+/* chronicle_file.c -- see chronicle_file.h. */
+#include "chronicle_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <uv.h>
+
+#include <decree/version.h>
+
+#include "chronicle.h"
+#include "log_details.h"
+
+#define PAUSE_NS UINT64_C(50000000)   /* between two writes */
+#define RETRY_NS UINT64_C(5000000000) /* after a failed one */
+#define END_NS UINT64_C(500000000)
+#define STACK_BYTES ((size_t)256 << 10)
+#define DETAIL_BYTES CHRONICLE_TEXT_BYTES
+
+struct chronicle_file {
+    struct logger logger;
+    const struct logger *inner;
+    char path[PATH_MAX];
+    int descriptor; /* of the thread, like the next; -1: not open yet */
+    bool has_failed;
+    bool has_thread;
+    uv_thread_t thread;
+    uv_cond_t changed, written;
+    uv_mutex_t mutex; /* guards the rest */
+    bool is_stopping, is_writing;
+    bool has_crashed;             /* the run before this one */
+    char name[ROSTER_NAME_BYTES]; /* of the member, once it has started */
+    struct chronicle chronicle;
+};
+
+static uint64_t wall_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static struct chronicle *file_lock(void *context)
+{
+    struct chronicle_file *file = context;
+
+    uv_mutex_lock(&file->mutex);
+    return &file->chronicle;
+}
+
+static void file_unlock(void *context)
+{
+    struct chronicle_file *file = context;
+
+    if (file->chronicle.is_due)
+        uv_cond_signal(&file->changed);
+    uv_mutex_unlock(&file->mutex);
+}
+
+void chronicle_file_fill_port(struct chronicle_file *file, struct insight_port *port)
+{
+    port->lock = file_lock;
+    port->unlock = file_unlock;
+    port->context = file;
+}
+
+/* ---- from the log to the chronicle ---- */
+
+/* A word in braces stands for that detail of the line. Lines that clients can cause are not among these. */
+static const struct remembered {
+    const char *event, *subject, *text;
+} REMEMBERED[] = {
+    {"leader_changed", "{leader}", "{leader} leads, in round {round}."},
+    {"leader_lost", "", "{node} has lost its leader."},
+    {"resigned", "", "{node} has given up the lead: {reason}."},
+    {"members", "", "Configuration {configuration} is {state}; the voters are {voters}."},
+    {"removed", "", "{reason}."},
+    {"recovered", "", "{node} was recovered as a new cluster."},
+    {"checkpoint_begun", "", "{node} is far behind, and fetches the state from {from}."},
+    {"checkpoint_received", "", "{node} has loaded the state from {from}."},
+    {"checkpoint_refused", "", "{node} has refused the state from {from}: {reason}."},
+    {"checkpoint_failed", "", "A checkpoint has failed: {reason}."},
+    {"journal_stuck", "", "The journal cannot be written: {reason}."},
+    {"journal_unstuck", "", "The journal can be written again."},
+    {"journal_held_up", "", "A write of the journal has held the member up for {ms} ms."},
+    {"memory_full", "", "The memory is full: {effect}."},
+    {"memory_free", "", "The memory has room again."},
+    {"data_damaged", "", "The data of {node} are damaged: {reason}."},
+    {"state_damaged", "", "{reason}."},
+    {"diverged", "", "{reason}."},
+    {"folder_refused", "", "{reason}."},
+    {"repair_begun", "", "{node} repairs its data."},
+    {"repair_waits", "{peer}", "The repair of {node} waits for {peer}."},
+    {"repair_fails", "", "{node}: {reason}."},
+    {"repaired", "", "{node} is repaired, {how}."},
+    {"register_versions_lost", "", "{versions} versions of registers are lost."},
+    {"peer_diverged", "{peer}", "{peer} differs from the majority at slot {slot}."},
+    {"peer_emptied", "{peer}", "{peer} has returned without its data."},
+    {"peer_foreign", "{peer}", "{peer} has the data of another cluster."},
+    {"members_differ", "{peer}", "{node} and {peer} differ at slot {slot}."},
+    {"difference_gone", "", "The members agree again."},
+    {"migration", "{phase}", "The migration is in the phase {phase}."},
+    {"root_password_reset", "", "The password of root was reset."},
+};
+
+/* Returns an empty value if the line lacks the key. */
+static struct log_detail detail_find(const char *details, const char *key, size_t key_size)
+{
+    struct log_detail detail;
+
+    while ((details = log_detail_next(details, &detail)) != NULL)
+        if (detail.key_size == key_size && memcmp(detail.key, key, key_size) == 0)
+            return detail;
+    return (struct log_detail){.value = ""};
+}
+
+static void fill_in(const char *pattern, const char *details, char ret_text[DETAIL_BYTES])
+{
+    size_t used = 0;
+
+    ret_text[0] = '\0';
+    while (*pattern != '\0' && used < DETAIL_BYTES) {
+        size_t plain = strcspn(pattern, "{");
+        const char *key = pattern + plain + (pattern[plain] == '{');
+        size_t key_size = strcspn(key, "}");
+        struct log_detail detail = detail_find(details, key, key_size);
+
+        used += (size_t)snprintf(ret_text + used, DETAIL_BYTES - used, "%.*s%.*s", (int)plain,
+                                 pattern, key_size > 0 ? (int)detail.value_size : 0, detail.value);
+        pattern = key + key_size + (key[key_size] == '}');
+    }
+}
+
+static void record_start(struct chronicle_file *file, const char *details)
+{
+    struct chronicle *chronicle = file_lock(file);
+    char name[DETAIL_BYTES], text[2 * DETAIL_BYTES];
+
+    fill_in("{node}", details, name);
+    (void)snprintf(file->name, sizeof(file->name), "%.*s", (int)sizeof(file->name) - 1, name);
+    (void)snprintf(
+        text, sizeof(text), "%s has started, with decree " DECREE_VERSION_STRING ".%s", name,
+        file->has_crashed ? " Its last run ended without a stop: by a kill, a crash or a power cut."
+                          : "");
+    chronicle_add(chronicle, wall_ms(),
+                  &(struct chronicle_news){file->has_crashed ? DECREE_LOG_WARN : DECREE_LOG_INFO,
+                                           "started", "", text});
+    file->has_crashed = false;
+    file_unlock(file);
+}
+
+static void record_line(struct chronicle_file *file, enum decree_log_level level, const char *event,
+                        const char *details)
+{
+    char subject[DETAIL_BYTES], text[DETAIL_BYTES];
+
+    if (strcmp(event, "started") == 0) {
+        record_start(file, details);
+    } else if (strcmp(event, "link_down") == 0) {
+        fill_in("{peer}", details, subject);
+        file_lock(file)->link_breaks[strtoul(subject, NULL, 10) % ROSTER_SEATS]++;
+        file_unlock(file);
+    }
+    for (size_t i = 0; i < sizeof(REMEMBERED) / sizeof(REMEMBERED[0]); i++) {
+        if (strcmp(event, REMEMBERED[i].event) != 0)
+            continue;
+        fill_in(REMEMBERED[i].subject, details, subject);
+        fill_in(REMEMBERED[i].text, details, text);
+        chronicle_add(file_lock(file), wall_ms(),
+                      &(struct chronicle_news){level, event, subject, text});
+        file_unlock(file);
+    }
+}
+
+static void file_on_line(void *context, enum decree_log_level level, const char *event,
+                         const char *details)
+{
+    struct chronicle_file *file = context;
+
+    if (level >= DECREE_LOG_INFO)
+        record_line(file, level, event, details);
+    if (file->inner != NULL && level >= file->inner->level)
+        file->inner->write(file->inner->context, level, event, details);
+}
+
+const struct logger *chronicle_file_logger(struct chronicle_file *file)
+{
+    return &file->logger;
+}
+
+/* ---- the thread ---- */
+
+/* Returns 0 or an errno. */
+static int page_store(struct chronicle_file *file, uint32_t page, const uint8_t *bytes)
+{
+    ssize_t count;
+
+    if (file->descriptor < 0)
+        file->descriptor = open(file->path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
+    if (file->descriptor < 0)
+        return errno;
+    count = pwrite(file->descriptor, bytes, CHRONICLE_PAGE_BYTES,
+                   (off_t)page * CHRONICLE_PAGE_BYTES);
+    return count < 0 ? errno : count < (ssize_t)CHRONICLE_PAGE_BYTES ? ENOSPC : 0;
+}
+
+/* Called with the mutex, which it gives up for each write. Returns false if a page is left. */
+static bool file_write_pages(struct chronicle_file *file)
+{
+    struct chronicle *chronicle = &file->chronicle;
+    uint8_t bytes[CHRONICLE_PAGE_BYTES];
+    int error = 0;
+
+    chronicle->is_due = false;
+    file->is_writing = true;
+    for (uint32_t page = 0; page < CHRONICLE_PAGES && error == 0; page++) {
+        if ((chronicle->changed_pages >> page & 1) == 0)
+            continue;
+        chronicle->changed_pages &= ~(UINT64_C(1) << page);
+        chronicle_write_page(chronicle, page, bytes);
+        uv_mutex_unlock(&file->mutex);
+        error = page_store(file, page, bytes);
+        if (error != 0 && !file->has_failed)
+            log_warn(file->inner, "events_not_stored",
+                     "path=\"%.700s\" reason=\"%s\" effect=\"a restart loses the latest events\"",
+                     file->path, uv_strerror(uv_translate_sys_error(error)));
+        file->has_failed = error != 0;
+        uv_mutex_lock(&file->mutex);
+        chronicle->changed_pages |= (uint64_t)(error != 0) << page;
+    }
+    chronicle->is_due = chronicle->is_due || error != 0;
+    file->is_writing = false;
+    uv_cond_broadcast(&file->written);
+    return error == 0;
+}
+
+static void file_run(void *argument)
+{
+    struct chronicle_file *file = argument;
+    uint64_t next_ns = 0;
+
+    uv_mutex_lock(&file->mutex);
+    while (!file->is_stopping) {
+        uint64_t now_ns = uv_hrtime();
+
+        if (!file->chronicle.is_due)
+            uv_cond_wait(&file->changed, &file->mutex);
+        else if (now_ns < next_ns)
+            (void)uv_cond_timedwait(&file->changed, &file->mutex, next_ns - now_ns);
+        else
+            next_ns = now_ns + (file_write_pages(file) ? PAUSE_NS : RETRY_NS);
+    }
+    (void)file_write_pages(file);
+    uv_mutex_unlock(&file->mutex);
+}
+
+void chronicle_file_begin(struct chronicle_file *file)
+{
+    uv_thread_options_t options = {.flags = UV_THREAD_HAS_STACK_SIZE, .stack_size = STACK_BYTES};
+
+    if (file->has_thread)
+        return;
+    file->has_thread = uv_thread_create_ex(&file->thread, &options, file_run, file) == 0;
+    if (!file->has_thread)
+        log_warn(file->inner, "events_not_stored", "reason=\"cannot start a thread\"");
+}
+
+/* ---- opening and closing ---- */
+
+static void file_load(struct chronicle_file *file)
+{
+    int descriptor = open(file->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    uint8_t *bytes = descriptor >= 0 ? malloc(CHRONICLE_BYTES) : NULL;
+    ssize_t count = bytes != NULL ? read(descriptor, bytes, CHRONICLE_BYTES) : 0;
+    const struct chronicle_event *started, *stopped;
+
+    chronicle_load(&file->chronicle, bytes, count > 0 ? (size_t)count : 0);
+    free(bytes);
+    if (descriptor >= 0)
+        close(descriptor);
+    started = chronicle_latest(&file->chronicle, "started");
+    stopped = chronicle_latest(&file->chronicle, "stopped");
+    file->has_crashed = started != NULL && (stopped == NULL || stopped->number < started->number);
+}
+
+struct chronicle_file *chronicle_file_open(const char *directory, const struct logger *logger)
+{
+    struct chronicle_file *file = calloc(1, sizeof(*file));
+    bool is_debugging = logger != NULL && logger->level == DECREE_LOG_DEBUG;
+
+    if (file == NULL)
+        return NULL;
+    file->logger = (struct logger){file, is_debugging ? DECREE_LOG_DEBUG : DECREE_LOG_INFO,
+                                   file_on_line};
+    file->inner = logger;
+    file->descriptor = -1;
+    if (snprintf(file->path, sizeof(file->path), "%s/events", directory) >= (int)sizeof(file->path))
+        file->path[0] = '\0'; /* the journal refuses such a folder */
+    (void)uv_mutex_init(&file->mutex);
+    (void)uv_cond_init(&file->changed);
+    (void)uv_cond_init(&file->written);
+    file_load(file);
+    return file;
+}
+
+/* Called with the mutex. */
+static void record_stop(struct chronicle_file *file, const char *reason)
+{
+    char text[2 * DETAIL_BYTES];
+
+    (void)snprintf(text, sizeof(text), "%s has stopped%s%.400s.", file->name,
+                   reason != NULL ? ": " : "", reason != NULL ? reason : "");
+    chronicle_add(&file->chronicle, wall_ms(),
+                  &(struct chronicle_news){reason != NULL ? DECREE_LOG_ERROR : DECREE_LOG_INFO,
+                                           "stopped", reason != NULL ? "failure" : "", text});
+    uv_cond_signal(&file->changed);
+}
+
+void chronicle_file_note_end(struct chronicle_file *file, const char *reason)
+{
+    uv_mutex_lock(&file->mutex);
+    record_stop(file, reason);
+    for (int waits = 0; waits < 2 && (file->chronicle.is_due || file->is_writing); waits++)
+        (void)uv_cond_timedwait(&file->written, &file->mutex, END_NS / 2);
+    uv_mutex_unlock(&file->mutex);
+}
+
+void chronicle_file_close(struct chronicle_file *file, const char *reason)
+{
+    uv_mutex_lock(&file->mutex);
+    record_stop(file, reason);
+    file->is_stopping = true;
+    uv_mutex_unlock(&file->mutex);
+    if (file->has_thread)
+        (void)uv_thread_join(&file->thread);
+    if (file->descriptor >= 0)
+        close(file->descriptor);
+    uv_cond_destroy(&file->changed);
+    uv_cond_destroy(&file->written);
+    uv_mutex_destroy(&file->mutex);
+    free(file);
+}
