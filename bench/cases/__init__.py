@@ -34,7 +34,7 @@ CASES = {
     "library": Case(library.library, True, "the library beside libraft", 1, 13),
     "registers": Case(registers.registers, True, "sets of registers beside puts into the log", 6, 6),
     "members": Case(growth.members, True, "puts with 3, 5 and 7 members", 12, 8, 4),
-    "distance": Case(distance.distance, True, "members that are a round trip of 20 ms apart", 10, 0, 12),
+    "distance": Case(distance.distance, True, "members that are a round trip of 20 ms apart; two sites", 30, 0, 12),
     "clients": Case(growth.clients, True, "puts and gets of 1 to 10,000 clients", 10, 0, 20),
     "watches": Case(watches.watches, True, "a put until 1 to 10,000 watches have it", 6, 0, 10),
     "cores": Case(growth.cores, True, "the members on 1, 2 and 4 cores", 6, 0, 8),
@@ -50,6 +50,7 @@ CASES = {
     "watch_puts": Case(watches.watch_puts, False, "puts while 10,000 watches wait for other keys", 6, 4),
     "floods": Case(floods.floods, False, "the longest put during floods of handshakes and logins", 0, 32),
     "tls_cost": Case(calls.tls_cost, False, "puts of one client with and without TLS", 2, 4),
+    "library_rate": Case(library.library_rate, False, "64 bytes at fixed rates; the highest at a p99 of 5 ms", 14, 0, 8),
     "log": Case(library.log, False, "the ordered log, by library and by lines, beside libraft", 3, 20),
     "register_gaps": Case(registers.register_gaps, False, "the gap in sets while other members fail in turn", 2, 46),
 }

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # The simulator: whole nodes in a virtual world, and the checkers that judge what they do.
 sim_sources = files(
-  'sim_choice.c', 'sim_damage_scenario.c', 'sim_member_scenario.c', 'sim_options.c', 'sim_register_scenario.c', 'sim_run.c',
+  'sim_choice.c', 'sim_damage_scenario.c', 'sim_lead_scenario.c', 'sim_member_scenario.c', 'sim_options.c', 'sim_register_scenario.c', 'sim_run.c',
   'sim_scenario.c',
   'check/check_broadcast.c', 'check/check_configurations.c',
   'check/check_linearizability.c', 'check/check_log.c',
@@ -11,7 +11,7 @@ sim_sources = files(
   'cluster/sim_machine.c', 'cluster/sim_member.c', 'cluster/sim_member_witness.c', 'cluster/sim_node.c',
   'cluster/sim_node_open.c',
   'cluster/sim_state.c', 'cluster/sim_transport.c', 'cluster/sim_witness.c', 'cluster/workload.c',
-  'cluster/sim_tally.c',
+  'cluster/sim_exchange.c', 'cluster/sim_tally.c',
   'draw/sim_describe.c', 'draw/sim_svg.c', 'draw/sim_svg_draw.c', 'draw/sim_trace.c',
   'faults/admin.c', 'faults/admin_risk.c',
   'faults/faults.c', 'faults/folder_damage.c',
