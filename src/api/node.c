@@ -444,6 +444,16 @@ static void node_free(struct decree_node *node)
     free(node);
 }
 
+/* A lock does not say who holds it, and a program may open one folder twice. */
+static void add_own_process(char sentence[SENTENCE_BYTES])
+{
+    size_t used = strlen(sentence);
+
+    if (strstr(sentence, " is locked") != NULL)
+        (void)snprintf(sentence + used, SENTENCE_BYTES - used, "%s",
+                       "; or this process has it open already");
+}
+
 static int open_node(struct decree_node **ret_node, const struct decree_node_options *options,
                      const struct decree_node_extras *extras, bool is_driven, char **ret_error_text)
 {
@@ -472,6 +482,8 @@ static int open_node(struct decree_node **ret_node, const struct decree_node_opt
         *ret_node = node;
         return 0;
     }
+    if (error == DECREE_LOCKED)
+        add_own_process(node->sentence);
     if (ret_error_text != NULL)
         *ret_error_text = strdup(node->sentence[0] != '\0' ? node->sentence
                                                            : decree_error_text(error));

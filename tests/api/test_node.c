@@ -505,6 +505,7 @@ static void says_why_it_does_not_open(void **state)
     snprintf(file, sizeof(file), "%s/file", directory);
     assert_int_equal(open_alone(&node, data_dir, "n1", NULL), 0);
     expect_refusal(data_dir, "n1", DECREE_LOCKED, "one");
+    expect_refusal(data_dir, "n1", DECREE_LOCKED, "or this process has it open");
     decree_node_close(node);
     expect_refusal(data_dir, "other", DECREE_IDENTITY, "one");
     descriptor = creat(file, 0600);

@@ -5,6 +5,7 @@
  *     DISK_TRIGGER    a path; a file there makes one sync or direct write fail with the errno in it, and is deleted
  *     DISK_FILES      only files whose path ends with this text fail
  *     DISK_SYNCS      a path; each fdatasync() of a segment appends a byte to this file
+ *     DISK_DELAY      a path; fdatasync() only waits for the number of milliseconds in this file
  *
  * Asynchronous writes are refused, so the journal's thread makes all writes.
  */
@@ -12,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -63,12 +65,29 @@ static void count_sync(int file)
     (void)fclose(syncs);
 }
 
+/* Returns false if there is no file with a delay. */
+static bool delays(void)
+{
+    const char *path = getenv("DISK_DELAY");
+    int delay = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+    char text[16] = "";
+
+    if (delay < 0)
+        return false;
+    if (read(delay, text, sizeof(text) - 1) > 0)
+        (void)poll(NULL, 0, (int)strtol(text, NULL, 10));
+    close(delay);
+    return true;
+}
+
 int fdatasync(int file)
 {
     int (*next)(int);
 
     FIND_NEXT(next, "fdatasync");
     count_sync(file);
+    if (delays())
+        return 0;
     return fails(file) ? -1 : next(file);
 }
 

@@ -26,8 +26,10 @@ test('e2e-auto_join', e2e_python, suite: ['e2e', 'processes'], timeout: 180, dep
 
 failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.find_library('dl', required: false),
   gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
-test('e2e-failing_disk', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, failing_disk],
-  env: e2e_environment + {'FAILING_DISK': failing_disk.full_path()}, args: [pytest, files('test_failing_disk.py')])
+foreach name : ['failing_disk', 'insight']
+  test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: [decree_exe, failing_disk],
+    env: e2e_environment + {'FAILING_DISK': failing_disk.full_path()}, args: [pytest, files('test_' + name + '.py')])
+endforeach
 
 test('e2e-memory', e2e_python, suite: ['e2e', 'processes'], timeout: 900, depends: decree_exe, priority: 1,
   env: e2e_environment, args: [pytest, files('test_memory.py')])

@@ -71,12 +71,16 @@ class Lines:
         for port, to_port in ports:
             await Line(port, to_port, bytes_per_second).open()
 
-    def close(self):
+    def cut(self):
+        """Ends the connections; new ones are carried."""
         async def cancel():
             tasks = asyncio.all_tasks() - {asyncio.current_task()}
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
         self.run(cancel())
+
+    def close(self):
+        self.cut()
         self.loop.call_soon_threadsafe(self.loop.stop)
         self.thread.join(20)

@@ -103,13 +103,13 @@ static int diagnose_print(const struct survey *survey, const struct merged_findi
     merged_findings_print_quorum(merged, stdout);
     merged_findings_print(merged, stdout,
                           (struct findings_style){screen_size().columns, 0, true, true});
-    if (merged->count == 0)
+    if (!merged_findings_are_grave(merged))
         puts("The members that answered have found nothing wrong.");
     survey_print_errors(survey, stdout);
     if (strcmp(best->audience, "root") != 0)
         puts(
             strcmp(best->audience, "user") == 0
-                ? "Clients and keys were not examined, because that needs root."
+                ? "Clients and keys were not examined, because that needs root and a quorum."
                 : "Only the endpoints were asked, and not about clients or keys. Add --user root.");
     putchar('\n');
     table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));

@@ -13,7 +13,7 @@
  *     figures    8 checksum;  8 for each of enum figure
  *
  * The checksum is that of checksum.h over the rest of the place, with the version, 1, as its seed. Times are
- * milliseconds since 1970, and the level is a decree_log_level.
+ * milliseconds since 1970, and the level is a decree_log_level. Commit a29d40f2 is the first that writes this file.
  */
 #ifndef DECREE_ETCD_CHRONICLE_H
 #define DECREE_ETCD_CHRONICLE_H

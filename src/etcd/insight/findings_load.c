@@ -2,7 +2,7 @@
 /* findings_load.c -- the clients that load this member most, and the keys that fill the store, in sentences.
  *
  * A cluster may well have one busy client. So a large share alone gives a notice, and a warning needs more: ranges
- * that are read again and again, or a rate that few programs mean.
+ * that are read again and again, or one connection with a rate that few programs mean.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,10 +24,10 @@
 #define SLOW_READ_MS 10u
 
 #define KEY_WRITES_MIN 5u
+#define KEY_RISES_MIN 7u /* in a row; sizes that only vary do that once in 40,000 times */
 #define KEY_RISE_BYTES 2000u
 #define KEY_BYTES 1000000u
 #define PREFIX_BYTES 2000000u
-#define QUOTA_SOON_MS 3600000u
 #define WATCHER_REVISIONS 100u
 
 /* ---- clients ---- */
@@ -37,6 +37,7 @@ struct heavy_search {
     struct amounts total; /* lately */
     uint64_t covered_ms;
     bool is_cluster_slow; /* so the time of a call is not its client's fault */
+    bool is_grave_only;
 };
 
 static struct finding heavy_head(const struct findings *findings, const struct hitter *row,
@@ -83,7 +84,7 @@ static bool find_heavy(struct findings *findings, const struct heavy_search *sea
     struct load_row texts;
     struct finding head;
     char who[4 * SHOWN_BYTES];
-    bool reads;
+    bool reads, is_one, is_grave;
 
     if (!rereads && !has_bytes && !has_calls && !has_time)
         return false;
@@ -91,11 +92,14 @@ static bool find_heavy(struct findings *findings, const struct heavy_search *sea
     reads = strncmp(texts.method, "KV/Range", strlen("KV/Range")) == 0;
     if (!rereads && !has_bytes && !has_calls && !reads)
         return false;
+    is_one = search->table == LOAD_CONNECTIONS || row->mark != LOAD_SEVERAL_PORTS;
+    is_grave = (rereads && (reads || strcmp(texts.method, "KV/Txn") == 0)) ||
+               (is_one && reads && (has_bytes || has_time)) ||
+               (is_one && rate >= CALLS_PER_SECOND_HIGH && call_share >= 80);
+    if (search->is_grave_only && !is_grave)
+        return false;
     name_client(&texts, who, sizeof(who));
-    head = heavy_head(findings, row,
-                      (rereads && (reads || strcmp(texts.method, "KV/Txn") == 0)) ||
-                          (reads && (has_bytes || has_time)) ||
-                          (rate >= CALLS_PER_SECOND_HIGH && call_share >= 80));
+    head = heavy_head(findings, row, is_grave);
     if (rereads)
         findings_add(findings, &head,
                      "%s at %s again and again: %" PRIu64 " times within a minute, for %s in all.",
@@ -112,7 +116,16 @@ static bool find_heavy(struct findings *findings, const struct heavy_search *sea
     return true;
 }
 
-/* A client that spreads its calls over many prefixes has no heavy flow, but a heavy connection. */
+static bool has_grave_client(const struct findings *findings)
+{
+    for (size_t i = 0; i < findings->count; i++)
+        if (findings->list[i].severity >= SEVERITY_WARNING &&
+            strcmp(findings->list[i].kind, "heavy_client") == 0)
+            return true;
+    return false;
+}
+
+/* A client may spread its calls over many prefixes, or share a flow with others. Its connection shows it then. */
 static void find_heavy_clients(struct findings *findings)
 {
     const struct load_meter *meter = &findings->insight->meter;
@@ -123,10 +136,11 @@ static void find_heavy_clients(struct findings *findings)
     static const enum load_table TABLES[] = {LOAD_FLOWS, LOAD_CONNECTIONS};
     uint32_t named = 0;
 
-    for (size_t i = 0; i < 2 && named == 0; i++) {
+    for (size_t i = 0; i < 2 && !has_grave_client(findings); i++) {
         const struct hitters *table = &meter->tables[TABLES[i]];
 
         search.table = TABLES[i];
+        search.is_grave_only = named > 0;
         for (uint32_t at = 0; at < table->count && named < 2 * NAMED_MAX; at++)
             named += find_heavy(findings, &search, &table->rows[at]);
     }
@@ -188,7 +202,7 @@ void findings_of_clients(struct findings *findings, bool with_watchers)
 
 struct growth_search {
     uint64_t free_bytes; /* of the quota */
-    uint64_t covered_ms;
+    uint64_t covered_ms, horizon_ms;
 };
 
 /* Returns true if the quota would be reached soon. */
@@ -204,7 +218,7 @@ static bool describe_pace(const struct growth_search *search, uint64_t bytes, ch
         (void)snprintf(text, size,
                        " At this pace, and without a compaction, the store is full in %.16s.",
                        shown_time(ms * 1000).text);
-    return ms < QUOTA_SOON_MS;
+    return ms < search->horizon_ms;
 }
 
 /* Returns the bytes that it has named. */
@@ -213,7 +227,8 @@ static uint64_t find_growing_key(struct findings *findings, const struct growth_
 {
     struct amounts sum = hitters_sum(&findings->insight->growth.keys, row, MINUTE);
     uint64_t risen = sum.of[GROWTH_RISEN], bytes = sum.of[GROWTH_BYTES];
-    bool grows = risen >= KEY_RISE_BYTES && sum.of[GROWTH_FALLEN] <= risen / 8;
+    bool grows = growth_rises(row) >= KEY_RISES_MIN && risen >= KEY_RISE_BYTES &&
+                 sum.of[GROWTH_FALLEN] <= risen / 8;
     struct finding head = {"key_grows",
                            "`decree top` shows who writes it, and `decree du` how much it holds.",
                            SEVERITY_NOTICE, .subject = checksum(row->label, row->label_size, 0)};
@@ -228,8 +243,8 @@ static uint64_t find_growing_key(struct findings *findings, const struct growth_
                  " writes have added %s of history within a minute.%s",
                  shown_bytes(row->label, row->label_size).text,
                  grows ? "grows: its value has reached" : "is rewritten often, with a value of",
-                 shown_size(row->mark - 1).text, sum.of[GROWTH_WRITES], shown_size(bytes).text,
-                 pace);
+                 shown_size(growth_value_size(row)).text, sum.of[GROWTH_WRITES],
+                 shown_size(bytes).text, pace);
     return bytes;
 }
 
@@ -263,7 +278,7 @@ void findings_of_growth(struct findings *findings, const struct backend_status *
                                                      : UINT64_MAX;
     const struct growth_search search = {
         quota > status->storage_in_use_bytes ? quota - status->storage_in_use_bytes : 0,
-        load_meter_covered_ms(&findings->insight->meter, MINUTE)};
+        load_meter_covered_ms(&findings->insight->meter, MINUTE), growth_horizon_ms(growth)};
     uint64_t named_bytes = 0;
     uint32_t named = 0;
 

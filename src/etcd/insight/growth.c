@@ -12,6 +12,7 @@
 #define CHANGES_PER_SAMPLE_MAX 256u
 #define SCAN_DEPTH 4u
 #define SCAN_FOLDERS 32u
+#define HORIZON_MS_MAX 3600000u
 
 /* ---- samples ---- */
 
@@ -31,12 +32,16 @@ static void growth_follow_size(struct growth *growth)
 static void note_value_size(const struct hitters *keys, struct hitter *row, uint64_t size)
 {
     struct amounts *amounts = &row->periods[keys->period];
+    uint64_t before = row->mark != 0 ? growth_value_size(row) : size, rises = growth_rises(row);
 
-    if (row->mark != 0 && size + 1 > row->mark)
-        amounts->of[GROWTH_RISEN] += size + 1 - row->mark;
-    else if (row->mark != 0)
-        amounts->of[GROWTH_FALLEN] += row->mark - size - 1;
-    row->mark = size + 1;
+    if (size > before) {
+        amounts->of[GROWTH_RISEN] += size - before;
+        rises += rises < UINT32_MAX;
+    } else {
+        amounts->of[GROWTH_FALLEN] += before - size;
+        rises = before - size > before / 64 ? 0 : rises;
+    }
+    row->mark = rises << 32 | (size + 1);
 }
 
 static bool growth_on_change(void *context, const struct kv_change *change)
@@ -53,9 +58,8 @@ static bool growth_on_change(void *context, const struct kv_change *change)
     note_value_size(&growth->keys, hitters_add(&growth->keys, key.data, key.size, bytes, &amounts),
                     change->pair.value.size);
     (void)hitters_add(&growth->prefixes, prefix.data, prefix.size, bytes, &amounts);
-    if (!growth->is_calm) {
+    if (!growth->is_calm)
         (void)hitters_add(&growth->filling, prefix.data, prefix.size, bytes, &amounts);
-    }
     return --growth->changes_left > 0;
 }
 
@@ -197,11 +201,32 @@ bool growth_name_culprit(const struct growth *growth, char ret_text[GROWTH_TEXT_
 
 /* ---- time ---- */
 
+static void growth_follow_compactions(struct growth *growth, uint64_t now_ms)
+{
+    int64_t compacted = kv_compacted(growth->backend->ops->kv(growth->backend));
+
+    if (growth->has_ticked && compacted != growth->compacted) {
+        growth->compactions_ms = growth->compacted_ms != 0 ? now_ms - growth->compacted_ms : 0;
+        growth->compacted_ms = now_ms;
+    }
+    growth->compacted = compacted;
+}
+
+/* A compaction usually keeps the history since the one before. */
+uint64_t growth_horizon_ms(const struct growth *growth)
+{
+    uint64_t since_ms = tasks_now_ms(growth->tasks) - growth->compacted_ms;
+    uint64_t ms = 2 * (since_ms > growth->compactions_ms ? since_ms : growth->compactions_ms);
+
+    return growth->compacted_ms != 0 && ms < HORIZON_MS_MAX ? ms : HORIZON_MS_MAX;
+}
+
 void growth_tick(struct growth *growth, bool is_full)
 {
     uint64_t now_ms = tasks_now_ms(growth->tasks);
     uint64_t periods = (now_ms - growth->period_ms) / PERIOD_MS;
 
+    growth_follow_compactions(growth, now_ms);
     if (!growth->has_ticked) /* the journal was replayed, and those writes are old */
         growth->keys.count = growth->prefixes.count = 0;
     growth->has_ticked = true;

@@ -19,8 +19,19 @@
 
 #define GROWTH_TEXT_BYTES 384u
 
-/* The last two are the changes in the size of a key's value. Its mark is that size, plus 1. */
+/* The last two are the changes in the size of a key's value. */
 enum growth_amount { GROWTH_WRITES = 0, GROWTH_BYTES, GROWTH_RISEN, GROWTH_FALLEN };
+
+/* The mark of a key's row has the last size of its value, and how often in a row that has risen. */
+static inline uint64_t growth_value_size(const struct hitter *row)
+{
+    return (row->mark & UINT32_MAX) - 1;
+}
+
+static inline uint64_t growth_rises(const struct hitter *row)
+{
+    return row->mark >> 32;
+}
 
 struct growth {
     int64_t revision;                  /* of the last command */
@@ -33,6 +44,8 @@ struct growth {
     uint64_t quota_bytes;  /* 0: none */
     int64_t calm_revision; /* the last at which the store was below three quarters; 0: unknown */
     bool is_calm, has_ticked;
+    int64_t compacted;
+    uint64_t compacted_ms, compactions_ms; /* of the last compaction, or 0; between the last two */
     struct task task;
     struct usage_scan *scan;         /* NULL: none runs */
     char culprit[GROWTH_TEXT_BYTES]; /* what the scan for the present alarm has found */
@@ -48,6 +61,9 @@ void growth_release(struct growth *growth);
 
 /* To be called several times a second. is_full: the alarm NOSPACE is raised. */
 void growth_tick(struct growth *growth, bool is_full);
+
+/* How long the store must probably last until its next compaction has freed room; an hour at most. */
+uint64_t growth_horizon_ms(const struct growth *growth);
 
 /* Writes a sentence that names what has filled the store. Returns false if that is unknown. */
 bool growth_name_culprit(const struct growth *growth, char ret_text[GROWTH_TEXT_BYTES]);

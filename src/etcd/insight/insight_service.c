@@ -6,6 +6,7 @@
 
 #include <decree/version.h>
 
+#include "auth_state.h"
 #include "insight.pb-c.h"
 #include "insight_inside.h"
 #include "kept_call.h"
@@ -48,13 +49,24 @@ static const void *insight_request(struct grpc_call *call,
     return NULL;
 }
 
+/* The password of a login without a quorum may be outdated, so it does not even open the names of keys. */
+static bool login_may_be_stale(const struct grpc_call *call)
+{
+    struct kv_bytes token;
+    struct caller caller;
+
+    token.size = grpc_call_token(call, &token.data);
+    return !call_settings(call)->stale_logins &&
+           auth_tokens_verify_alone(&call_services(call)->auth->tokens, token, &caller);
+}
+
 /* A member that rebuilds its store passes through states in which authentication was still off. */
 static enum audience audience_of(const struct grpc_call *call)
 {
     if (!kv_auth_is_enabled(call_kv(call)))
         return rights_barrier_is_rebuilding(call_backend(call)) ? AUDIENCE_USER : AUDIENCE_ROOT;
     if (rights_on_root(call) == ETCD_OK)
-        return AUDIENCE_ROOT;
+        return login_may_be_stale(call) ? AUDIENCE_USER : AUDIENCE_ROOT;
     return rights_on_user(call) == ETCD_OK ? AUDIENCE_USER : AUDIENCE_STRANGER;
 }
 
@@ -166,11 +178,11 @@ int insight_diagnose_call(struct grpc_call *call, const uint8_t *message, size_t
 /* ---- Load ---- */
 
 static void load_rows_write(struct byte_buffer *out, const struct load_meter *meter,
-                            enum load_table which, uint32_t periods)
+                            enum load_table which, uint32_t periods, bool shows_keys)
 {
     const struct hitters *table = &meter->tables[which];
 
-    for (uint32_t i = 0; i < table->count; i++) {
+    for (uint32_t i = 0; i < table->count && (shows_keys || which != LOAD_PREFIXES); i++) {
         struct amounts sum = hitters_sum(table, &table->rows[i], periods);
         struct load_row texts;
         size_t begun;
@@ -182,7 +194,7 @@ static void load_rows_write(struct byte_buffer *out, const struct load_meter *me
         text_write(out, 1, texts.client.text);
         text_write(out, 2, texts.user.text);
         text_write(out, 3, texts.method);
-        text_write(out, 4, texts.prefix.text);
+        text_write(out, 4, shows_keys ? texts.prefix.text : "");
         for (uint32_t amount = 0; amount < AMOUNTS; amount++)
             number_write(out, 5 + amount, sum.of[amount]);
         message_end(out, begun);
@@ -190,15 +202,17 @@ static void load_rows_write(struct byte_buffer *out, const struct load_meter *me
 }
 
 static void slow_request_write(struct byte_buffer *out, const struct insight *insight,
-                               const struct slow_request *request)
+                               const struct slow_request *request, bool shows_keys)
 {
     size_t begun = message_begin(out, 9);
 
     text_write(out, 1, request->client);
     text_write(out, 2, shown_bytes(request->user, request->user_size).text);
     text_write(out, 3, request->method);
-    text_write(out, 4, shown_bytes(request->key, request->key_size).text);
-    text_write(out, 5, shown_bytes(request->range_end, request->range_end_size).text);
+    if (shows_keys) {
+        text_write(out, 4, shown_bytes(request->key, request->key_size).text);
+        text_write(out, 5, shown_bytes(request->range_end, request->range_end_size).text);
+    }
     number_write(out, 6, request->received_bytes);
     number_write(out, 7, request->sent_bytes);
     number_write(out, 8, request->ms);
@@ -207,7 +221,7 @@ static void slow_request_write(struct byte_buffer *out, const struct insight *in
     message_end(out, begun);
 }
 
-static void watchers_write(struct byte_buffer *out, const struct watch_hub *hub)
+static void watchers_write(struct byte_buffer *out, const struct watch_hub *hub, bool shows_keys)
 {
     struct watch_lag lags[WATCH_LAGS_MAX];
     size_t count = watch_hub_lags(hub, lags);
@@ -218,8 +232,10 @@ static void watchers_write(struct byte_buffer *out, const struct watch_hub *hub)
 
         text_write(out, 1, grpc_call_peer(lags[i].call)->address);
         text_write(out, 2, load_user_of(lags[i].call).text);
-        text_write(out, 3, shown_bytes(lags[i].key.data, lags[i].key.size).text);
-        text_write(out, 4, shown_bytes(lags[i].range_end.data, lags[i].range_end.size).text);
+        if (shows_keys) {
+            text_write(out, 3, shown_bytes(lags[i].key.data, lags[i].key.size).text);
+            text_write(out, 4, shown_bytes(lags[i].range_end.data, lags[i].range_end.size).text);
+        }
         number_write(out, 5, lags[i].revisions);
         number_write(out, 6, lags[i].is_blocked);
         message_end(out, begun);
@@ -235,6 +251,7 @@ int insight_load_call(struct grpc_call *call, const uint8_t *message, size_t siz
     struct insight *insight = call_services(call)->insight;
     struct byte_buffer *out;
     uint32_t periods;
+    bool shows_keys;
 
     if (request == NULL)
         return 0;
@@ -245,16 +262,18 @@ int insight_load_call(struct grpc_call *call, const uint8_t *message, size_t siz
     periods = ((request->seconds > 0 ? request->seconds : LOAD_SECONDS_DEFAULT) * 1000 + PERIOD_MS -
                1) /
               PERIOD_MS;
+    shows_keys = audience_of(call) == AUDIENCE_ROOT;
     insight_take_reading(insight);
     out = grpc_reply_begin(call);
     number_write(out, 1, load_meter_covered_ms(&insight->meter, periods));
     for (enum load_table table = LOAD_TOTAL; table < LOAD_TABLES; table++)
-        load_rows_write(out, &insight->meter, table, periods);
+        load_rows_write(out, &insight->meter, table, periods, shows_keys);
     for (uint32_t age = 0; age <= periods; age++)
         for (size_t i = 0; i < SLOWEST_PER_PERIOD; i++)
             if (load_meter_slowest(&insight->meter, age)[i].ms > 0)
-                slow_request_write(out, insight, &load_meter_slowest(&insight->meter, age)[i]);
-    watchers_write(out, call_services(call)->watch_hub);
+                slow_request_write(out, insight, &load_meter_slowest(&insight->meter, age)[i],
+                                   shows_keys);
+    watchers_write(out, call_services(call)->watch_hub, shows_keys);
     grpc_reply_end(call);
     return 0;
 }

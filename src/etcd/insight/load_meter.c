@@ -23,7 +23,6 @@
 #define SLOW_LINES_MS 10000u
 #define SLOW_LINES_OF_SOURCE_MAX 3u
 #define FLOW_HEAD_BYTES 3u
-#define SEVERAL_PORTS UINT64_MAX
 
 _Static_assert(FLOW_HEAD_BYTES + CHANNEL_ADDRESS_BYTES + LOAD_USER_BYTES_MAX +
                        KEY_PREFIX_BYTES_MAX <=
@@ -85,7 +84,7 @@ static void note_port(struct hitter *row, const char *port_text)
 
     for (const char *at = port_text + (*port_text == ':'); *at >= '0' && *at <= '9'; at++)
         port = port * 10 + (uint64_t)(*at - '0');
-    row->mark = port != 0 && (row->mark == 0 || row->mark == port) ? port : SEVERAL_PORTS;
+    row->mark = port != 0 && (row->mark == 0 || row->mark == port) ? port : LOAD_SEVERAL_PORTS;
 }
 
 static void load_meter_add(struct load_meter *meter, const struct grpc_call *call, uint64_t ms,
@@ -136,7 +135,7 @@ static struct load_row row_of_flow(const struct hitter *row)
                              method_name(row->label[0])};
     size_t used = strlen(texts.client.text);
 
-    if (row->mark != SEVERAL_PORTS)
+    if (row->mark != LOAD_SEVERAL_PORTS)
         (void)snprintf(texts.client.text + used, SHOWN_BYTES - used, ":%" PRIu64, row->mark);
     return texts;
 }

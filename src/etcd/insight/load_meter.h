@@ -18,7 +18,8 @@
 #define LOAD_USER_BYTES_MAX 56u
 #define SLOWEST_PER_PERIOD 8u
 #define SLOW_KEY_BYTES 160u
-#define SLOW_LINES_MAX 20u /* in ten seconds */
+#define SLOW_LINES_MAX 20u            /* in ten seconds */
+#define LOAD_SEVERAL_PORTS UINT64_MAX /* the mark of a flow, which otherwise is its port */
 
 enum load_amount { LOAD_CALLS = 0, LOAD_RECEIVED, LOAD_SENT, LOAD_MS };
 

@@ -13,7 +13,7 @@ static bool usage_count(struct kv_usage_reader *reader, const struct kv *kv,
     uint32_t count = key_index_size(key_index);
     uint32_t obsolete = kv_obsolete_count(kv, key_index, kv->compacted);
 
-    for (; obsolete + reader->counted<count && * records_left> 0; (*records_left)--) {
+    for (; *records_left != 0 && obsolete + reader->counted < count; (*records_left)--) {
         uint32_t at = obsolete + reader->counted++;
         bool is_live = at + 1 == count && key_index_alive(key_index);
         struct record record;
@@ -53,10 +53,13 @@ bool kv_usage_step(struct kv_usage_reader *reader, const struct kv *kv, kv_visit
                               first.size > 0 ? first : (struct kv_bytes){(const uint8_t *)"", 1},
                               reader->range_end, &span);
 
+    if (reader->compacted != kv->compacted) /* the key's history now begins elsewhere */
+        usage_forget_key(reader);
+    reader->compacted = kv->compacted;
     for (; has_keys && (key_index = span_at(kv, &span)) != NULL; index_next(&span.from)) {
         struct kv_bytes key = store_key(&kv->store, key_index_last(*key_index));
 
-        if (reader->counted > 0 && key_compare(key, first) != 0) /* a compaction has removed it */
+        if (reader->counted > 0 && key_compare(key, first) != 0) /* it has left the index */
             usage_forget_key(reader);
         index_prefetch(&kv->index, &span.from);
         if (records_left == 0 || !usage_count(reader, kv, *key_index, &records_left))

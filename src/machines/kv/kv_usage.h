@@ -19,7 +19,8 @@ struct kv_usage_reader {       /* all zero, but for the first three */
     struct byte_buffer key;    /* the next one, or where to look for it; its owner releases it */
     struct kv_bytes range_end; /* as in a range; not empty */
     int64_t revision;
-    uint32_t counted; /* revisions of that key so far */
+    uint32_t counted;  /* revisions of that key so far */
+    int64_t compacted; /* of the store, when they were counted */
     struct kv_usage usage;
 };
 

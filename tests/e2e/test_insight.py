@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: MIT
+"""test_insight.py -- hidden troubles, which diagnose, top, du and events must name; who may see what; what a kill leaves."""
+import json
+import os
+import subprocess
+
+import pytest
+
+import rpc
+from callers import OK, PASSWORD, Caller
+from client_commands import SECONDS, Commands, environment
+from nodes import DECREE
+from ports import free_ports
+from slow_lines import Lines
+from wait import holds_for, wait_until
+
+FUSE = "0x65735546"  # there the journal syncs by fdatasync()
+CALM = ["--heartbeat-ms", "500", "--election-ms", "4000"]  # so a busy machine is not taken for a broken link
+ODD = b"\x1b[2J\"\n\xff"
+ODD_SHOWN = r"\x1b[2J\x22\x0a\xff"
+SECRET = b"secret value "
+
+
+def post(caller, path, **body):
+    answer = caller.http("/v3/" + path, body)
+    return answer.status, json.load(answer)
+
+
+def warnings(node, *options):
+    """By kind. A busy machine does stall its processes."""
+    done = subprocess.run([DECREE, "diagnose", "--json", "--endpoints", node.endpoint, *options], capture_output=True,
+                          env=environment({}), timeout=SECONDS)
+    grave = {each["kind"]: each["text"] for each in json.loads(done.stdout)["findings"] if each["severity"] != "notice"}
+    assert done.returncode == (1 if grave else 0)
+    grave.pop("stalled", None)
+    print(grave)
+    return grave
+
+
+@pytest.fixture
+def troubled(make_cluster, tmp_path):
+    """The disk of each member takes the time in its file NAME.ms, and n3 listens behind a line."""
+    cluster = make_cluster()
+    behind, = free_ports(1)
+    cluster.line = Lines([(cluster.nodes[2].peer_port, behind)], 10 ** 9)
+    for node in cluster.nodes:
+        (tmp_path / f"{node.name}.ms").write_text("0")
+        node.serve("--name", node.name, "--cluster", cluster.spec, *CALM,
+                   *(["--listen-peer-urls", f"http://127.0.0.1:{behind}"] if node.name == "n3" else []),
+                   LD_PRELOAD=os.environ["FAILING_DISK"], DISK_MAGIC=FUSE, DISK_DELAY=str(tmp_path / f"{node.name}.ms"))
+    cluster.wait_for_leader()
+    yield cluster
+    cluster.line.close()
+
+
+def test_four_troubles_are_named_and_work_is_none(troubled, tmp_path):
+    n1, n2, n3 = troubled.nodes
+    decree = Commands("--endpoints", n1.endpoint)
+    for i in range(120):  # values of any size, as ordinary objects have
+        client = troubled.nodes[i % 3].client
+        client.put(b"pods/%d" % (i % 20), SECRET * (i * i * 37 % 601))
+        client.range(b"pods/%d" % (i % 20))
+    wait_until(lambda: not warnings(n1), 60, "a cluster at work has no warning")
+    assert "survives 1 more failure" in decree("top")
+
+    n2.client.put(b"stock/" + ODD, SECRET * 50_000)
+    for _ in range(8):
+        n2.client.range(b"stock/", b"stock0")
+    for i in range(1, 10):
+        n3.client.put(b"app/" + ODD, SECRET * 100 * i)
+    found = wait_until(lambda: (now := warnings(n1, "--no-probe")).keys() >= {"heavy_client", "key_grows"} and now, 30, "both")
+    assert "The client 127.0.0.1:" in found["heavy_client"] and 'KV/Range on "stock/" at n2' in found["heavy_client"]
+    assert f'The key "app/{ODD_SHOWN}" grows' in found["key_grows"]
+    flow = json.loads(decree("top", "--json", "--window", "1m", "--sort", "bytes"))["flows"][0]
+    assert (flow["method"], flow["prefix"], flow["members"], flow["calls"]) == ("KV/Range", "stock/", "n2", 8)
+    assert "stock/" + ODD_SHOWN in decree("du")
+
+    (tmp_path / "n2.ms").write_text("80")
+    assert "The disk of n2 is slow" in wait_until(lambda: warnings(n1).get("disk_slow"), 60, "the idle disk is probed")
+    (tmp_path / "n2.ms").write_text("0")
+
+    def flaps():
+        troubled.line.cut()
+        return warnings(n1).get("link_flaps")
+    assert "n3" in wait_until(flaps, 60, "the link is named", pause=0.5)
+
+    wait_until(lambda: "key_grows" in n1.text_of_log(), 30, "the log names the key")
+    texts = [decree("top", "--window", "1m"), decree("du"), decree("events"), decree("diagnose", "--no-probe", expect=1),
+             *(node.text_of_log() for node in troubled.nodes)]
+    assert "grows" in texts[2] and not any("\x1b" in text or SECRET.decode() in text for text in texts)
+
+
+def test_events_outlast_a_kill_and_name_what_filled_the_store(make_cluster):
+    cluster = make_cluster(1, ["--quota-backend-bytes", "1000000", "--warning-apply-duration", "1us"]).started()
+    node = cluster.nodes[0]
+    decree, path = Commands("--endpoints", node.endpoint), os.path.join(node.data, "events")
+    node.client.put(b"old/" + ODD, SECRET)
+    assert 'method=KV/Put client=127.0.0.1:' in node.text_of_log() and f'key="old/{ODD_SHOWN}"' in node.text_of_log()
+    with pytest.raises(rpc.Failure, match="etcdserver: mvcc: database space exceeded$"):
+        for i in range(100):
+            node.client.put(b"logs/web/%d" % i, SECRET * 5000)
+    wait_until(lambda: '"logs/web/"' in decree("put", "k", "v", expect=1), 30, "the error names the prefix")
+
+    def stored():
+        with open(path, "rb") as file:
+            return file.read()
+    wait_until(lambda: b"alarm NOSPACE" in stored(), 30, "the alarm is in the file")
+    assert SECRET not in stored()
+    node.kill()
+    cluster.started()
+    events = json.loads(decree("events", "--json"))["events"]
+    assert any(each["kind"] == "alarm" and '"logs/web/"' in each["text"] for each in events)
+    assert ["without a stop" in each["text"] for each in events if each["kind"] == "started"] == [False, True]
+
+    def is_quiet():
+        before = os.stat(path).st_mtime_ns
+        try:
+            holds_for(lambda: os.stat(path).st_mtime_ns == before, 1, "")
+        except AssertionError:
+            return False
+        return True
+    wait_until(is_quiet, 30, "an idle member leaves the file alone")
+
+
+def test_who_sees_what_with_and_without_a_quorum(make_cluster):
+    cluster = make_cluster(2, ["--bcrypt-cost", "4", *CALM]).started()
+    n1, n2 = cluster.nodes
+    nobody = Caller(n1.endpoint)
+    root = nobody.enable()
+    user = root.user("ann", (0, b"ann/", b"ann0"))
+    for i in range(1, 10):
+        root.call("KV/Put", key=b"hidden/key", value=SECRET * 100 * i)
+
+    def codes(caller):
+        return [post(caller, "insight/" + name)[0] for name in ("diagnose", "load", "events", "usage")]
+    assert [codes(each) for each in (nobody, user, root)] == [[200, 400, 400, 400], [200, 403, 403, 403], [200] * 4]
+    assert post(user, "insight/usage", prefix="YW5uLw==")[0] == 200
+    assert ["hidden/" in str(post(each, "insight/diagnose")) for each in (nobody, user, root)] == [False, False, True]
+    assert "hidden/" in str(post(root, "insight/load", seconds=60))
+
+    n2.kill()
+    wait_until(lambda: "leader_id" not in post(nobody, "insight/diagnose")[1], 60, "n1 has no leader")
+    assert post(nobody, "insight/login", name="root", password="wrong")[0] == 400
+    alone = nobody.with_token(post(nobody, "insight/login", name="root", password=PASSWORD)[1]["token"])
+    answers = [post(alone, "insight/diagnose"), post(alone, "insight/load", seconds=60), post(alone, "insight/events")]
+    assert [code for code, _ in answers] == [200] * 3 and "KV/Put" in str(answers) and "hidden" not in str(answers)
+    assert "n1 has no quorum" in Commands("--endpoints", n1.endpoint, "--user", "root:" + PASSWORD)("events")
+
+    cluster.start(n2)
+    wait_until(lambda: root.attempt("KV/Put", key=b"k") == OK, 60, "the quorum is back")
+    assert [post(alone, "insight/usage")[0], post(alone, "kv/range", key="aw==", serializable=True)[0],
+            post(alone, "kv/put", key="aw==")[0]] == [401] * 3
+    root.call("Auth/UserChangePassword", name="root", password="another one")
+    assert post(alone, "insight/load")[0] == 401

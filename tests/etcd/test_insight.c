@@ -1,0 +1,464 @@
+/* SPDX-License-Identifier: MIT */
+/* test_insight.c -- the pure parts behind diagnose, top, du and events. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "chronicle.h"
+#include "hitters.h"
+#include "prng.h"
+#include "request_keys.h"
+#include "shown.h"
+#include "usage_scan.h"
+#include "vitals.h"
+
+static struct kv_bytes bytes_of(const char *text)
+{
+    return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
+}
+
+static bool is_text(struct kv_bytes bytes, const char *text)
+{
+    return bytes.size == strlen(text) &&
+           (bytes.size == 0 || memcmp(bytes.data, text, bytes.size) == 0);
+}
+
+/* ---- counters ---- */
+
+static void a_heavy_label_keeps_its_row_among_any_number_of_others(void **state)
+{
+    static struct hitters table;
+    const struct amounts one = {{1}};
+    char label[2 * HITTER_LABEL_BYTES];
+
+    (void)state;
+    memset(label, 'x', sizeof(label));
+    for (unsigned i = 0; i < 10000; i++) {
+        memcpy(label, &i, sizeof(i));
+        assert_int_equal(hitters_add(&table, label, sizeof(label), 1, &one)->label_size,
+                         HITTER_LABEL_BYTES);
+        if (i >= 5000 && i % 20 == 0)
+            (void)hitters_add(&table, "heavy", 5, 1, &one);
+    }
+    assert_int_equal(table.count, HITTERS_ROWS);
+    assert_int_equal(hitters_sum(&table, hitters_add(&table, "heavy", 5, 1, &one), 0).of[0], 251);
+    for (unsigned i = 0; i < PERIODS; i++) {
+        assert_int_equal(table.count, HITTERS_ROWS);
+        hitters_advance(&table);
+    }
+    assert_int_equal(table.count, 0);
+}
+
+static void a_request_gives_its_key_and_never_its_value(void **state)
+{
+    /* Each has the value before the key. The txn compares a value too. */
+    static const char PUT[] = "\x12\003###\x0a\003key";
+    static const char TXN[] = "\x0a\x08\x3a\003###\x1a\001k"
+                              "\x12\x0c\x12\x0a\x12\003###\x0a\003key";
+    const struct kv_bytes messages[] = {bytes_of(PUT), bytes_of(TXN)};
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        for (size_t size = 1; size <= messages[i].size; size++) {
+            struct request_keys keys = request_keys_find(i == 0 ? METHOD_HAS_KEY : METHOD_HAS_TXN,
+                                                         (struct kv_bytes){messages[i].data, size});
+
+            assert_true(keys.key.size == 0 || memcmp(keys.key.data, "key", keys.key.size) == 0);
+            assert_true(size < messages[i].size || is_text(keys.key, "key"));
+            assert_int_equal(keys.range_end.size, 0);
+        }
+    }
+    assert_true(is_text(key_prefix(bytes_of("/registry/pods/a/b")), "/registry/pods/"));
+    assert_true(is_text(key_prefix(bytes_of("jobs/17/state")), "jobs/"));
+    assert_true(is_text(key_prefix(bytes_of("session:ab")), "session:"));
+}
+
+static void the_keys_of_any_bytes_lie_within_them(void **state)
+{
+    static const uint8_t LIKELY[] = {0x0a, 0x12, 0x1a, 0x22, 0x08, 0, 1, 2, 4, 6, 0x80, 0xff};
+    struct prng prng;
+
+    (void)state;
+    prng_init(&prng, 1);
+    for (unsigned round = 0; round < 20000; round++) {
+        size_t size = 1 + (size_t)prng_below(&prng, 24);
+        uint8_t *data = malloc(size);
+        struct request_keys keys;
+
+        assert_non_null(data);
+        for (size_t i = 0; i < size; i++)
+            data[i] = LIKELY[prng_below(&prng, sizeof(LIKELY))];
+        keys = request_keys_find(round % 2 == 0 ? METHOD_HAS_TXN : METHOD_HAS_RANGE,
+                                 (struct kv_bytes){data, size});
+        assert_true(keys.key.size == 0 ||
+                    (keys.key.data > data && keys.key.data + keys.key.size <= data + size));
+        assert_true(key_prefix(keys.key).size <= keys.key.size);
+        free(data);
+    }
+}
+
+static void a_users_text_stays_text(void **state)
+{
+    uint8_t noise[1000];
+    char copy[6];
+
+    (void)state;
+    assert_string_equal(shown_text("a\033[2J\n\"\\`\xc3\xa4\xc2\x9b\xe2\x80\xae\xff").text,
+                        "a\\x1b[2J\\x0a\\x22\\x5c\\x60\xc3\xa4\\xc2\\x9b\\xe2\\x80\\xae\\xff");
+    memset(noise, 0, sizeof(noise));
+    assert_non_null(strstr(shown_bytes(noise, sizeof(noise)).text, "\\x00..."));
+    shown_copy(copy, sizeof(copy), "a\033bc\xc3\xa4");
+    assert_string_equal(copy, "a?bc");
+}
+
+/* ---- du, against a list of all changes ---- */
+
+#define KEYS 125u
+#define CHANGES_MAX 4000u
+
+static struct {
+    struct kv *kv;
+    struct prng prng;
+    char keys[KEYS][8];
+    size_t count;
+    struct change {
+        unsigned key;
+        int64_t revision;
+        size_t size; /* of the value */
+        bool is_put;
+    } changes[CHANGES_MAX];
+    bool is_alive[KEYS];
+} model;
+
+static void apply(const struct command *command)
+{
+    static uint8_t bytes[256];
+    size_t size = command_size(command);
+    struct kv_result result;
+
+    assert_true(size <= sizeof(bytes));
+    command_encode(command, bytes, size);
+    kv_apply(model.kv, bytes, size, &result);
+    assert_int_equal(result.error, KV_OK);
+}
+
+static void change_key(unsigned key, bool is_put)
+{
+    static const uint8_t VALUE[100];
+    size_t size = is_put ? (size_t)prng_below(&model.prng, sizeof(VALUE)) : 0;
+    struct kv_bytes name = bytes_of(model.keys[key]);
+
+    if (is_put)
+        apply(&(struct command){.op = COMMAND_PUT, .u.put = {name, {VALUE, size}}});
+    else if (model.is_alive[key])
+        apply(&(struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = name});
+    else
+        return;
+    assert_true(model.count < CHANGES_MAX);
+    model.changes[model.count++] = (struct change){key, kv_revision(model.kv), size, is_put};
+    model.is_alive[key] = is_put;
+}
+
+static void change_any_key(unsigned first, unsigned count)
+{
+    unsigned key = first + (unsigned)prng_below(&model.prng, count);
+
+    change_key(key, prng_below(&model.prng, 4) != 0);
+}
+
+static void compact(void)
+{
+    apply(&(struct command){.op = COMMAND_COMPACT, .u.compact = (uint64_t)kv_revision(model.kv)});
+}
+
+/* A compaction keeps what was current at its revision, and a deletion that has just this revision. */
+static struct kv_usage model_usage(struct kv_bytes prefix)
+{
+    int64_t compacted = kv_compacted(model.kv);
+    bool has_later[KEYS] = {false}, has_current[KEYS] = {false};
+    struct kv_usage sum = {0};
+
+    for (size_t i = model.count; i-- > 0;) {
+        const struct change *change = &model.changes[i];
+        const char *key = model.keys[change->key];
+        bool is_live = change->is_put && !has_later[change->key];
+        bool is_kept = change->revision >= compacted ||
+                       (change->is_put && !has_current[change->key]);
+
+        has_later[change->key] = true;
+        has_current[change->key] = has_current[change->key] || change->revision <= compacted;
+        if (!is_kept || strncmp(key, (const char *)prefix.data, prefix.size) != 0)
+            continue;
+        sum.keys += is_live;
+        sum.revisions++;
+        *(is_live ? &sum.live_bytes : &sum.history_bytes) += strlen(key) + change->size;
+    }
+    return sum;
+}
+
+static void assert_usage(const struct kv_usage *usage, struct kv_bytes prefix)
+{
+    struct kv_usage expected = model_usage(prefix);
+
+    assert_int_equal(usage->keys, expected.keys);
+    assert_int_equal(usage->live_bytes, expected.live_bytes);
+    assert_int_equal(usage->history_bytes, expected.history_bytes);
+    assert_int_equal(usage->revisions, expected.revisions);
+}
+
+static struct kv_bytes name_of(const struct usage_entry *entry)
+{
+    return (struct kv_bytes){entry->name, entry->size};
+}
+
+static struct usage_scan *scan_of(const char *prefix, uint32_t limit)
+{
+    struct usage_scan *scan = usage_scan_new(&(struct usage_options){
+        .prefix = bytes_of(prefix), .separator = '/', .depth = 3, .limit = limit});
+
+    assert_non_null(scan);
+    return scan;
+}
+
+static int model_open(void **state)
+{
+    (void)state;
+    memset(&model, 0, sizeof(model));
+    model.kv = kv_new(NULL);
+    prng_init(&model.prng, 7);
+    for (unsigned i = 0; i < KEYS; i++)
+        (void)snprintf(model.keys[i], sizeof(model.keys[i]), "%c/%u/%u", 'a' + i / 25, i / 5 % 5,
+                       i % 5);
+    return model.kv == NULL;
+}
+
+static int model_close(void **state)
+{
+    (void)state;
+    kv_free(model.kv);
+    return 0;
+}
+
+/* The keys below "c/" change between the steps, so only that folder has no single right answer. */
+static void a_scan_equals_the_model_while_the_store_changes(void **state)
+{
+    (void)state;
+    for (unsigned round = 0; round < 8; round++) {
+        struct usage_scan *scan = scan_of("", round < 4 ? 100 : 9);
+        unsigned steps = 0;
+
+        if (round % 3 == 1)
+            compact();
+        for (unsigned i = 0; i < 300; i++)
+            change_any_key(0, i % 3 == 0 ? 2 : KEYS);
+        for (; usage_scan_step(scan, model.kv); steps++) {
+            change_any_key(50, 25);
+            (void)kv_tidy(model.kv);
+        }
+        assert_true(steps > 3);
+        assert_int_equal(scan->folders.count, round < 4 ? 30 : 9);
+        for (uint32_t i = 0; i < scan->folders.count; i++) {
+            const struct usage_entry *folder = &scan->folders.entries[i];
+
+            assert_true(folder->depth == 1 || (i > 0 && folder[-1].name[0] == folder->name[0]));
+            if (folder->name[0] != 'c')
+                assert_usage(&folder->usage, name_of(folder));
+        }
+        assert_memory_equal(scan->keys[USAGE_MOST_REWRITTEN].entries[0].name, "a/0/", 4);
+        usage_scan_free(scan);
+        scan = scan_of("c/", 1);
+        while (usage_scan_step(scan, model.kv))
+            continue;
+        assert_usage(&scan->total, bytes_of("c/"));
+        usage_scan_free(scan);
+    }
+}
+
+static void a_compaction_within_the_history_of_a_key_does_not_hide_it(void **state)
+{
+    struct usage_scan *scan = scan_of("", 10);
+
+    (void)state;
+    for (unsigned i = 0; i < 200; i++)
+        change_key(0, true);
+    assert_true(usage_scan_step(scan, model.kv));
+    compact();
+    while (usage_scan_step(scan, model.kv))
+        continue;
+    assert_usage(&scan->total, bytes_of(""));
+    usage_scan_free(scan);
+}
+
+static void pages_list_each_name_of_a_level_once(void **state)
+{
+    char next[8] = "";
+    unsigned seen = 0;
+
+    (void)state;
+    for (unsigned i = 0; i < KEYS; i++)
+        change_key(i, true);
+    do {
+        struct usage_scan *scan = usage_scan_new(
+            &(struct usage_options){bytes_of("b/"), bytes_of(next), '/', 1, 2, .lists = true});
+
+        assert_non_null(scan);
+        while (usage_scan_step(scan, model.kv))
+            continue;
+        for (uint32_t i = 0; i < scan->folders.count; i++) {
+            assert_int_equal(scan->folders.entries[i].name[2], '0' + seen++);
+            assert_usage(&scan->folders.entries[i].usage, name_of(&scan->folders.entries[i]));
+        }
+        (void)snprintf(next, sizeof(next), "%.*s", (int)scan->reader.key.size,
+                       (const char *)scan->reader.key.data);
+        usage_scan_free(scan);
+    } while (next[0] != '\0');
+    assert_int_equal(seen, 5);
+}
+
+/* ---- the chronicle ---- */
+
+#define EVENT_BYTES ((size_t)512)
+
+static struct chronicle written, loaded;
+static uint8_t file[CHRONICLE_BYTES];
+static const struct chronicle_event *events[CHRONICLE_PLACES];
+
+static void remember(const char *kind, unsigned subject, uint64_t at_ms)
+{
+    char text[16];
+
+    (void)snprintf(text, sizeof(text), "%u", subject);
+    chronicle_add(&written, at_ms, &(struct chronicle_news){DECREE_LOG_WARN, kind, text, "a\nb"});
+}
+
+static size_t load(size_t size)
+{
+    memset(&loaded, 0, sizeof(loaded));
+    chronicle_load(&loaded, file, size);
+    return chronicle_list(&loaded, events);
+}
+
+static void damage_costs_only_the_places_that_it_hits(void **state)
+{
+    (void)state;
+    memset(&written, 0, sizeof(written));
+    for (unsigned i = 0; i < 3; i++)
+        remember("kind", i, 1000 + i);
+    chronicle_add_figures(&written, &(struct figures){{5, 6, 7}});
+    for (uint32_t page = 0; page < CHRONICLE_PAGES; page++)
+        chronicle_write_page(&written, page, file + (size_t)page * CHRONICLE_PAGE_BYTES);
+    assert_int_equal(load(sizeof(file)), 3);
+    assert_memory_equal(loaded.events, written.events, sizeof(loaded.events));
+    assert_memory_equal(loaded.figures, written.figures, sizeof(loaded.figures));
+    assert_string_equal(events[0]->text, "a?b");
+    assert_int_equal(loaded.next_figures, 1);
+    for (size_t at = 0; at < 3 * EVENT_BYTES; at++) {
+        assert_int_equal(load(at), at / EVENT_BYTES);
+        file[at] ^= (uint8_t)(1u << at % 8);
+        assert_int_equal(load(3 * EVENT_BYTES), 2);
+        file[at] ^= (uint8_t)(1u << at % 8);
+        assert_int_equal(loaded.events[at / EVENT_BYTES].number, 0);
+        assert_memory_equal(events[1], &written.events[events[1]->number - 1], sizeof(*events[1]));
+    }
+    for (size_t at = CHRONICLE_PLACES * EVENT_BYTES, end = at + 128; at < end; at++) {
+        file[at] ^= 0x10;
+        assert_int_equal(load(end), 3);
+        assert_int_equal(loaded.figures[0].of[FIGURE_READS], 0);
+        file[at] ^= 0x10;
+    }
+}
+
+static void a_flood_of_events_pushes_out_no_other_kind(void **state)
+{
+    (void)state;
+    memset(&written, 0, sizeof(written));
+    remember("rare", 0, 1);
+    for (unsigned i = 0; i < 100; i++)
+        remember("repeated", 0, 2 + i);
+    assert_int_equal(chronicle_list(&written, events), 5);
+    assert_int_equal(events[4]->count, 97);
+    for (unsigned i = 0; i < 2 * CHRONICLE_PLACES; i++)
+        remember("flood", i, 200 + i);
+    assert_int_equal(chronicle_list(&written, events), CHRONICLE_PLACES);
+    assert_string_equal(events[0]->kind, "rare");
+}
+
+/* ---- links and disks ---- */
+
+static struct vitals vitals;
+static struct vitals_reading reading;
+static unsigned changes[VITALS_STALLED + 1];
+
+static void on_change(void *context, enum vitals_change change, uint32_t seat, uint64_t ms)
+{
+    (void)context;
+    (void)seat;
+    (void)ms;
+    changes[change]++;
+}
+
+static void pass(unsigned ticks, bool link_works, uint64_t sync_ms)
+{
+    while (ticks-- > 0) {
+        reading.now_ms += 200;
+        reading.node.links[1].received_bytes += link_works;
+        reading.node.syncs++;
+        reading.node.sync_ns += sync_ms * 1000000;
+        vitals_take(&vitals, &reading);
+    }
+}
+
+static void short_silences_count_as_breaks_but_an_own_stall_does_not(void **state)
+{
+    (void)state;
+    vitals.on_change = on_change;
+    vitals_init(&vitals, 100, 1000);
+    reading = (struct vitals_reading){
+        .peers[1] = 1, .heard = 2, .has_leader = true, .has_quorum = true};
+    pass(50, true, 1);
+    reading.now_ms += 5000;
+    pass(1, false, 1);
+    pass(10, true, 1);
+    assert_int_equal(changes[VITALS_STALLED], 1);
+    assert_int_equal(vitals.peers[1].breaks.count, 0);
+    for (unsigned i = 0; i < 3; i++) {
+        pass(4, false, 1);
+        pass(10, true, 1);
+    }
+    assert_int_equal(occasions_recent(&vitals.peers[1].breaks, reading.now_ms), 3);
+    assert_int_equal(changes[VITALS_PEER_LOST], 0);
+
+    assert_int_equal(vitals.disk_slow_ms, 0);
+    pass(50, true, 60);
+    assert_int_not_equal(vitals.disk_slow_ms, 0);
+    pass(50, true, 1);
+    assert_int_equal(vitals.disk_slow_ms, 0);
+    assert_int_equal(changes[VITALS_DISK_RECOVERED], 1);
+}
+
+#define WITH_MODEL(test) cmocka_unit_test_setup_teardown(test, model_open, model_close)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_heavy_label_keeps_its_row_among_any_number_of_others),
+        cmocka_unit_test(a_request_gives_its_key_and_never_its_value),
+        cmocka_unit_test(the_keys_of_any_bytes_lie_within_them),
+        cmocka_unit_test(a_users_text_stays_text),
+        WITH_MODEL(a_scan_equals_the_model_while_the_store_changes),
+        WITH_MODEL(a_compaction_within_the_history_of_a_key_does_not_hide_it),
+        WITH_MODEL(pages_list_each_name_of_a_level_once),
+        cmocka_unit_test(damage_costs_only_the_places_that_it_hits),
+        cmocka_unit_test(a_flood_of_events_pushes_out_no_other_kind),
+        cmocka_unit_test(short_silences_count_as_breaks_but_an_own_stall_does_not),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
