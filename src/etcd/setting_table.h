@@ -104,7 +104,7 @@
     X(advertise_peer_urls, TEXT, NULL, .etcd = "initial-advertise-peer-urls", .word = "URL,...", \
       .help = "This member's URLs in --initial-cluster") \
     X(srv_domain, TEXT, NULL, .etcd = "discovery-srv", .word = "DOMAIN", \
-      .help = "In place of --initial-cluster, take the members from the SRV records _etcd-server-ssl._tcp and " \
+      .help = "Replaces --initial-cluster: take the members from the SRV records _etcd-server-ssl._tcp and " \
               "_etcd-server._tcp of this domain") \
     X(srv_suffix, TEXT, NULL, .etcd = "discovery-srv-name", .word = "NAME", .help = "Suffix of those services' names") \
     X(listen_metrics_urls, TEXT, NULL, .etcd = "listen-metrics-urls", .word = "URL,...", \

@@ -278,7 +278,7 @@ static void events_print_json(const struct survey *survey, const struct timeline
     for (size_t i = timeline->first; i < timeline->count; i++) {
         printf("%s", i > timeline->first ? "," : "");
         output_json_open(&timeline->entries[i].event->base);
-        printf(",\"seen_by\":");
+        printf("\"seen_by\":");
         string_json_print(stdout, timeline->entries[i].seen_by);
         putchar('}');
     }

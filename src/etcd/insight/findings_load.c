@@ -2,7 +2,8 @@
 /* findings_load.c -- the clients that load this member most, and the keys that fill the store, in sentences.
  *
  * A cluster may well have one busy client. So a large share alone gives a notice, and a warning needs more: ranges
- * that are read again and again, or one connection with a rate that few programs mean.
+ * that are read again and again, or one connection with a rate that few programs mean. Watches are
+ * what clients should use, so their bytes give no finding.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@
 #define LARGE_READS_BYTES 4000000u
 #define BYTES_PER_SECOND_HIGH 1000000u
 #define CALLS_PER_SECOND_NOTABLE 100u
+#define OTHER_CALLS_PER_SECOND_NOTABLE 500u /* that are no reads */
 #define CALLS_PER_SECOND_HIGH 1000u
 #define SLOW_READ_MS 10u
 
@@ -84,19 +86,19 @@ static bool find_heavy(struct findings *findings, const struct heavy_search *sea
     struct load_row texts;
     struct finding head;
     char who[4 * SHOWN_BYTES];
-    bool reads, is_one, is_grave;
+    bool reads, is_one, is_grave, is_notable;
 
     if (!rereads && !has_bytes && !has_calls && !has_time)
         return false;
     texts = load_meter_row(search->table, row);
     reads = strncmp(texts.method, "KV/Range", strlen("KV/Range")) == 0;
-    if (!rereads && !has_bytes && !has_calls && !reads)
-        return false;
     is_one = search->table == LOAD_CONNECTIONS || row->mark != LOAD_SEVERAL_PORTS;
-    is_grave = (rereads && (reads || strcmp(texts.method, "KV/Txn") == 0)) ||
-               (is_one && reads && (has_bytes || has_time)) ||
+    rereads = rereads && (reads || strcmp(texts.method, "KV/Txn") == 0);
+    is_grave = rereads || (is_one && reads && (has_bytes || has_time)) ||
                (is_one && rate >= CALLS_PER_SECOND_HIGH && call_share >= 80);
-    if (search->is_grave_only && !is_grave)
+    is_notable = reads || (has_calls && rate >= OTHER_CALLS_PER_SECOND_NOTABLE) ||
+                 (has_bytes && lately.of[LOAD_RECEIVED] > bytes / 2);
+    if (!is_grave && (search->is_grave_only || !is_notable))
         return false;
     name_client(&texts, who, sizeof(who));
     head = heavy_head(findings, row, is_grave);
@@ -263,6 +265,8 @@ static bool find_growing_prefix(struct findings *findings, const struct growth_s
     if (describe_pace(search, sum.of[GROWTH_BYTES], pace, sizeof(pace)) &&
         hitters_sum(&findings->insight->growth.prefixes, row, 1).of[GROWTH_BYTES] > 0)
         head.severity = SEVERITY_WARNING;
+    else if (search->horizon_ms < GROWTH_HORIZON_MS_MAX) /* compactions keep up */
+        return false;
     findings_add(findings, &head,
                  "The prefix \"%s\" grows: about %" PRIu64
                  " writes have added %s within a minute.%s",

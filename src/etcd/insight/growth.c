@@ -12,7 +12,6 @@
 #define CHANGES_PER_SAMPLE_MAX 256u
 #define SCAN_DEPTH 4u
 #define SCAN_FOLDERS 32u
-#define HORIZON_MS_MAX 3600000u
 
 /* ---- samples ---- */
 
@@ -218,7 +217,7 @@ uint64_t growth_horizon_ms(const struct growth *growth)
     uint64_t since_ms = tasks_now_ms(growth->tasks) - growth->compacted_ms;
     uint64_t ms = 2 * (since_ms > growth->compactions_ms ? since_ms : growth->compactions_ms);
 
-    return growth->compacted_ms != 0 && ms < HORIZON_MS_MAX ? ms : HORIZON_MS_MAX;
+    return growth->compacted_ms != 0 && ms < GROWTH_HORIZON_MS_MAX ? ms : GROWTH_HORIZON_MS_MAX;
 }
 
 void growth_tick(struct growth *growth, bool is_full)

@@ -18,6 +18,7 @@
 #include "usage_scan.h"
 
 #define GROWTH_TEXT_BYTES 384u
+#define GROWTH_HORIZON_MS_MAX 3600000u
 
 /* The last two are the changes in the size of a key's value. */
 enum growth_amount { GROWTH_WRITES = 0, GROWTH_BYTES, GROWTH_RISEN, GROWTH_FALLEN };
