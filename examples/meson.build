@@ -20,3 +20,9 @@ example_own_storage = executable('own_storage', 'own_storage.c', include_directo
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 example_sim_bank = executable('sim_bank', 'sim_bank.c', include_directories: public_inc,
   dependencies: sim_dep.partial_dependency(link_args: true, links: true))
+
+sqlite_dep = dependency('sqlite3', version: '>=3.31', required: false) # only this example needs it
+if sqlite_dep.found()
+  example_sqlite = executable('sqlite_shell', 'sqlite_shell.c', 'sqlite_machine.c', include_directories: public_inc,
+    dependencies: [node_dep.partial_dependency(link_args: true, links: true), sqlite_dep, thread_dep])
+endif

@@ -19,10 +19,12 @@
 
 #include <decree/member.h>
 
+#include "engine_machine.h"
 #include "fork_guard.h"
 #include "host.h"
 #include "logger_stderr.h"
 #include "loop_part.h"
+#include "machine_threads.h"
 #include "machines.h"
 #include "member_forms.h"
 #include "node_failure.h"
@@ -57,6 +59,7 @@ struct decree_node {
     struct host_options options;       /* pointers in it: while opening */
     struct decree_tls_options tls;     /* likewise */
     struct decree_node_extras extras;  /* likewise */
+    struct decree_disk_machine disk_machine;
     char listen_host[CLUSTER_HOST_BYTES];
     struct peer_certificates certificates;
     bool lacks_memory; /* its machine does */
@@ -383,6 +386,23 @@ static int choose_disk_and_network(struct decree_node *node)
     return node_files_open(&node->files, extras->storage, node->sentence);
 }
 
+/* The machine gets a thread if the journal has some. */
+static int choose_disk_machine(struct decree_node *node)
+{
+    struct host_options *host = &node->options;
+    int error;
+
+    if (node->extras.disk_machine == NULL)
+        return 0;
+    if (engine_copy_machine(&node->disk_machine, node->extras.disk_machine, node->sentence) != 0)
+        return DECREE_INVALID;
+    host->disk_machine = &node->disk_machine;
+    host->machine.context = node->disk_machine.context;
+    error = host->writes_on_loop ? 0 : machine_threads_open(&host->machine_threads, 1);
+    return error == 0 ? 0
+                      : sentence_fail(node->sentence, error, "cannot start the machine's thread");
+}
+
 static int init_loop(struct decree_node *node)
 {
     int error = uv_loop_init(&node->loop);
@@ -438,6 +458,7 @@ static struct decree_node *node_new(const struct decree_node_options *options)
 
 static void node_free(struct decree_node *node)
 {
+    machine_threads_close(node->options.machine_threads);
     node_files_close(node->files);
     node_watch_release(&node->watch);
     node_members_release(&node->members);
@@ -474,6 +495,8 @@ static int open_node(struct decree_node **ret_node, const struct decree_node_opt
         error = read_options(node, options);
     if (error == 0)
         error = choose_disk_and_network(node);
+    if (error == 0)
+        error = choose_disk_machine(node);
     if (error == 0)
         error = init_loop(node);
     if (error == 0)

@@ -9,6 +9,11 @@ foreach name : ['broadcast_checkers', 'check_register', 'checkers', 'disk', 'lin
 endforeach
 test('sim-user', executable('test_sim_user', 'test_user.c', 'flawed_machine.c', dependencies: [sim_dep, cmocka_dep, thread_dep]),
   suite: 'sim', timeout: 180)
+test('sim-user-disk', executable('test_sim_user_disk', 'test_user_disk.c', 'ledger.c', dependencies: [sim_dep, cmocka_dep]),
+  suite: 'sim', timeout: 180)
+# The mutants need only the sound machine.
+test_sim_applier = executable('test_sim_applier', 'test_user_disk.c', 'ledger.c', c_args: '-DCASES="a_sound*"',
+  dependencies: [sim_dep, cmocka_dep])
 test('sim-etcd-checkers', executable('test_sim_etcd_checkers', 'test_etcd_checkers.c', dependencies: [sim_etcd_dep, cmocka_dep]),
   suite: 'sim', timeout: 60)
 
@@ -27,6 +32,9 @@ endforeach
 # Journals that are cut all the time, in partitions and with broken disks: members miss what they need, and load it.
 test('sim-checkpoints-1..100', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..100', '--checkpoint-bytes', '16k',
   '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
+# The same with segments whose files are reused, and with direct writes of sectors.
+test('sim-reuse-1..12', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..12', '--checkpoint-bytes', '16k',
+  '--tail-bytes', '0', '--segment-bytes', '16k', '--spare-bytes', '128k', '--direct-writes', '50%', '--value-bytes', '2500'])
 
 foreach name : ['quorum_loss', 'constrained_election', 'chained', 'chained_five', 'howard_abraham', 'etcd_8129', 'cloudflare',
     'large_packets', 'slow_links',
@@ -87,3 +95,9 @@ test('register-scenario-killed_in_turn', simulate, args: ['--registers', '--scen
 foreach wire : ['1', '2']
   test('register-seeds-wire-' + wire, simulate, args: ['--registers', '--wire', wire, '--seeds', '501..520'], suite: unsanitized, timeout: 180)
 endforeach
+
+# Machines with local checkpoints pass their states as streams. Some starts lack that ability, as in a rolling upgrade.
+test('sim-streams-1..30', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..30', '--exchange', '90%',
+  '--checkpoint-bytes', '16k', '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
+test('sim-etcd-streams-1..60', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..60', '--exchange', '100%',
+  '--checkpoint-bytes', '4k', '--partition', '500ms', '--compact', '200ms'])
