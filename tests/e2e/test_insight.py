@@ -50,6 +50,7 @@ def troubled(make_cluster, tmp_path):
                    LD_PRELOAD=os.environ["FAILING_DISK"], DISK_MAGIC=FUSE, DISK_DELAY=str(tmp_path / f"{node.name}.ms"))
     cluster.wait_for_leader()
     yield cluster
+    cluster.close()
     cluster.line.close()
 
 

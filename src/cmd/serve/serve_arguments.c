@@ -39,7 +39,7 @@ static const char *const GROUPS[] = {
 
 static const char doc[] =
     "Runs a member of a replicated key-value store with the etcd v3 API. Without options, it runs a store with one "
-    "node. The server runs in the foreground and logs to standard error. When clients can connect, it prints a line "
+    "node. It runs in the foreground and logs to standard error. When clients can connect, it prints a line "
     "that begins with 'ready' on standard output. On SIGTERM or Ctrl-C it finishes open requests and exits with "
     "0.\v"
     "A cluster of three on one machine, each member in its own terminal:\n"
