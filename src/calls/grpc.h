@@ -72,6 +72,7 @@ struct grpc_call {
     bool half_closed;             /* ... and that the client has said all */
     bool wants_writable;          /* ... and waits for room */
     struct list_link stream_link; /* the server's open streams */
+    uint64_t spoils;              /* of the server, when the call began */
     uint64_t timeout_ms;
     uint64_t started_ms;
     uint64_t ends_ms; /* if has_timeout: not before the client's own timer runs out */
@@ -124,6 +125,10 @@ struct grpc_options { /* what they point to is borrowed until grpc_server_free()
     bool (*admit)(struct grpc_call *call);
     /* Called once for a call with has_admission, when the call is over for its client. */
     void (*dismiss)(struct grpc_call *call);
+    /* If this number has risen since a call began, spoil() comes before its next message leaves, and may fail the call. Both
+     * may be NULL. */
+    const uint64_t *spoils;
+    void (*spoil)(struct grpc_call *call);
     uint32_t message_bytes_max;     /* of a request; default 2 MiB */
     uint32_t request_timeout_ms;    /* the server's own deadline, not of streams; default 7000 */
     size_t stream_unsent_bytes_max; /* of a stream's messages; default 1 MiB; one may be larger */

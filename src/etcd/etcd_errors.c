@@ -100,6 +100,8 @@ enum etcd_error etcd_error_of_kv(enum kv_error error)
         return ETCD_MIGRATING;
     case KV_OUT_OF_TURN:
         return ETCD_OUT_OF_TURN;
+    case KV_DAMAGED:
+        return ETCD_DAMAGED;
     case KV_MALFORMED: /* the server has made the command, so this is a member that is not ours */
         return ETCD_STOPPED;
     }

@@ -51,6 +51,9 @@ test('mutants-synod', import('python').find_installation(), suite: 'mutants', ti
 test('mutants-migration', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('migration.txt'), 'tests/server/test_mover'],
   depends: test_mover)
+test('mutants-groups', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('groups.txt'), 'tests/groups/test_groups_sim'],
+  depends: test_groups_sim)
 test('mutants-reuse', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('reuse.txt'),
     'tests/journal/test_journal_reuse'],
@@ -66,3 +69,10 @@ test('mutants-streams', import('python').find_installation(), suite: 'mutants', 
 test('mutants-delta', import('python').find_installation(), suite: 'mutants', timeout: 600,
   args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('delta.txt'), 'tests/machines/kv/delta_test'],
   depends: delta_test)
+test('mutants-slabs', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run.py'), meson.project_build_root(), meson.project_source_root(), files('slabs.txt'), '1..200'],
+  depends: [simulate, simulate_main])
+test('mutants-slab-files', import('python').find_installation(), suite: 'mutants', timeout: 600,
+  args: [files('run_test.py'), meson.project_build_root(), meson.project_source_root(), files('slab_files.txt'),
+    'tests/machines/kv/kv_slab_files_test'],
+  depends: slab_files_test)

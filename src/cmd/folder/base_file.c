@@ -272,7 +272,6 @@ static void out_of_room(void *context, size_t size)
                        size));
 }
 
-/* Nothing else needs the memory, so slabs move to files only beyond their part of it. */
 int base_store_init(struct base_store *store, const struct memory_limit *limit, const char *folder)
 {
     int error;
@@ -280,17 +279,16 @@ int base_store_init(struct base_store *store, const struct memory_limit *limit, 
     memset(store, 0, sizeof(*store));
     error = member_memory_init(&store->memory, limit, 0, folder, NULL);
     if (error == 0)
-        error = host_store_init(&store->store, folder, &store->memory);
+        error = host_store_init(&store->store, folder, &store->memory, HOST_STORE_IS_SCRATCH);
     if (error != 0)
         return error;
-    slab_files_hold(store->store.backend.stores.files, store->memory.budget.heap);
-    host_store_options(&store->store, &store->files, &store->options);
+    store->options = host_store_options(&store->store);
     store->options.out_of_memory = out_of_room;
     return 0;
 }
 
 void base_store_release(struct base_store *store)
 {
-    kv_backend_release(&store->store.backend);
+    host_store_release(&store->store);
     member_memory_release(&store->memory);
 }

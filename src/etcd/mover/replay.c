@@ -17,6 +17,7 @@
 #include "arena.h"
 #include "array.h"
 #include "index_leaf.h"
+#include "kv_mend.h"
 #include "kv_walk.h"
 #include "mover_inside.h"
 
@@ -48,7 +49,7 @@ struct portion {
         key_size;     /* in bytes: where that revision begins, and the key of its last deletion */
     uint64_t skipped; /* deletions of the last revision that follow those in bytes */
     struct byte_buffer last_key; /* of these */
-    bool is_pinned, has_place, is_over, is_abandoned, is_lost, is_too_large;
+    bool is_pinned, has_place, is_over, is_abandoned, is_spoiled, is_lost, is_too_large;
 
     struct kv_change *changes;
     size_t count, room;
@@ -112,6 +113,7 @@ static void portion_find_place(struct portion *portion)
 static void look_at_changes(void *argument, const struct member_view *view)
 {
     struct portion *portion = argument;
+    uint64_t spoiled = kv_spoiled_reads(view->kv);
     struct kv_change change;
 
     if (!portion->is_pinned) {
@@ -132,6 +134,7 @@ static void look_at_changes(void *argument, const struct member_view *view)
         if (!portion->is_over)
             portion_take(portion, &change);
     }
+    portion->is_spoiled |= kv_spoiled_reads(view->kv) != spoiled;
     if (portion->is_over)
         kv_unpin(portion->walk.kv);
 }
@@ -146,6 +149,9 @@ static bool portion_read(struct mover *mover, struct portion *portion)
         return false;
     if (portion->bytes.failed || portion->last_key.failed)
         return mover_fail_memory(mover);
+    if (portion->is_spoiled)
+        return mover_fail(mover, MOVER_TRIES_AGAIN,
+                          "a slab file of this member is damaged; see its log");
     if (portion->is_lost || portion->main == 0)
         return mover_fail(mover, MOVER_GIVES_UP,
                           "decree has compacted the revision %" PRId64 ", which etcd lacks" RESTORE,

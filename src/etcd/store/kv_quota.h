@@ -12,7 +12,7 @@
 
 #include "backend.h"
 
-#define KV_QUOTA_BYTES_DEFAULT (INT64_C(2) << 30) /* as etcd's */
+#define KV_QUOTA_BYTES_DEFAULT (INT64_C(32) << 30)
 
 struct kv_quota {
     struct backend *backend;

@@ -9,7 +9,7 @@
  *
  *     trim     walks over the records since the last compaction, because only keys that changed
  *              there can have obsolete records; these leave the index and count as waste
- *     sweep    copies slabs with much waste without it
+ *     sweep    copies slabs in memory that have much waste; jobs do that for files (store_files.h)
  *
  * A migration can hold this back, because the way back to etcd needs the history (migration.h).
  *
@@ -20,6 +20,7 @@
 #include <assert.h>
 
 #include "kv_inside.h"
+#include "store_files.h"
 
 #define TRIMS_PER_TIDY 1024u   /* keys checked in one slice */
 #define WASTES_PER_TIDY 16384u /* records removed in one slice */
@@ -63,7 +64,7 @@ static bool is_older(const struct kv *kv, uint64_t position, int64_t revision)
 {
     struct record record;
 
-    store_read(&kv->store, position, &record);
+    store_read_head(&kv->store, position, &record);
     return record.revision.main < revision;
 }
 
@@ -87,6 +88,8 @@ bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, i
     struct key_index *key_index;
     uint32_t count;
 
+    if (kv->trimmed > compacted && !store_may_be_waste(&kv->store, position))
+        return true; /* all that the compaction has given up is waste by now */
     if (!index_seek(&kv->index, key, &cursor))
         return false;
     key_index = index_at(&kv->index, &cursor);
@@ -117,21 +120,17 @@ uint32_t kv_pins(const struct kv *kv)
     return kv->pins;
 }
 
-bool kv_moves_slabs(const struct kv *kv)
-{
-    return kv->deletions == NULL;
-}
-
 void kv_move_slab(struct kv *kv)
 {
     assert(kv->sub == 0);
-    if (kv_moves_slabs(kv))
-        store_move_slab(&kv->store);
+    if (kv->store.folder != NULL)
+        store_move_slabs(&kv->store, kv_first_gap(kv));
 }
 
 void kv_retry_files(struct kv *kv)
 {
-    store_retry_files(&kv->store);
+    kv->store.folder->is_resting = false;
+    kv->store.has_changed_files = true;
 }
 
 /* Removes obsolete records of a key, at most count_max. Returns their number. */
@@ -162,11 +161,14 @@ static void trim_some(struct kv *kv)
     uint64_t next = kv->trim_begun ? kv->trim_at : store_seek(&kv->store, kv->trimmed);
     uint32_t wastes_left = WASTES_PER_TIDY;
     struct record record;
+    uint64_t place;
 
     kv->trim_begun = true;
     for (uint32_t trims = 0; trims < TRIMS_PER_TIDY && wastes_left > 0; trims++) {
         kv->trim_at = next;
-        if (!store_next(&kv->store, &next, &record, NULL) || record.revision.main > kv->forgotten) {
+        if (!store_next_head(&kv->store, &next, &record, &place) ||
+            record.revision.main > kv->forgotten) {
+            kv->store.is_warm = false;
             kv->trimmed = kv->forgotten + 1;
             kv->trim_begun = false;
             return;
@@ -231,26 +233,45 @@ static void sweep_one(struct kv *kv)
         kv->swept = UINT32_MAX; /* later slabs have no waste */
 }
 
-bool kv_tidy(struct kv *kv)
+static bool is_trimmed(const struct kv *kv)
 {
-    assert(kv->sub == 0);
-    kv->pair_count = kv->op_count = 0; /* the bytes that they borrow may be freed now */
-    kv_move_slab(kv);
+    return kv->forgotten < 0 || kv->trimmed > kv->forgotten;
+}
+
+static bool tidy_memory(struct kv *kv)
+{
     if (kv->deletions != NULL) {
         (void)kv_delete_some(kv);
         return true; /* also after the last one: watches get its changes before they are trimmed */
     }
-    if (kv->forgotten < 0 || kv->pins > 0)
+    if (kv->forgotten < 0 || !store_end_warming(&kv->store, false) || kv->pins > 0)
         return false;
-    if (kv->trimmed <= kv->forgotten)
-        trim_some(kv);
-    else
+    if (is_trimmed(kv))
         sweep_one(kv);
-    return kv->swept < kv->store.slab_count;
+    else if (store_warm(&kv->store))
+        trim_some(kv);
+    return kv->swept < kv->store.slab_count && kv->store.warming == NULL;
+}
+
+/* A file is judged only after a trim, which may still find more waste in it. */
+bool kv_tidy(struct kv *kv)
+{
+    bool has_more;
+
+    assert(kv->sub == 0);
+    kv->pair_count = kv->op_count = 0; /* the bytes that they borrow may be freed now */
+    kv_move_slab(kv);
+    has_more = kv->is_incomplete ? kv_reindex_some(kv, TRIMS_PER_TIDY) : tidy_memory(kv);
+    if (kv->store.folder == NULL)
+        return has_more;
+    store_tend_files(&kv->store, is_trimmed(kv) && !kv->is_incomplete);
+    slab_folder_turn(kv->store.folder);
+    return has_more;
 }
 
 bool kv_is_tidy(const struct kv *kv)
 {
-    return kv->deletions == NULL && (kv->forgotten < 0 || (kv->trimmed > kv->forgotten &&
-                                                           kv->swept >= kv->store.slab_count));
+    return kv->deletions == NULL && !kv->is_incomplete &&
+           (kv->forgotten < 0 ||
+            (kv->trimmed > kv->forgotten && kv->swept >= kv->store.slab_count));
 }

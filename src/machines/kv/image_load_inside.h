@@ -3,6 +3,7 @@
  * include it.
  *
  *     image_load.c             from bytes in any portions to whole chunks
+ *       image_load_list.c      of a list: files, and the slabs in them
  *       image_load_leaves.c    the index, from left to right
  *         image_load_records.c slabs, and what of their records the index needs
  *
@@ -46,6 +47,21 @@ struct image_index {
     unsigned at;             /* the next key that lacks some */
     uint64_t key_count;
 };
+
+struct image_files { /* of a list */
+    struct kv *kv;
+    struct slab_file **all;
+    size_t count, capacity;
+    struct revision last;
+    bool no_memory;
+};
+
+/* ---- image_load_list.c ---- */
+
+const char *image_files_add(struct image_files *files, const uint8_t *data, size_t size);
+
+/* The list is whole: checks the tables, and builds the index up to the first damaged one. */
+void image_files_finish(struct image_files *files);
 
 /* ---- image_load_records.c ---- */
 

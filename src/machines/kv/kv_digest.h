@@ -14,7 +14,7 @@
 
 /* Members compare digests only if this number is equal. It must rise with each change of what the digest covers,
  * or of the bytes of a record. */
-#define KV_DIGEST_KIND 1u
+#define KV_DIGEST_KIND 2u
 
 /* Equal for stores that have applied the same commands, also after an image or a snapshot. Reads no record. Returns
  * 0 while a compaction or a large deletion has work left for kv_tidy() or kv_digest_prepare(). */

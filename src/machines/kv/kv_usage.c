@@ -19,7 +19,7 @@ static bool usage_count(struct kv_usage_reader *reader, const struct kv *kv,
         struct record record;
         uint64_t bytes;
 
-        store_read(&kv->store, key_index_at(key_index, at), &record);
+        store_read_head(&kv->store, key_index_at(key_index, at), &record);
         bytes = record.key.size + record.value.size;
         reader->usage.revisions++;
         reader->usage.keys += is_live;

@@ -38,6 +38,9 @@ static bool engine_wants_checkpoint(struct engine *engine)
             journal->ops->note_state_size(
                 journal, bytes == 0 ? 0 : bytes + engine_registers_kept_bytes(engine));
     }
+    if (engine->exchange.wants_checkpoint != NULL && !is_smaller)
+        is_smaller = engine->exchange.wants_checkpoint(engine->exchange.context) &&
+                     engine_saves_locally(engine);
     return journal->ops->wants_checkpoint(journal, is_smaller || saver->is_needed) &&
            (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
 }

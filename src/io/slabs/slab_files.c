@@ -1,0 +1,531 @@
+/* SPDX-License-Identifier: MIT */
+/* slab_files.c -- see slab_files.h. */
+#include "slab_files.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sysexits.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <decree/error.h>
+
+#include "arithmetic.h"
+#include "directory.h"
+#include "fs_util.h"
+#include "safe_map.h"
+#include "slab_job.h"
+#include "thread_util.h"
+#include "unnamed_file.h"
+
+#define WORKERS (2u + SLAB_PUNCHES_MAX)
+#define TRIM_INTERVAL_NS UINT64_C(1000000000)
+#define TRIMS_PER_ROUND 8u                /* after so many, each mapping had its turn */
+#define HURRIED_BYTES (UINT64_C(4) << 20) /* that may be on their way to the disk */
+#define REST_NS_MAX UINT64_C(50000000)
+#define PREFETCH_BYTES \
+    ((size_t)128 << 10) /* Linux reads no more for one advice than it reads ahead */
+#ifndef MADV_POPULATE_WRITE
+#define MADV_POPULATE_WRITE 23
+#endif
+
+struct worker {
+    struct slab_files *files;
+    pthread_t thread;
+    pthread_cond_t wake;
+    bool is_running;
+    bool has_job;                  /* under the mutex */
+    struct slab_job *first, **end; /* under the mutex */
+};
+
+struct slab_files {
+    struct slab_files_options options;
+    struct slab_disk disk;
+    struct worker
+        workers[WORKERS]; /* two by is_urgent; the others punch, and start when they are needed */
+    pthread_mutex_t mutex;
+    pthread_cond_t done;
+    bool is_closing; /* under the mutex */
+    _Atomic bool is_cancelled;
+    _Atomic size_t mapping_count;
+    bool is_calm; /* the owner's */
+};
+
+/* ---- files ---- */
+
+void slab_files_path(const struct slab_files *files, uint64_t number, char *path)
+{
+    (void)snprintf(path, SLAB_FILES_PATH_BYTES, "%s/%016" PRIx64 FS_SLABS_ENDING,
+                   files->options.directory, number);
+}
+
+static int open_numbered(const struct slab_files *files, uint64_t number, int flags)
+{
+    char path[SLAB_FILES_PATH_BYTES];
+    int file;
+
+    slab_files_path(files, number, path);
+    do
+        file = open(path, flags | O_CLOEXEC, 0600);
+    while (file < 0 && errno == EINTR);
+    return file < 0 ? -errno : file;
+}
+
+static void files_remove(void *context, uint64_t number)
+{
+    const struct slab_files *files = context;
+    char path[SLAB_FILES_PATH_BYTES];
+
+    slab_files_path(files, number, path);
+    if (!files->options.are_unnamed)
+        (void)unlink(path);
+}
+
+static int files_create(void *context, uint64_t number, uint64_t size, bool frees_space,
+                        int *ret_file)
+{
+    const struct slab_files *files = context;
+    const char *directory = files->options.directory;
+    int file, error;
+
+    if (!frees_space && unnamed_file_room(directory) < 2 * UNNAMED_FILE_JOURNAL_BYTES + size)
+        return ENOSPC;
+    file = files->options.are_unnamed ? unnamed_file_open(directory, (size_t)size)
+                                      : open_numbered(files, number, O_RDWR | O_CREAT | O_EXCL);
+    if (file < 0)
+        return -file;
+    error = -fs_system()->ops->reserve(fs_system(), file, size);
+    if (error != 0 && error != EOPNOTSUPP) {
+        close(file);
+        files_remove(context, number);
+        return error;
+    }
+    *ret_file = file;
+    return 0;
+}
+
+static int files_open(void *context, uint64_t number, bool writes, int *ret_file)
+{
+    int file = open_numbered(context, number, writes ? O_RDWR : O_RDONLY);
+
+    if (file >= 0)
+        *ret_file = file;
+    if (file == -EMFILE || file == -ENFILE || file == -ENOMEM)
+        return SLAB_NO_MEMORY;
+    return file == -ENOENT ? SLAB_MISSING : file < 0 ? -file : 0;
+}
+
+static void files_close(void *context, int file)
+{
+    (void)context;
+    close(file);
+}
+
+/* Pages that were left to the kernel would all go out with the sync, and hold up the journal's. A wait takes the error of a
+ * failed write away from the sync, so it counts here. */
+static int files_write(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
+                       bool hurries)
+{
+    const struct slab_files *files = context;
+    uint64_t end = offset + size, behind = hurries ? HURRIED_BYTES : 0, began_ns;
+    int error = files->is_cancelled ? SLAB_CANCELLED
+                                    : -fs_write_all(fs_system(), file, data, size, offset);
+
+    if (error != 0)
+        return error;
+    began_ns = thread_now_ns();
+    (void)sync_file_range(file, (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
+    if (end > behind + size &&
+        sync_file_range(file, (off_t)(offset - behind), (off_t)size, SYNC_FILE_RANGE_WAIT_AFTER) !=
+            0 &&
+        errno != ENOSYS && errno != EINVAL && errno != EPERM)
+        return errno;
+    if (!hurries)
+        (void)nanosleep(
+            &(struct timespec){.tv_nsec = (long)min_u64(thread_now_ns() - began_ns, REST_NS_MAX)},
+            NULL);
+    return 0;
+}
+
+static int files_sync(void *context, int file)
+{
+    (void)context;
+    return -fs_system()->ops->sync(fs_system(), file);
+}
+
+static int files_sync_folder(void *context)
+{
+    const struct slab_files *files = context;
+
+    return files->options.are_unnamed
+               ? 0
+               : -fs_system()->ops->sync_directory(fs_system(), files->options.directory);
+}
+
+static int files_measure(void *context, int file, uint64_t *ret_size, uint64_t *ret_disk_bytes)
+{
+    struct stat status;
+
+    (void)context;
+    if (fstat(file, &status) != 0)
+        return errno;
+    *ret_size = (uint64_t)status.st_size;
+    *ret_disk_bytes = (uint64_t)status.st_blocks * 512;
+    return 0;
+}
+
+/* Most holes of a file were made before, and a look costs less than a change. */
+static int files_punch(void *context, int file, uint64_t offset, uint64_t size)
+{
+    const struct slab_files *files = context;
+    off_t data = lseek(file, (off_t)offset, SEEK_DATA);
+
+    if (files->is_cancelled)
+        return SLAB_CANCELLED;
+    if (data < 0 ? errno == ENXIO : (uint64_t)data >= offset + size)
+        return 0;
+    if (fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)size) ==
+        0)
+        return 0;
+    return errno == EOPNOTSUPP || errno == ENOSYS || errno == EINVAL ? SLAB_NO_HOLES : errno;
+}
+
+struct listing {
+    void (*visit)(void *argument, uint64_t number);
+    void *argument;
+};
+
+static int list_name(void *context, const char *name)
+{
+    const struct listing *listing = context;
+
+    if (fs_slabs_number(name) != 0)
+        listing->visit(listing->argument, fs_slabs_number(name));
+    return 0;
+}
+
+static int files_list(void *context, void (*visit)(void *argument, uint64_t number), void *argument)
+{
+    const struct slab_files *files = context;
+    struct listing listing = {visit, argument};
+
+    return -fs_system()->ops->list(fs_system(), files->options.directory, list_name, &listing);
+}
+
+/* ---- memory ---- */
+
+static const uint8_t *files_map(void *context, int file, uint64_t size)
+{
+    struct slab_files *files = context;
+    const uint8_t *mapped = size == (size_t)size ? safe_map(file, (size_t)size) : NULL;
+
+    if (mapped != NULL && files->mapping_count++ == 0) {
+        pthread_mutex_lock(&files->mutex);
+        pthread_cond_signal(&files->workers[0].wake);
+        pthread_mutex_unlock(&files->mutex);
+    }
+    return mapped;
+}
+
+static void files_unmap(void *context, const uint8_t *mapped, uint64_t size)
+{
+    struct slab_files *files = context;
+
+    files->mapping_count--;
+    safe_unmap(mapped, (size_t)size);
+}
+
+static void files_prefetch(void *context, const uint8_t *bytes, size_t size)
+{
+    size_t before = (uintptr_t)bytes % (size_t)sysconf(_SC_PAGESIZE);
+
+    (void)context;
+    for (size_t at = 0; at < size + before; at += PREFETCH_BYTES)
+        (void)madvise((void *)((uintptr_t)bytes - before + at),
+                      (size_t)min_u64(size + before - at, PREFETCH_BYTES), MADV_WILLNEED);
+}
+
+/* Leaves out the first and the last page, which may also hold other data. */
+static void advise_inner_pages(uint8_t *bytes, size_t size, int advice)
+{
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), before = -(uintptr_t)bytes % page;
+
+    if (size >= before + page)
+        (void)madvise(bytes + before, (size - before) / page * page, advice);
+}
+
+/* Outside a burst, a slab may stay partly empty for long. Linux before 5.14 refuses the advice. */
+static void files_prepare(void *context, uint8_t *bytes, size_t size)
+{
+    const struct slab_files *files = context;
+
+    if (!files->is_calm)
+        advise_inner_pages(bytes, size, MADV_POPULATE_WRITE);
+}
+
+static void files_discard(void *context, uint8_t *bytes, size_t size, bool has_file)
+{
+    const struct slab_files *files = context;
+
+    if (files->is_calm || !has_file)
+        advise_inner_pages(bytes, size, MADV_DONTNEED);
+}
+
+/* Bytes of files in the process' memory; 0 if unknown. */
+static uint64_t resident_file_bytes(void)
+{
+    FILE *file = fopen("/proc/self/statm", "re");
+    char line[128] = "", *next = line;
+    uint64_t pages = 0;
+
+    if (file == NULL)
+        return 0;
+    if (fgets(line, sizeof(line), file) == NULL)
+        line[0] = '\0';
+    fclose(file);
+    for (int field = 0; field < 3; field++) /* size, resident, and of these in files */
+        pages = strtoull(next, &next, 10);
+    return pages * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+/* ---- events ---- */
+
+static void report_damage(const struct slab_files *files, const struct slab_event *event,
+                          const char *path, const char *effect)
+{
+    log_error(
+        files->options.logger, "slab_damaged",
+        "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
+        " reason=\"%s have a wrong checksum, or cannot be read\" effect=\"%s\""
+        " hint=\"peers repair it; without one, put back a copy of this file, or restore a snapshot\"",
+        path, event->first, event->last, event->kind == SLAB_VALUE_DAMAGED ? "values" : "keys",
+        effect);
+}
+
+static int errno_of(int error)
+{
+    return error == SLAB_NO_MEMORY ? ENOMEM : error == SLAB_MISSING ? ENOENT : error;
+}
+
+static void files_report(void *context, const struct slab_event *event)
+{
+    const struct slab_files *files = context;
+    const struct logger *logger = files->options.logger;
+    char path[SLAB_FILES_PATH_BYTES];
+
+    slab_files_path(files, event->file, path);
+    switch (event->kind) {
+    case SLAB_WRITE_FAILED:
+        log_warn(
+            logger, "no_shelf",
+            "path=%s errno=%d reason=\"%s\" effect=\"values stay in memory, and in the journal\"",
+            files->options.directory, errno_of(event->error), strerror(errno_of(event->error)));
+        break;
+    case SLAB_WRITES_AGAIN:
+        log_info(logger, "slabs_written", "path=%s", files->options.directory);
+        break;
+    case SLAB_FILE_FLAWED:
+        log_warn(logger, "slab_file_flawed", "path=%s reason=\"%s\"", path,
+                 event->error == 0            ? "its header is wrong"
+                 : event->error == SLAB_SHORT ? "it is too short"
+                                              : strerror(errno_of(event->error)));
+        break;
+    case SLAB_VALUE_DAMAGED:
+        report_damage(files, event, path, "calls that need these values fail");
+        break;
+    case SLAB_TABLE_DAMAGED:
+        report_damage(files, event, path, "the member cannot serve");
+        break;
+    case SLAB_TABLE_NEEDED:
+        report_damage(files, event, path, "the process ends");
+        (void)fprintf(
+            stderr, "decree: %s is damaged; start the member again, so that its peers repair it\n",
+            path);
+        _exit(EX_IOERR);
+    case SLAB_MENDED:
+        log_info(logger, "slab_mended", "path=%s first_revision=%" PRId64 " last_revision=%" PRId64,
+                 path, event->first, event->last);
+        break;
+    }
+}
+
+/* ---- the workers ---- */
+
+/* The caller holds the mutex, which is released meanwhile. */
+static void worker_run_job(struct worker *worker)
+{
+    struct slab_files *files = worker->files;
+    struct slab_job *job = worker->first;
+
+    worker->first = job->next;
+    if (worker->first == NULL)
+        worker->end = &worker->first;
+    pthread_mutex_unlock(&files->mutex);
+    slab_job_run(job, &files->disk);
+    pthread_mutex_lock(&files->mutex);
+    worker->has_job = false;
+    job->is_done = true;
+    pthread_cond_broadcast(&files->done);
+}
+
+static void *worker_run(void *argument)
+{
+    struct worker *worker = argument;
+    struct slab_files *files = worker->files;
+    uint64_t trim_ns = 0;
+
+    safe_map_admit_thread();
+    pthread_mutex_lock(&files->mutex);
+    while (!files->is_closing) {
+        bool trims = worker == &files->workers[0] && files->mapping_count > 0;
+
+        if (trims && thread_now_ns() >= trim_ns) {
+            pthread_mutex_unlock(&files->mutex);
+            if (resident_file_bytes() > files->options.resident_bytes)
+                safe_map_trim(TRIMS_PER_ROUND);
+            trim_ns = thread_now_ns() + TRIM_INTERVAL_NS;
+            pthread_mutex_lock(&files->mutex);
+        } else if (worker->first != NULL) {
+            worker_run_job(worker);
+        } else {
+            (void)thread_wait(&worker->wake, &files->mutex, trims ? trim_ns : UINT64_MAX);
+        }
+    }
+    pthread_mutex_unlock(&files->mutex);
+    return NULL;
+}
+
+/* The caller holds the mutex. Without a thread for it, a punch waits behind the other jobs. */
+static struct worker *choose_worker(struct slab_files *files, const struct slab_job *job)
+{
+    for (size_t i = 2; job->kind == SLAB_JOB_PUNCH && i < WORKERS; i++) {
+        struct worker *worker = &files->workers[i];
+
+        if (!worker->is_running)
+            worker->is_running = thread_start(&worker->thread, "slab_holes", worker_run, worker) ==
+                                 0;
+        if (worker->is_running && !worker->has_job)
+            return worker;
+    }
+    return &files->workers[job->is_urgent];
+}
+
+static void files_start(void *context, struct slab_job *job)
+{
+    struct slab_files *files = context;
+    struct worker *worker;
+
+    pthread_mutex_lock(&files->mutex);
+    worker = choose_worker(files, job);
+    worker->has_job = true;
+    *worker->end = job;
+    worker->end = &job->next;
+    pthread_mutex_unlock(&files->mutex);
+    pthread_cond_signal(&worker->wake);
+}
+
+static bool files_is_done(void *context, struct slab_job *job, bool wait)
+{
+    struct slab_files *files = context;
+
+    if (!wait)
+        return job->is_done;
+    pthread_mutex_lock(&files->mutex);
+    while (!job->is_done)
+        pthread_cond_wait(&files->done, &files->mutex);
+    pthread_mutex_unlock(&files->mutex);
+    return true;
+}
+
+/* ---- the owner ---- */
+
+void slab_files_set_calm(struct slab_files *files, bool is_calm)
+{
+    files->is_calm = is_calm;
+}
+
+int slab_files_lock(const struct slab_files *files, int *ret_file)
+{
+    char path[SLAB_FILES_PATH_BYTES];
+
+    (void)snprintf(path, sizeof(path), "%s/" LOCK_NAME, files->options.directory);
+    return -fs_system()->ops->lock(fs_system(), path, ret_file);
+}
+
+void slab_files_cancel(struct slab_files *files)
+{
+    files->is_cancelled = true;
+}
+
+int slab_files_open(struct slab_files **ret_files, const struct slab_files_options *options,
+                    struct slab_disk *ret_disk)
+{
+    struct slab_files *files = calloc(1, sizeof(*files));
+
+    if (files == NULL)
+        return DECREE_NOMEM;
+    files->options = *options;
+    files->disk = (struct slab_disk){.context = files,
+                                     .start = files_start,
+                                     .is_done = files_is_done,
+                                     .report = files_report,
+                                     .prepare = files_prepare,
+                                     .discard = files_discard,
+                                     .create = files_create,
+                                     .open = files_open,
+                                     .close = files_close,
+                                     .write = files_write,
+                                     .sync = files_sync,
+                                     .sync_folder = files_sync_folder,
+                                     .measure = files_measure,
+                                     .punch = files_punch,
+                                     .remove = files_remove,
+                                     .list = files_list,
+                                     .map = files_map,
+                                     .unmap = files_unmap,
+                                     .prefetch = files_prefetch};
+    pthread_mutex_init(&files->mutex, NULL);
+    thread_condition_init(&files->done);
+    for (size_t i = 0; i < WORKERS; i++) {
+        struct worker *worker = &files->workers[i];
+
+        worker->files = files;
+        worker->end = &worker->first;
+        thread_condition_init(&worker->wake);
+        worker->is_running = i < 2 &&
+                             thread_start(&worker->thread, i == 0 ? "slab_upkeep" : "slab_files",
+                                          worker_run, worker) == 0;
+    }
+    if (!files->workers[0].is_running || !files->workers[1].is_running) {
+        slab_files_close(files);
+        return DECREE_NOMEM;
+    }
+    *ret_files = files;
+    *ret_disk = files->disk;
+    return 0;
+}
+
+void slab_files_close(struct slab_files *files)
+{
+    if (files == NULL)
+        return;
+    assert(files->mapping_count == 0);
+    pthread_mutex_lock(&files->mutex);
+    files->is_closing = true;
+    pthread_mutex_unlock(&files->mutex);
+    for (size_t i = 0; i < WORKERS; i++) {
+        pthread_cond_signal(&files->workers[i].wake);
+        if (files->workers[i].is_running)
+            pthread_join(files->workers[i].thread, NULL);
+        pthread_cond_destroy(&files->workers[i].wake);
+    }
+    pthread_cond_destroy(&files->done);
+    pthread_mutex_destroy(&files->mutex);
+    free(files);
+}

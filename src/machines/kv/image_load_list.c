@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: MIT */
+/* image_load_list.c -- maps the files that a list names, and gives the store their slabs. No value is read. */
+#include "array.h"
+#include "image_load_inside.h"
+#include "store_files.h"
+
+#define FILE_BYTES_MAX (UINT64_C(1) << 40)
+
+static const char NO_SENSE[] = "an entry of the list makes no sense";
+
+static const char *add_file(struct image_files *files, struct reader *reader)
+{
+    uint64_t number = read_u64(reader), size = read_varint(reader), values_at = read_varint(reader);
+    struct slab_file *file = NULL;
+
+    if (reader->failed || number == 0 || values_at < SLAB_FILE_HEADER_BYTES || values_at > size ||
+        size > FILE_BYTES_MAX)
+        return NO_SENSE;
+    if (ARRAY_RESERVE(files->all, files->capacity, files->count + 1, 64))
+        file = slab_folder_claim(files->kv->store.folder, number, size, values_at);
+    files->no_memory = file == NULL;
+    if (file == NULL)
+        return "no memory, address or descriptor is left for a slab file";
+    files->all[files->count++] = file;
+    return NULL;
+}
+
+static uint64_t read_up_to(struct reader *reader, uint64_t most)
+{
+    uint64_t number = read_varint(reader);
+
+    reader->failed |= number > most;
+    return reader->failed ? 0 : number;
+}
+
+static struct slab_layout read_layout(const struct image_files *files, const struct slab_file *file,
+                                      struct reader *reader)
+{
+    uint64_t revision = (uint64_t)files->kv->revision;
+    struct slab_layout layout;
+
+    layout.table_at = read_up_to(reader, file->values_at);
+    layout.table_bytes = (uint32_t)read_up_to(reader, UINT32_MAX);
+    layout.values_at = read_up_to(reader, file->size);
+    layout.value_bytes = (uint32_t)read_up_to(reader, UINT32_MAX);
+    layout.count = (uint32_t)read_up_to(reader, layout.table_bytes / SLAB_ENTRY_BYTES);
+    layout.end = (uint32_t)read_up_to(reader, UINT32_MAX - 1);
+    layout.first.main = (int64_t)read_up_to(reader, revision);
+    layout.first.sub = (int64_t)read_up_to(reader, INT64_MAX);
+    layout.last.main = layout.first.main +
+                       (int64_t)read_up_to(reader, revision - (uint64_t)layout.first.main);
+    layout.last.sub = (int64_t)read_up_to(reader, INT64_MAX);
+    reader->failed |= layout.count == 0 || layout.count > STORE_SLAB_RECORDS_MAX ||
+                      layout.table_bytes > file->values_at - layout.table_at ||
+                      layout.value_bytes > file->size - layout.values_at ||
+                      revision_compare(files->last, layout.first) > 0 ||
+                      revision_compare(layout.first, layout.last) > 0;
+    return layout;
+}
+
+static const char *add_slab(struct image_files *files, struct reader *reader)
+{
+    struct store *store = &files->kv->store;
+    uint64_t index = read_varint(reader), dead_count, sum;
+    struct slab_layout layout;
+    const uint8_t *bits;
+    struct slab *slab;
+
+    if (index >= files->count)
+        return NO_SENSE;
+    layout = read_layout(files, files->all[index], reader);
+    dead_count = read_varint(reader);
+    sum = read_u64(reader);
+    bits = read_bytes(reader, dead_count > 0 ? (layout.count + 7u) / 8 : 0);
+    if (reader->failed || dead_count >= layout.count)
+        return NO_SENSE;
+    files->last = layout.last;
+    slab = store_push_slab(store, &(struct slab){.first_revision = layout.first.main});
+    (void)store_attach(store, store->slab_count - 1, files->all[index], &layout);
+    for (uint32_t at = 0; dead_count > 0 && at < layout.count; at++) {
+        if ((bits[at / 8] >> at % 8 & 1) == 0)
+            continue;
+        slab_set_bit(slab->filed->dead, at);
+        slab->wasted_summed = ++slab->wasted_count;
+    }
+    slab->sum = sum;
+    slab->waste = slab->used; /* until its table is read */
+    store->record_count += layout.count - slab->wasted_count;
+    return slab->wasted_count == dead_count ? NULL : NO_SENSE;
+}
+
+const char *image_files_add(struct image_files *files, const uint8_t *data, size_t size)
+{
+    const char *reason = NULL;
+    struct reader reader;
+
+    reader_init(&reader, data, size);
+    while (reason == NULL && reader_left(&reader) > 0) {
+        unsigned kind = read_u8(&reader);
+
+        reason = kind == IMAGE_ENTRY_FILE   ? add_file(files, &reader)
+                 : kind == IMAGE_ENTRY_SLAB ? add_slab(files, &reader)
+                                            : NO_SENSE;
+    }
+    return reason;
+}
+
+/* ---- tables ---- */
+
+/* The sum shows that these are the records of the list, and not those of some other file. The tombstones that a
+ * delta makes up share one revision (delta.h). */
+static void check_table(struct store *store, struct slab *slab)
+{
+    struct filed_slab *filed = slab->filed;
+    struct revision last = {filed->first.main, filed->first.sub - 1};
+    uint64_t sum = 0, file_bytes = 0;
+    uint32_t bytes = 0, end = 0, at;
+    struct slab_item item;
+
+    for (at = 0; at < filed->table.count; at++) {
+        if (slab_bit(filed->dead, at))
+            continue;
+        if (!slab_table_read(&filed->table, at, &item) || item.name < end ||
+            revision_compare(last, item.record.revision) >= (item.record.tombstone ? 1 : 0))
+            break;
+        last = item.record.revision;
+        end = item.name + item.size;
+        sum += item.sum;
+        bytes += item.size;
+        file_bytes += slab_item_file_bytes(&item);
+    }
+    if (at < filed->table.count || sum != slab->sum || revision_compare(last, filed->last) > 0 ||
+        !slab_table_is_sorted(&filed->table)) {
+        store_note_damage(store, slab, SLAB_BAD_TABLE);
+        return;
+    }
+    slab->waste -= bytes;
+    store->record_bytes += bytes;
+    store->file_bytes += file_bytes - filed->live_bytes;
+    filed->file->live_bytes += file_bytes - filed->live_bytes;
+    filed->live_bytes = file_bytes;
+}
+
+/* A crash may have come before the holes were made. */
+static void check_file(struct slab_folder *folder, struct slab_file *file)
+{
+    if (memcmp(file->mapped, SLAB_FILE_HEADER, SLAB_FILE_HEADER_BYTES) != 0)
+        slab_folder_note_flaw(folder, file, 0);
+    if (file->disk_bytes > file->values_at + file->live_bytes + file->live_bytes / 2)
+        file->unpunched_bytes = file->disk_bytes - file->values_at - file->live_bytes;
+}
+
+void image_files_finish(struct image_files *files)
+{
+    struct kv *kv = files->kv;
+    struct store *store = &kv->store;
+
+    store_seal(store);
+    store->next_to_write = store->slab_count;
+    store->folder->has_lists = true;
+    for (uint32_t i = 0; i < store->slab_count; i++)
+        check_table(store, &store->slabs[i]);
+    for (size_t i = 0; i < files->count; i++)
+        check_file(store->folder, files->all[i]);
+    kv->is_incomplete = true;
+    (void)kv_reindex_some(kv, UINT64_MAX);
+}

@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: MIT */
+/* store_filed.c -- see store_files.h.
+ *
+ * Every read checks the bytes that it returns, because a page that was whole once may be dropped and read again.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "arithmetic.h"
+#include "store_files.h"
+
+static size_t filed_size(uint32_t count)
+{
+    return sizeof(struct filed_slab) + slab_bits_size(count);
+}
+
+/* ---- slabs ---- */
+
+struct filed_slab *store_attach(struct store *store, uint32_t number, struct slab_file *file,
+                                const struct slab_layout *layout)
+{
+    struct filed_slab *filed = allocator_new(store->allocator, filed_size(layout->count));
+    struct slab *slab = &store->slabs[number];
+
+    assert(slab->bytes == NULL && slab->filed == NULL && layout->count > 0);
+    memset(filed, 0, filed_size(layout->count));
+    filed->table = (struct slab_table){.bytes = file->mapped + layout->table_at,
+                                       .values = file->mapped + layout->values_at,
+                                       .size = layout->table_bytes,
+                                       .value_bytes = layout->value_bytes,
+                                       .count = layout->count,
+                                       .end = layout->end};
+    filed->file = file;
+    filed->number = number;
+    filed->first = layout->first;
+    filed->last = layout->last;
+    filed->live_bytes = (uint64_t)layout->table_bytes + layout->value_bytes;
+    list_init(&filed->link);
+    list_append(&file->slabs, &filed->link);
+    if (file->store == NULL)
+        store->mapped_bytes += file->size;
+    file->store = store;
+    file->live_bytes += filed->live_bytes;
+    store->file_bytes += filed->live_bytes;
+    store->has_changed_files = true;
+    *slab = (struct slab){.filed = filed,
+                          .size = layout->end,
+                          .used = layout->end,
+                          .record_count = layout->count,
+                          .first_revision = slab->first_revision};
+    return filed;
+}
+
+void store_detach(struct store *store, struct slab *slab)
+{
+    struct filed_slab *filed = slab->filed;
+    struct slab_file *file = filed->file;
+
+    store_note_damage(store, slab, SLAB_UNDAMAGED);
+    file->live_bytes -= filed->live_bytes;
+    store->file_bytes -= filed->live_bytes;
+    list_remove(&filed->link);
+    if (list_alone(&file->slabs)) {
+        file->store = NULL;
+        store->mapped_bytes -= file->size;
+        store->folder->has_work = true;
+        store->folder->wants_list |= file->is_flawed;
+    }
+    allocator_free(store->allocator, filed, filed_size(filed->table.count));
+    slab->filed = NULL;
+}
+
+void store_kill(struct store *store, struct slab *slab, uint32_t at, const struct slab_item *item)
+{
+    struct filed_slab *filed = slab->filed;
+    uint32_t bytes = slab_item_file_bytes(item);
+
+    assert(!slab_bit(filed->dead, at));
+    slab_set_bit(filed->dead, at);
+    slab->wasted_summed = ++slab->wasted_count;
+    slab->waste += item->size;
+    slab->sum -= item->sum;
+    filed->live_bytes -= bytes;
+    filed->file->live_bytes -= bytes;
+    store->file_bytes -= bytes;
+    if (slab_item_is_apart(item) && item->record.value.size >= store->folder->limits.block / 4)
+        filed->file->unpunched_bytes += item->record.value.size;
+    store->has_changed_files = true;
+}
+
+/* ---- damage ---- */
+
+void store_note_damage(const struct store *store, const struct slab *slab, enum slab_damage damage)
+{
+    struct store *changed = (struct store *)(uintptr_t)store;
+    struct filed_slab *filed = slab->filed;
+    bool was_damaged = filed->damage != SLAB_UNDAMAGED, is_damaged = damage != SLAB_UNDAMAGED;
+
+    if (damage > filed->damage)
+        slab_folder_report(store->folder,
+                           damage == SLAB_BAD_TABLE ? SLAB_TABLE_DAMAGED : SLAB_VALUE_DAMAGED,
+                           filed);
+    if (damage > filed->damage || !is_damaged)
+        filed->damage = damage;
+    if (was_damaged == is_damaged)
+        return;
+    filed->file->damaged_slabs += is_damaged ? 1 : UINT32_MAX;
+    changed->damaged_slabs += is_damaged ? 1 : UINT32_MAX;
+    filed->file->is_flawed = true;
+    changed->has_changed_files = true;
+}
+
+static _Noreturn void store_halt(const struct store *store, const struct slab *slab)
+{
+    slab_folder_report(store->folder, SLAB_TABLE_NEEDED, slab->filed);
+    abort();
+}
+
+bool store_check_value(const struct store *store, const struct slab *slab,
+                       const struct slab_item *item)
+{
+    if (slab_item_is_whole(item))
+        return true;
+    store->folder->spoiled_reads++;
+    store_note_damage(store, slab, SLAB_BAD_VALUE);
+    return false;
+}
+
+/* ---- records ---- */
+
+const uint8_t *store_filed_head(const struct store *store, const struct slab *slab, uint32_t name)
+{
+    const uint8_t *head = slab_table_head(&slab->filed->table, name);
+
+    if (head == NULL)
+        store_halt(store, slab);
+    return head;
+}
+
+uint32_t store_filed_item(const struct store *store, const struct slab *slab, uint32_t name,
+                          struct slab_item *ret_item)
+{
+    const struct slab_table *table = &slab->filed->table;
+    uint32_t at = slab_table_search(table, name);
+
+    if (at == table->count || !slab_table_read(table, at, ret_item) || ret_item->name != name)
+        store_halt(store, slab);
+    return at;
+}
+
+/* A damaged name may lead the search past a record. So unless the name itself is found, the live record before the result
+ * must be checked too. */
+bool store_filed_next(const struct store *store, const struct slab *slab, uint32_t name,
+                      struct slab_item *ret_item)
+{
+    const struct filed_slab *filed = slab->filed;
+    uint32_t at = slab_table_search(&filed->table, name), before = at;
+    struct slab_item item;
+
+    while (at < filed->table.count && slab_bit(filed->dead, at))
+        at++;
+    if (at < filed->table.count) {
+        if (!slab_table_read(&filed->table, at, ret_item) || ret_item->name < name)
+            store_halt(store, slab);
+        if (ret_item->name == name)
+            return true;
+    }
+    while (before > 0 && slab_bit(filed->dead, before - 1))
+        before--;
+    if (before > 0 && (!slab_table_read(&filed->table, before - 1, &item) || item.name >= name))
+        store_halt(store, slab);
+    return at < filed->table.count;
+}
+
+/* Copies what the bytes, which begin at `begin`, have from *offset on. */
+static void copy_part(struct kv_bytes bytes, uint32_t begin, uint32_t *offset, struct writer *out)
+{
+    size_t skipped = *offset - begin, part;
+
+    if (*offset < begin || skipped >= bytes.size)
+        return;
+    part = (size_t)min_u64(bytes.size - skipped, (size_t)(out->end - out->at));
+    write_bytes(out, bytes.data + skipped, part);
+    *offset += (uint32_t)part;
+}
+
+bool store_filed_copy(const struct store *store, const struct slab *slab, uint32_t offset,
+                      uint8_t *data, uint32_t size)
+{
+    const struct slab_table *table = &slab->filed->table;
+    struct slab_item item;
+    struct writer out;
+
+    writer_init(&out, data, size);
+    for (uint32_t at = slab_table_search(table, offset + 1) - 1; out.at < out.end; at++) {
+        if (at >= table->count || !slab_table_read(table, at, &item) || item.name > offset ||
+            offset - item.name >= item.size)
+            store_halt(store, slab);
+        copy_part(item.head, item.name, &offset, &out);
+        if (slab_item_is_apart(&item))
+            copy_part(item.record.value, item.name + (uint32_t)item.head.size, &offset, &out);
+        if (offset == item.name + item.size && !store_check_value(store, slab, &item))
+            return false;
+    }
+    return true;
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: MIT */
+/* store_files.h -- the slabs of a store that are in files, and those on their way there. Only machines/kv/ includes it.
+ *
+ *     store_move.c     when slabs move from memory to a file, or from files with much waste to a new one
+ *     store_filed.c    a slab in a file: its records, its waste, its damage
+ *
+ * A record keeps its position when its slab moves. So the index does not notice a move, and no pin delays one. Only the
+ * waste is gone afterwards, and bytes borrowed before are invalid.
+ */
+#ifndef DECREE_KV_STORE_FILES_H
+#define DECREE_KV_STORE_FILES_H
+
+#include "store.h"
+
+/* ---- store_move.c; only between commands ---- */
+
+/* Takes over the file that is ready, and has the next full slabs before `end` written if they are due. While the slabs in
+ * memory exceed their bound, it waits and goes on. */
+void store_move_slabs(struct store *store, uint32_t end);
+
+/* Takes over the file that is ready, and may begin the next rewrite if one is worth its cost. */
+void store_tend_files(struct store *store, bool may_begin);
+
+/* Has a worker read the tables, so that a compaction does not wait for the disk. Returns true when that is done, until
+ * store->is_warm is reset. */
+bool store_warm(struct store *store);
+bool store_end_warming(struct store *store, bool wait);
+
+/* Begins to check the records of slabs in files, from this one on and for about so many bytes. Returns the number after the
+ * last slab. store_end_check() notes the damage, and returns false while the check is under way. */
+uint32_t store_begin_check(struct store *store, uint32_t first, uint64_t bytes);
+bool store_end_check(struct store *store);
+
+/* Returns true if no job is under way any more. With wait set, always. */
+bool store_end_jobs(struct store *store, bool wait);
+
+/* ---- store_filed.c ---- */
+
+/* The slab, which is empty, gets the records at this place of the file. None is dead, and the caller sets sum and waste. */
+struct filed_slab *store_attach(struct store *store, uint32_t number, struct slab_file *file,
+                                const struct slab_layout *layout);
+
+/* Frees what the slab has of its file. */
+void store_detach(struct store *store, struct slab *slab);
+
+/* Marks the record with this number as dead. The item is that of slab_table_read(). The caller empties a slab without
+ * live records. */
+void store_kill(struct store *store, struct slab *slab, uint32_t at, const struct slab_item *item);
+
+/* A reader may note damage of a const store. SLAB_UNDAMAGED takes it back. */
+void store_note_damage(const struct store *store, const struct slab *slab, enum slab_damage damage);
+
+/* These end the process at a damaged table. The first two read the record with this name, which must exist. The third reads
+ * the first live one from this name on, and returns false if there is none. */
+const uint8_t *store_filed_head(const struct store *store, const struct slab *slab, uint32_t name);
+uint32_t store_filed_item(const struct store *store, const struct slab *slab, uint32_t name,
+                          struct slab_item *ret_item);
+bool store_filed_next(const struct store *store, const struct slab *slab, uint32_t name,
+                      struct slab_item *ret_item);
+
+/* Checks the item's value, and notes its damage as a spoiled read. Returns true if it is whole. */
+bool store_check_value(const struct store *store, const struct slab *slab,
+                       const struct slab_item *item);
+
+/* Copies bytes of successive live records, as they were in memory; the offset may be inside a record. A value is checked
+ * when its end is copied. Returns false if one is damaged. */
+bool store_filed_copy(const struct store *store, const struct slab *slab, uint32_t offset,
+                      uint8_t *data, uint32_t size);
+
+#endif
