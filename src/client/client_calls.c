@@ -2,6 +2,7 @@
 /* client_calls.c -- the methods with one request and one answer, a row each, and the streams of reports and snapshots. */
 #include <assert.h>
 
+#include "client_backup.h"
 #include "client_inside.h"
 #include "migration.pb-c.h"
 
@@ -208,4 +209,33 @@ enum grpc_status client_native_snapshot(struct client *client, uint64_t timeout_
 {
     return snapshot_in_format(client, ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE, timeout_ms,
                               (struct snapshot_taker){.take = take, .context = context});
+}
+
+struct changes_taker {
+    client_backup_take *take;
+    void *context;
+};
+
+static bool take_changes(void *context, const uint8_t *message, size_t size)
+{
+    const struct changes_taker *taker = context;
+    Decree__V1__BackupChanges *changes = decree__v1__backup_changes__unpack(NULL, size, message);
+    bool more = changes != NULL && taker->take(taker->context, changes);
+
+    if (changes != NULL)
+        decree__v1__backup_changes__free_unpacked(changes, NULL);
+    return more;
+}
+
+enum grpc_status client_backup_follow(struct client *client,
+                                      const Decree__V1__BackupRequest *request, uint64_t silence_ms,
+                                      client_backup_take *take, void *context)
+{
+    struct changes_taker taker = {take, context};
+    enum grpc_status code = client_stream(client, "/decree.v1.Backup/Follow", &request->base,
+                                          silence_ms, take_changes, &taker);
+
+    if (code != GRPC_CANCELLED)
+        client_next(client);
+    return code;
 }

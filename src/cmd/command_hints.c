@@ -23,7 +23,7 @@ static const struct {
     {" subscribe follow tail listen ", "watch"},
     {" start run server daemon node etcd ", "serve"},
     {" expire ttl grant ", "lease"},
-    {" backup dump export save ", "snapshot save"},
+    {" dump export save ", "snapshot save"},
     {" restore import load ", "snapshot restore"},
     {" mutex flock ", "lock"},
     {" election campaign ", "elect"},

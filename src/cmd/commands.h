@@ -20,6 +20,7 @@
     X("alarm", alarm, "list the active alarms, or disarm them")                            \
     X("hash", hash, "print the hash of each server's store, to compare members")           \
     X("snapshot", snapshot, "save the store to a file, or restore a cluster from it")      \
+    X("backup", backup, "keep every change, to restore the store of any moment")           \
     X("lock", lock, "hold a lock while a command runs, or until Ctrl-C")                   \
     X("elect", elect, "campaign for leadership, or observe the leader")                    \
     X("status", status, "print the state of each server, and which one leads")             \

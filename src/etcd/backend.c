@@ -85,6 +85,8 @@ void backend_report_leases(struct backend *backend, const uint8_t *data, size_t 
         return;
     if (command.op == COMMAND_AUTH && backend->on_auth_command != NULL)
         backend->on_auth_command(backend->auth_context, &command);
+    if (backend->on_side_command != NULL)
+        backend->on_side_command(backend->side_context, &command);
     count_lease(backend, command.op);
     if (backend->on_lease_event == NULL)
         return;

@@ -52,6 +52,9 @@ struct backend {
     /* Called for each auth command that was applied without an error. May be NULL. */
     void (*on_auth_command)(void *context, const struct command *command);
     void *auth_context;
+    /* Likewise for each command about leases or users, for the streams of backups. May be NULL. */
+    void (*on_side_command)(void *context, const struct command *command);
+    void *side_context;
     /* How often another store, with a later revision, has taken the place of the store. Services that
      * keep revisions or leases between turns compare it. */
     uint64_t store_changes;

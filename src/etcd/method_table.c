@@ -2,6 +2,7 @@
 /* method_table.c -- see method_table.h. */
 #include "method_table.h"
 
+#include "backup.pb-c.h"
 #include "election.pb-c.h"
 #include "health.pb-c.h"
 #include "lock.pb-c.h"
@@ -22,6 +23,7 @@ const ProtobufCServiceDescriptor *const method_services[] = {
     &etcdserverpb__auth__descriptor,
     &v3lockpb__lock__descriptor,
     &v3electionpb__election__descriptor,
+    &decree__v1__backup__descriptor,
     &decree__v1__members__descriptor,
     &decree__v1__migration__descriptor,
     &decree__v1__register__descriptor,

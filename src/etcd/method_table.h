@@ -201,6 +201,9 @@ static inline bool method_moves_with_store(const struct method *method)
     UNARY("/v3electionpb.Election/Resign", election_resign_call, .need = RIGHTS_KEYS,              \
         .wording = RIGHTS_BARE, .json = {"election/resign"})                                       \
                                                                                                    \
+    STREAM("/decree.v1.Backup/Follow", backup_follow_handler, .need = RIGHTS_ROOT,                 \
+        .wait = RIGHTS_WAIT_READ)                                                                  \
+                                                                                                   \
     UNARY("/decree.v1.Members/Status", members_status_call, .need = RIGHTS_USER,                   \
         .on_learner = true, .json = {"members/status"})                                            \
     STREAM("/decree.v1.Members/Observe", members_observe_handler, .need = RIGHTS_USER,             \

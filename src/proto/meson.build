@@ -9,7 +9,7 @@ endif
 protoc_c = find_program(protobuf_c_dep.version().version_compare('>=1.5.1') ? ['protoc', 'protoc-c'] : 'protoc-c')
 
 proto_sources = []
-proto_names = ['auth', 'decree', 'election', 'health', 'kv', 'lock', 'members', 'migration', 'paxoskv', 'reflection', 'reflection_v1alpha', 'register', 'rpc']
+proto_names = ['auth', 'backup', 'decree', 'election', 'health', 'kv', 'lock', 'members', 'migration', 'paxoskv', 'reflection', 'reflection_v1alpha', 'register', 'rpc']
 foreach name : proto_names
   proto_sources += custom_target(name + '.pb-c',
     input: name + '.proto', output: ['@BASENAME@.pb-c.c', '@BASENAME@.pb-c.h'],

@@ -75,6 +75,14 @@ int snapshot_annex_read(const char *path, struct kv *kv, struct snapshot_annex *
     return error;
 }
 
+int snapshot_annex_walk(const char *path, struct annex_reader *reader, char *sentence)
+{
+    struct annex_work work = {.fs = fs_system(), .path = path, .sentence = sentence};
+    int error = walk_input(&work, reader);
+
+    return error == DECREE_NOMEM ? sentence_explain(sentence, error) : error;
+}
+
 void snapshot_annex_warn(const struct snapshot_annex *annex)
 {
     if (annex->has_registers && !annex->registers.is_confirmed)

@@ -18,6 +18,9 @@ struct snapshot_annex {
 int snapshot_annex_read(const char *path, struct kv *kv, struct snapshot_annex *ret_annex,
                         char *sentence);
 
+/* Gives them to a reader of the caller. Errors: the same. */
+int snapshot_annex_walk(const char *path, struct annex_reader *reader, char *sentence);
+
 /* Prints what a person should know before the registers or the log are used. */
 void snapshot_annex_warn(const struct snapshot_annex *annex);
 

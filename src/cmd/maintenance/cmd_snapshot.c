@@ -27,7 +27,8 @@ static const char help[] =
     "  decree snapshot restore backup --name n1 --cluster $C --data ./n1\n"
     "  decree snapshot restore backup --name n2 --cluster $C --data ./n2\n"
     "\n"
-    "`decree snapshot save --help` and so on list the options.\n";
+    "`decree snapshot save --help` and so on list the options. `decree backup`\n"
+    "keeps every change, so that you can restore any moment.\n";
 
 int cmd_snapshot(int argc, char **argv)
 {

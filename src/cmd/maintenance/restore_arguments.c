@@ -14,18 +14,20 @@
 
 #define COMMAND "decree snapshot restore"
 
-enum { KEY_BUMP = 0x300, KEY_MARK_COMPACTED, KEY_SKIP_HASH_CHECK, KEY_MAP_SIZE };
+enum { KEY_BUMP = 0x300, KEY_MARK_COMPACTED, KEY_SKIP_HASH_CHECK, KEY_MAP_SIZE, KEY_TO };
 
 static const struct argp_option options[] = {
     {"bump-revision", KEY_BUMP, "N", 0, NULL, 0},
     {"mark-compacted", KEY_MARK_COMPACTED, "BOOL", OPTION_ARG_OPTIONAL, NULL, 0},
     {"skip-hash-check", KEY_SKIP_HASH_CHECK, "BOOL", OPTION_ARG_OPTIONAL, NULL, 0},
     {"initial-memory-map-size", KEY_MAP_SIZE, "N", 0, NULL, 0},
+    {"to", KEY_TO, "TIME|REV", 0, NULL, 0},
     {0},
 };
 
 static const char help[] =
     "Usage: decree snapshot restore FILE [OPTION...]\n"
+    "  or:  decree snapshot restore BACKUP_DIR --to TIME|REV [OPTION...]\n"
     "Creates the data directory for a member of a new cluster from a snapshot. The\n"
     "new cluster begins with the snapshot's keys, leases, users, registers and\n"
     "ordered log. Restore every member from the same file: members with different\n"
@@ -38,6 +40,12 @@ static const char help[] =
     "      --data=DIR             The new directory; it must be missing or empty\n"
     "                             (default ./decree.data; under the name etcdctl,\n"
     "                             ./NAME.etcd)\n"
+    "\n"
+    " For a folder of `decree backup --follow`:\n"
+    "      --to=TIME|REV          The moment: a revision, -10m, 14:03, a local time\n"
+    "                             such as '2026-12-26 14:03', 2026-12-26T13:03:00Z,\n"
+    "                             or latest (the default). The restore prints the\n"
+    "                             value to use for the other members\n"
     "\n"
     " The same values as for `decree serve`. Without a list of members, the first\n"
     " start decides on them:\n"
@@ -72,9 +80,9 @@ static const char help[] =
     "  decree snapshot restore backup --name n1 --cluster $C --data ./n1\n"
     "  decree serve --name n1 --cluster $C --data ./n1 --listen 127.0.0.1:2379\n"
     "\n"
-    "Exit status: 0 success; 64 wrong command line, or FILE is not a snapshot;\n"
-    "74 the disk failed, or the directory is not empty; 78 FILE is damaged, or lacks\n"
-    "writes of its log.\n";
+    "Exit status: 0 success; 64 wrong command line, FILE is not a snapshot, or the\n"
+    "backup lacks that moment; 74 the disk failed, or the directory is not empty;\n"
+    "78 FILE is damaged, or lacks writes of its log.\n";
 
 static error_t restore_parse_option(int key, char *argument, struct argp_state *state)
 {
@@ -83,6 +91,9 @@ static error_t restore_parse_option(int key, char *argument, struct argp_state *
     switch (key) {
     case ARGP_KEY_INIT:
         state->child_inputs[0] = &arguments->client;
+        return 0;
+    case KEY_TO:
+        arguments->to = argument;
         return 0;
     case KEY_BUMP:
         arguments->bump = (int64_t)command_line_number(argument, "--bump-revision", 0, KV_BUMP_MAX,

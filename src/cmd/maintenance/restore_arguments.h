@@ -10,6 +10,7 @@
 struct restore_arguments {
     struct serve_flags serve; /* has the file too */
     struct client_settings client;
+    const char *to; /* the moment of a backup; may be NULL */
     int64_t bump;
     bool marks_compacted, skips_sum;
 };

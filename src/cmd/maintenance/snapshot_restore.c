@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup_commands.h"
 #include "base_file.h"
 #include "commands.h"
 #include "data_folder.h"
@@ -37,7 +38,7 @@
 #define REVISION_MAX ((int64_t)1 << 61)
 
 struct restoring {
-    const char *file;
+    const char *file, *to;
     int64_t bump;
     bool is_of_etcd;
     struct etcd_snapshot etcd;
@@ -389,6 +390,10 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     int error;
 
     find_existing_folder(data_dir(restoring), folder);
+    error = backup_replace_folder(&restoring->file, restoring->to, folder, restoring->sentence);
+    if (error != 0)
+        return error;
+    restoring->etcd.path = restoring->file;
     member_memory_prepare_process(limit);
     base_file_mind_signals(true);
     error = base_store_init(&restoring->store, limit, folder);
@@ -405,6 +410,7 @@ static int restore_read_settings(struct restoring *restoring,
     int error;
 
     restoring->file = serve->snapshot;
+    restoring->to = arguments->to;
     restoring->bump = arguments->bump;
     restoring->etcd = (struct etcd_snapshot){
         .path = serve->snapshot, .skips_sum = arguments->skips_sum, .leaves_values = true};
@@ -436,7 +442,7 @@ int snapshot_restore(int argc, char **argv)
         return etcdctl_status(exit_status(error), EXIT_FAILED);
     }
     fprintf(arguments.client.native ? stdout : stderr,
-            "Restored '%s' to '%s' at revision %" PRId64 "\n", restoring.file,
+            "Restored '%s' to '%s' at revision %" PRId64 "\n", arguments.serve.snapshot,
             restoring.settings.layout.given, revision);
     return output_finish();
 }

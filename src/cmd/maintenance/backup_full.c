@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_full.c -- see backup_full.h. */
+#include "backup_full.h"
+
+#include <unistd.h>
+
+#include "backup_text.h"
+#include "client_connection.h"
+#include "etcd_snapshot.h"
+#include "exit_status.h"
+#include "snapshot_annex.h"
+#include "snapshot_target.h"
+
+#define SILENCE_MS 60000u
+
+struct full_saving {
+    struct full_job *job;
+    struct snapshot_target target;
+    char sentence[SENTENCE_BYTES];
+};
+
+static bool full_take_blob(void *context, uint64_t left, const uint8_t *data, size_t size)
+{
+    struct full_saving *saving = context;
+
+    (void)left;
+    return !atomic_load(&saving->job->is_cancelled) &&
+           snapshot_target_write(&saving->target, data, size) == EXIT_OK;
+}
+
+/* Each step returns NULL, or why it has failed. */
+static const char *full_check_cluster(struct full_job *job)
+{
+    Etcdserverpb__StatusResponse *status;
+    bool is_same;
+
+    if (client_status(job->client, &status) != GRPC_OK)
+        return client_error_text(job->client);
+    is_same = status->header != NULL && status->header->cluster_id == job->cluster_id;
+    etcdserverpb__status_response__free_unpacked(status, NULL);
+    return is_same ? NULL : "the server belongs to another cluster";
+}
+
+static const char *full_check_file(struct full_saving *saving)
+{
+    struct etcd_snapshot snapshot = {.path = saving->target.part};
+    struct full_job *job = saving->job;
+    struct snapshot_annex annex;
+
+    if (etcd_snapshot_read(&snapshot, NULL, saving->sentence) != 0 ||
+        snapshot_annex_read(snapshot.path, NULL, &annex, saving->sentence) != 0)
+        return saving->sentence;
+    if (!snapshot.has_sum || !backup_snapshot_identify(snapshot.path, &job->full))
+        return "its end is missing";
+    job->full.revision = snapshot.database.revision;
+    return job->full.revision >= job->revision_min ? NULL : "the server lags behind the backup";
+}
+
+static const char *full_receive(struct full_saving *saving)
+{
+    struct full_job *job = saving->job;
+    const char *fault = full_check_cluster(job);
+    enum grpc_status code;
+
+    if (fault != NULL)
+        return fault;
+    code = client_snapshot(job->client, SILENCE_MS, full_take_blob, saving);
+    if (code != GRPC_OK)
+        return code == GRPC_CANCELLED ? "it cannot be written" : client_error_text(job->client);
+    fault = full_check_cluster(job);
+    return fault != NULL ? fault : full_check_file(saving);
+}
+
+static void *full_run(void *context)
+{
+    struct full_job *job = context;
+    struct full_saving saving = {.job = job};
+
+    if (snapshot_target_open(&saving.target, job->path.text) == EXIT_OK) {
+        const char *fault = full_receive(&saving);
+
+        if (fault != NULL && !atomic_load(&job->is_cancelled))
+            backup_say("the full snapshot from %s has failed: %s", client_endpoint(job->client),
+                       fault);
+        job->is_saved = snapshot_target_close(&saving.target,
+                                              fault == NULL ? EXIT_OK : EXIT_FAILED) == EXIT_OK;
+    }
+    atomic_store(&job->is_done, true);
+    return NULL;
+}
+
+bool full_job_start(struct full_job *job, const struct client_settings *settings,
+                    const char *endpoint)
+{
+    struct client_settings one = *settings;
+    int error;
+
+    one.chosen = endpoint;
+    if (client_connect(&one, &job->client) != EXIT_OK)
+        return false;
+    atomic_store(&job->is_cancelled, false);
+    atomic_store(&job->is_done, false);
+    job->is_saved = false;
+    error = pthread_create(&job->thread, NULL, full_run, job);
+    job->is_running = error == 0;
+    if (error != 0) {
+        backup_say("cannot start a thread for the full snapshot: %s", strerror(error));
+        client_free(job->client);
+    }
+    return job->is_running;
+}
+
+bool full_job_end(struct full_job *job)
+{
+    (void)pthread_join(job->thread, NULL);
+    client_free(job->client);
+    job->is_running = false;
+    return job->is_saved;
+}
+
+void full_job_cancel(struct full_job *job)
+{
+    atomic_store(&job->is_cancelled, true);
+    if (job->is_running && full_job_end(job))
+        (void)unlink(job->path.text);
+}

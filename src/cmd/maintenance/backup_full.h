@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_full.h -- takes a full snapshot on a thread of its own, so that the follower misses no moment meanwhile. */
+#ifndef DECREE_CMD_BACKUP_FULL_H
+#define DECREE_CMD_BACKUP_FULL_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "backup_folder.h"
+#include "client_options.h"
+
+struct full_job {
+    /* The owner sets these before the start. The snapshot must be of this cluster, and have this revision or a later one. */
+    struct backup_path path;
+    uint64_t cluster_id;
+    int64_t revision_min;
+
+    bool is_running; /* until full_job_end() */
+    pthread_t thread;
+    struct client *client;
+    atomic_bool is_cancelled, is_done;
+    bool is_saved;
+    struct backup_full full;
+};
+
+/* A failure, now or later, is explained on standard error. */
+bool full_job_start(struct full_job *job, const struct client_settings *settings,
+                    const char *endpoint);
+
+/* Waits for the thread. Returns true if the file is checked and durable; job->full then describes it. */
+bool full_job_end(struct full_job *job);
+
+/* Ends a job that may run, and deletes its file. */
+void full_job_cancel(struct full_job *job);
+
+#endif

@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_reports.c -- decree backup status, list and changes: they read the folder, and need no server. */
+#include <inttypes.h>
+
+#include <decree/error.h>
+
+#include "backup_commands.h"
+#include "backup_folder.h"
+#include "backup_text.h"
+#include "exit_status.h"
+#include "go_quote.h"
+#include "message_json.h"
+#include "output_finish.h"
+
+static int report_fail(const struct backup_arguments *arguments, struct backup_folder *folder,
+                       int error)
+{
+    backup_folder_release(folder);
+    return command_fail(exit_status(error), "%s: %s\n", arguments->command, folder->sentence);
+}
+
+static const char *json_bool(bool value)
+{
+    return value ? "true" : "false";
+}
+
+/* ---- status ---- */
+
+int backup_status(const struct backup_arguments *arguments)
+{
+    struct backup_folder folder = {.path = arguments->folder};
+    int status, error = backup_folder_read_newest(&folder);
+    bool is_followed, is_fresh, is_damaged = folder.damaged_file != 0;
+    struct backup_place last = {0};
+    int64_t age_ms;
+
+    if (error != 0)
+        return report_fail(arguments, &folder, error);
+    if (folder.moments.span_count > 0)
+        last = folder.moments.spans[folder.moments.span_count - 1].last;
+    age_ms = backup_now_ms() - last.time_ms;
+    is_fresh = last.file != 0 && llabs(age_ms) <= arguments->age_ms_max;
+    is_followed = backup_folder_is_followed(&folder);
+    if (arguments->settings.format == OUTPUT_JSON) {
+        printf("{\"fresh\":%s,\"following\":%s,\"damaged\":%s", json_bool(is_fresh),
+               json_bool(is_followed), json_bool(is_damaged));
+        if (last.file != 0)
+            printf(",\"ageSeconds\":%.3f,\"time\":\"%s\",\"revision\":%" PRId64,
+                   (double)age_ms / 1000, backup_time_text(last.time_ms).text, last.revision);
+        puts("}");
+    } else {
+        if (last.file == 0)
+            puts("There is no complete copy yet.");
+        else
+            printf("The newest copy is %s old%s: revision %" PRId64 " of %s.\n",
+                   backup_age_text(age_ms).text, is_fresh ? "" : ", which exceeds --max-age",
+                   last.revision, backup_time_text(last.time_ms).text);
+        puts(is_followed ? "A follower is running." : "No follower is running.");
+    }
+    backup_folder_release(&folder);
+    status = output_finish();
+    if (is_damaged)
+        return exit_status(DECREE_CORRUPT);
+    return is_fresh ? status : EXIT_FAILED;
+}
+
+/* ---- list ---- */
+
+static void list_span(const struct backup_span *span, bool is_json, bool is_first)
+{
+    struct backup_text from = backup_time_text(span->first.time_ms);
+    struct backup_text to = backup_time_text(span->last.time_ms);
+
+    if (is_json)
+        printf("%s{\"from\":\"%s\",\"to\":\"%s\",\"firstRevision\":%" PRId64
+               ",\"lastRevision\":%" PRId64 "}",
+               is_first ? "" : ",", from.text, to.text, span->first.revision, span->last.revision);
+    else
+        printf("  %s to %s  revisions %" PRId64 " to %" PRId64 "\n", from.text, to.text,
+               span->first.revision, span->last.revision);
+}
+
+int backup_list(const struct backup_arguments *arguments)
+{
+    bool is_json = arguments->settings.format == OUTPUT_JSON;
+    struct backup_folder folder = {.path = arguments->folder};
+    const struct backup_moments *moments = &folder.moments;
+    int error = backup_folder_read(&folder);
+
+    if (error != 0)
+        return report_fail(arguments, &folder, error);
+    if (is_json)
+        printf("{\"histories\":[");
+    else if (moments->span_count == 0)
+        puts("There is no complete copy yet.");
+    for (size_t i = 0; i < moments->span_count;) {
+        size_t first = i, index = moments->spans[i].chain;
+        const struct backup_chain *chain = &moments->chains[index];
+
+        if (is_json)
+            printf("%s{\"cluster\":\"%" PRIx64 "\",\"firstRevision\":%" PRId64
+                   ",\"lastRevision\":%" PRId64 ",\"times\":[",
+                   i == 0 ? "" : ",", chain->cluster_id, chain->first_revision,
+                   chain->last.revision);
+        else
+            printf("Cluster %" PRIx64 ": every revision from %" PRId64 " to %" PRId64
+                   ", and these times:\n",
+                   chain->cluster_id, chain->first_revision, chain->last.revision);
+        for (; i < moments->span_count && moments->spans[i].chain == index; i++)
+            list_span(&moments->spans[i], is_json, i == first);
+        if (is_json)
+            printf("]}");
+    }
+    if (is_json)
+        puts("]}");
+    backup_folder_release(&folder);
+    return output_finish();
+}
+
+/* ---- changes ---- */
+
+struct revision_line {
+    const struct backup_arguments *arguments;
+    struct kv_bytes prefix;
+    int64_t revision, time_ms;
+    bool is_late, has_heading;
+    uint64_t puts, deletions;
+    struct byte_buffer key; /* the first one */
+};
+
+static void line_finish(struct revision_line *line)
+{
+    struct backup_text time = backup_time_text(line->time_ms);
+    ProtobufCBinaryData key = {line->key.size, line->key.data};
+    bool is_wanted = line->deletions > 0 || (line->puts > 0 && !line->arguments->wants_deletions);
+
+    if (is_wanted && line->arguments->settings.format == OUTPUT_JSON) {
+        printf("{\"revision\":%" PRId64 ",\"time\":\"%s\",\"late\":%s,\"puts\":%" PRIu64
+               ",\"deletions\":%" PRIu64 ",\"firstKey\":",
+               line->revision, time.text, json_bool(line->is_late), line->puts, line->deletions);
+        bytes_json_print(stdout, &key);
+        puts("}");
+    } else if (is_wanted) {
+        char *quoted = go_quote(key.data, key.len);
+
+        if (!line->has_heading)
+            printf("%-10s  %-30s  %8s  %9s  FIRST KEY\n", "REVISION", "TIME", "PUTS", "DELETIONS");
+        printf("%-10" PRId64 "  %s%-*s  %8" PRIu64 "  %9" PRIu64 "  %s\n", line->revision,
+               line->is_late ? "<" : "", line->is_late ? 29 : 30, time.text, line->puts,
+               line->deletions, quoted != NULL ? quoted : "?");
+        line->has_heading = true;
+        free(quoted);
+    }
+    line->puts = line->deletions = 0;
+}
+
+static void line_add_frame(struct revision_line *line, const struct backup_frame *frame)
+{
+    struct feed_entry entry;
+    struct reader reader;
+
+    if ((frame->flags & BACKUP_FIRST) != 0)
+        line->puts = line->deletions = 0;
+    reader_init(&reader, frame->body.data, frame->body.size);
+    while (reader_left(&reader) > 0 && feed_entry_read(&reader, &entry)) {
+        const struct kv_pair *pair = &entry.change.pair;
+
+        if (entry.kind != FEED_KEY)
+            continue;
+        if (entry.change.sub == 0) {
+            line_finish(line);
+            line->revision = pair->mod_revision;
+            line->time_ms = frame->time_ms;
+            line->is_late = (frame->flags & BACKUP_LATE) != 0;
+        }
+        if (pair->key.size < line->prefix.size ||
+            memcmp(pair->key.data, line->prefix.data, line->prefix.size) != 0)
+            continue;
+        if (line->puts + line->deletions == 0) {
+            byte_buffer_reset(&line->key, SIZE_MAX);
+            byte_buffer_append(&line->key, pair->key.data, pair->key.size);
+        }
+        line->puts += !entry.change.deleted;
+        line->deletions += entry.change.deleted;
+    }
+    if ((frame->flags & BACKUP_WHOLE) != 0)
+        line_finish(line);
+}
+
+int backup_changes(const struct backup_arguments *arguments)
+{
+    const char *prefix = arguments->second != NULL ? arguments->second : "";
+    struct revision_line line = {.arguments = arguments,
+                                 .prefix = {(const uint8_t *)prefix, strlen(prefix)}};
+    struct backup_folder folder = {.path = arguments->folder};
+    int error = backup_folder_list(&folder), status = EXIT_OK;
+
+    if (error == 0 && folder.count == 0)
+        error = sentence_fail(folder.sentence, DECREE_INVALID, "'%.500s' has no backup",
+                              folder.path);
+    for (size_t i = 0; error == 0 && i < folder.count && ferror(stdout) == 0; i++) {
+        enum backup_read result = BACKUP_END;
+        struct backup_reader reader;
+        struct backup_header header;
+        struct backup_frame frame;
+
+        error = backup_folder_open_file(&folder, folder.numbers[i], &reader);
+        if (error == 0)
+            result = backup_read_header(&reader, &header);
+        while (result == BACKUP_READ &&
+               (result = backup_read_frame(&reader, &frame)) == BACKUP_READ)
+            if ((frame.flags & BACKUP_FULL) == 0)
+                line_add_frame(&line, &frame);
+        if (result != BACKUP_END)
+            status = command_fail(
+                exit_status(DECREE_CORRUPT), "%s: '%s' cannot be read after byte %" PRIu64 "\n",
+                arguments->command,
+                backup_path(folder.path, folder.numbers[i], BACKUP_CHANGES).text, reader.end);
+        error = backup_folder_close_file(&folder, folder.numbers[i], &reader, error);
+    }
+    byte_buffer_release(&line.key);
+    if (error != 0)
+        return report_fail(arguments, &folder, error);
+    backup_folder_release(&folder);
+    if (!line.has_heading && arguments->settings.format != OUTPUT_JSON)
+        fprintf(stderr, "The backup has no such change.\n");
+    return status != EXIT_OK ? status : output_finish();
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_text.h -- the times, lengths of time and moments of `decree backup`, as people type and read them. */
+#ifndef DECREE_CMD_BACKUP_TEXT_H
+#define DECREE_CMD_BACKUP_TEXT_H
+
+#include "backup_moments.h"
+
+struct backup_text {
+    char text[96];
+};
+
+int64_t backup_now_ms(void); /* since 1970 */
+
+/* Reads "7d", "1d12h" or "90s". */
+bool backup_duration_parse(const char *text, int64_t *ret_ms);
+
+/* Reads the value of --to. Returns NULL, or what is wrong with it. */
+const char *backup_wish_parse(const char *text, int64_t now_ms, struct backup_wish *ret_wish);
+
+/* The first two give values for --to. The time is local, as RFC 3339 with milliseconds. */
+struct backup_text backup_time_text(int64_t time_ms);
+struct backup_text backup_moment_text(const struct backup_moment *moment);
+struct backup_text backup_age_text(int64_t age_ms);
+
+/* Prints a line with the time to standard error, for the follower. */
+__attribute__((format(printf, 1, 2))) void backup_say(const char *format, ...);
+
+#endif

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: MIT */
+/* cmd_backup.c -- decree backup: its command lines. */
+#include <decree/error.h>
+
+#include "backup_commands.h"
+#include "backup_text.h"
+#include "command_line.h"
+#include "command_words.h"
+#include "commands.h"
+#include "sentence.h"
+#include "tls_system.h"
+
+#define HOUR_MS INT64_C(3600000)
+#define FOLDER_STATUS "64 wrong command line; 74 DIR cannot be read"
+
+enum { KEY_FOLLOW = 0x300, KEY_KEEP, KEY_FULL_EVERY, KEY_MAX_AGE, KEY_TO, KEY_DELETIONS };
+
+static const char help[] =
+    "Usage: decree backup --follow DIR [OPTION...]\n"
+    "  or:  decree backup status|list|verify DIR [OPTION...]\n"
+    "  or:  decree backup changes DIR [PREFIX] [OPTION...]\n"
+    "  or:  decree backup export DIR FILE [OPTION...]\n"
+    "Keeps full snapshots and every change between them in DIR, so that you can\n"
+    "restore the store of any moment, with its leases and users.\n"
+    "\n"
+    "  follow    the same as --follow: copy each change, until Ctrl-C\n"
+    "  status    print how old the newest copy is; for monitoring\n"
+    "  list      print the times and revisions that can be restored\n"
+    "  changes   print the revisions that have changed or deleted keys\n"
+    "  verify    check every file, and restore from every snapshot as a test\n"
+    "  export    write the store of one moment as an ordinary snapshot\n"
+    "\n"
+    "To go back before a wrong deletion:\n"
+    "  decree backup --follow backups &                        (before)\n"
+    "  decree backup changes backups app/ --deletions          (it prints 1043)\n"
+    "  decree snapshot restore backups --to 1042 --data ./before\n"
+    "\n"
+    "`decree backup --follow --help` and so on list the options. For a single file,\n"
+    "use `decree snapshot save`.\n";
+
+static const struct argp_option follow_options[] = {
+    {"follow", KEY_FOLLOW, "DIR", OPTION_HIDDEN, NULL, 1},
+    {"keep", KEY_KEEP, "TIME", 0, "Keep every moment for at least this long (default 7d)", 1},
+    {"full-every", KEY_FULL_EVERY, "TIME", 0,
+     "Take a full snapshot this often (default 24h), and whenever the changes outgrow the last", 1},
+    {0},
+};
+
+static const struct argp_option status_options[] = {
+    {"max-age", KEY_MAX_AGE, "TIME", 0, "Fail if the newest copy is older (default 1m)", 1},
+    {0},
+};
+
+static const struct argp_option changes_options[] = {
+    {"deletions", KEY_DELETIONS, 0, 0, "Print only the revisions that have deleted keys", 1},
+    {0},
+};
+
+static const struct argp_option export_options[] = {
+    {"to", KEY_TO, "TIME|REV", 0, "The moment, as for `decree snapshot restore` (default latest)",
+     1},
+    {0},
+};
+
+struct backup_part {
+    const char *word, *command, *usage;
+    const struct argp_option *options;
+    int (*run)(const struct backup_arguments *arguments);
+    const char *doc;
+};
+
+static const struct backup_part parts[] = {
+    {"follow", "decree backup follow", "DIR", follow_options, backup_follow,
+     "Copies each change of the cluster to DIR as it happens, and takes full snapshots. `decree backup --follow DIR` is the "
+     "same. It needs root's rights. It changes to another of the --endpoints when one fails, waits while the cluster is down or "
+     "the disk is full, and continues after its own restart. Registers and the ordered log are only in the full snapshots.\v"
+     "Example:\n"
+     "  decree backup --follow /srv/backups --endpoints n1:2379,n2:2379 --keep 30d\n"
+     "\n"
+     "Exit status: 0 after SIGINT or SIGTERM; 1 the servers refuse; 64 wrong command line; 74 DIR cannot be used; 75 another "
+     "follower has DIR."},
+    {"status", "decree backup status", "DIR", status_options, backup_status,
+     "Prints how old the newest copy in DIR is. A copy counts only when a quorum has confirmed that it lacks nothing.\v"
+     "Example:\n"
+     "  decree backup status /srv/backups --max-age 30s --json\n"
+     "\n"
+     "Exit status: 0 the copy is fresh; 1 it is too old, or there is none; " FOLDER_STATUS
+     "; 78 the newest changes are damaged."},
+    {"list", "decree backup list", "DIR", NULL, backup_list,
+     "Prints the revisions and the times that DIR can restore. The times have a gap wherever no follower was connected.\v"
+     "Example:\n"
+     "  decree backup list /srv/backups\n"
+     "\n"
+     "Exit status: 0 success; " FOLDER_STATUS "."},
+    {"changes", "decree backup changes", "DIR [PREFIX]", changes_options, backup_changes,
+     "Prints a line for each revision that has changed keys with this prefix, the oldest first. To undo one, restore the revision "
+     "before it. A < marks a change that the follower has only fetched at that time.\v"
+     "Example:\n"
+     "  decree backup changes /srv/backups app/ --deletions\n"
+     "\n"
+     "Exit status: 0 success; " FOLDER_STATUS "; 78 a file is damaged."},
+    {"verify", "decree backup verify", "DIR", NULL, backup_verify,
+     "Checks all checksums in DIR, loads each full snapshot, and applies its changes. The follower may run meanwhile.\v"
+     "Example:\n"
+     "  decree backup verify /srv/backups\n"
+     "\n"
+     "Exit status: 0 the backup is sound; " FOLDER_STATUS "; 78 a file is damaged or missing."},
+    {"export", "decree backup export", "DIR FILE", export_options, backup_export,
+     "Writes the store of one moment to FILE as an ordinary snapshot, which decree and etcd restore.\v"
+     "Example:\n"
+     "  decree backup export /srv/backups before.db --to -10m\n"
+     "\n"
+     "Exit status: 0 success; 64 wrong command line, or DIR lacks that moment; 74 a file cannot be read or written; 78 a file "
+     "is damaged."},
+};
+
+#define PART_COUNT (sizeof(parts) / sizeof(parts[0]))
+
+struct backup_line {
+    struct backup_arguments arguments; /* first: see command_line_default() */
+    const struct backup_part *part;
+};
+
+static int64_t backup_read_duration(const char *text, const char *option, struct argp_state *state)
+{
+    int64_t ms = 0;
+
+    if (!backup_duration_parse(text, &ms) || ms == 0)
+        argp_error(state, "%s takes a length of time, such as 30s, 12h or 7d, not '%s'", option,
+                   text);
+    return ms;
+}
+
+static error_t backup_parse_option(int key, char *argument, struct argp_state *state)
+{
+    struct backup_line *line = state->input;
+    struct backup_arguments *arguments = &line->arguments;
+    bool is_export = line->part->run == backup_export;
+
+    if ((key == ARGP_KEY_ARG || key == KEY_FOLLOW) && arguments->folder == NULL)
+        arguments->folder = argument;
+    else if (key == ARGP_KEY_ARG && arguments->second == NULL &&
+             (is_export || line->part->run == backup_changes))
+        arguments->second = argument;
+    else if (key == ARGP_KEY_ARG || key == KEY_FOLLOW)
+        argp_error(state, "too many arguments: '%s'", argument);
+    else if (key == KEY_KEEP)
+        arguments->keep_ms = backup_read_duration(argument, "--keep", state);
+    else if (key == KEY_FULL_EVERY)
+        arguments->full_every_ms = backup_read_duration(argument, "--full-every", state);
+    else if (key == KEY_MAX_AGE)
+        arguments->age_ms_max = backup_read_duration(argument, "--max-age", state);
+    else if (key == KEY_TO)
+        arguments->to = argument;
+    else if (key == KEY_DELETIONS)
+        arguments->wants_deletions = true;
+    else if (key == ARGP_KEY_END &&
+             (arguments->folder == NULL ||
+              (is_export && (arguments->second == NULL || arguments->second[0] == '\0'))))
+        argp_error(state, "an argument is missing: %s %s", line->part->command, line->part->usage);
+    else
+        return command_line_default(NULL, key, argument, state);
+    return 0;
+}
+
+static int backup_run(const struct backup_part *part, int argc, char **argv)
+{
+    const struct argp argp = {part->options, backup_parse_option,  part->usage,
+                              part->doc,     client_options_alone, NULL,
+                              NULL};
+    static struct backup_line line;
+    char sentence[SENTENCE_BYTES];
+
+    line = (struct backup_line){.arguments = {.settings.access.is_unused = part != &parts[0],
+                                              .command = part->command,
+                                              .keep_ms = HOUR_MS * 24 * 7,
+                                              .full_every_ms = HOUR_MS * 24,
+                                              .age_ms_max = HOUR_MS / 60},
+                                .part = part};
+    command_line_parse(&argp, part->command, argc, argv, &line);
+    if (tls_system_check(sentence) != 0)
+        return command_fail(exit_status(DECREE_INVALID), "decree backup: %s\n", sentence);
+    return part->run(&line.arguments);
+}
+
+int cmd_backup(int argc, char **argv)
+{
+    const char *words[PART_COUNT + 1] = {NULL};
+    size_t index;
+
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i], "--follow") == 0) { /* DIR may come after other options */
+            memmove(&argv[i], &argv[i + 1], (size_t)(argc - i) * sizeof(*argv));
+            return backup_run(&parts[0], argc - 1, argv);
+        }
+        if (strncmp(argv[i], "--follow=", strlen("--follow=")) == 0)
+            return backup_run(&parts[0], argc, argv);
+    }
+    for (size_t i = 0; i < PART_COUNT; i++)
+        words[i] = parts[i].word;
+    index = (size_t)command_choose_part("backup", words, help, argc, argv);
+    return backup_run(&parts[index], argc - 1, argv + 1);
+}

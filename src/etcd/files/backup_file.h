@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_file.h -- the files of changes in the folder of `decree backup`.
+ *
+ *     00000007.changes     a header and frames. It begins with a new feed (change_feed.h), so it has all users and leases
+ *     00000007.snapshot    an ordinary snapshot, taken while that file was written. It counts once a frame names it
+ *
+ * Numbers are little-endian, and a checksum is XXH3 with 64 bits.
+ *
+ * HEADER
+ *      0  8  "decreeB\n"
+ *      8  8  version: 1
+ *     16  8  the number in the file's name
+ *     24  8  cluster id
+ *     32  8  the last checksum of the file before, if this one continues it; else 0
+ *     40  8  checksum of bytes 0 to 39; seed 0. Later versions keep bytes 0 to 15 and this checksum
+ *
+ * FRAME
+ *      0  4  size of the body
+ *      4  4  the same with all bits flipped, so that a damaged size does not look like a file that was cut off
+ *      8  4  flags: enum backup_flag
+ *     12  8  time, in milliseconds since 1970
+ *     20  8  revision, 28 8 compacted, 36 8 proof: as in struct feed_position
+ *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256
+ *         8  checksum of the frame up to here, seeded with the checksum before it
+ *
+ * Only what ends with a whole frame counts. A kill or a full disk may leave a part of a frame behind that, and a loss of power
+ * may leave zeros. Anything else is damage.
+ */
+#ifndef DECREE_ETCD_BACKUP_FILE_H
+#define DECREE_ETCD_BACKUP_FILE_H
+
+#include "change_feed.h"
+
+#define BACKUP_HEADER_BYTES 48u
+#define BACKUP_SUM_BYTES 32u
+#define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
+
+enum backup_flag {
+    BACKUP_WHOLE = 1, /* with the next: as in struct feed_position */
+    BACKUP_LATE = 2,
+    BACKUP_CHECKED = 4, /* a quorum has confirmed that the backup is up to date; only with WHOLE */
+    BACKUP_FIRST = 8,   /* of its stream */
+    BACKUP_FULL = 16    /* it names the file's snapshot; only with WHOLE */
+};
+
+struct backup_header {
+    uint64_t number, cluster_id, previous;
+};
+
+struct backup_frame {
+    uint32_t flags;
+    int64_t time_ms, revision, compacted;
+    uint64_t proof;
+    struct kv_bytes body;
+};
+
+struct backup_full {
+    int64_t revision;
+    uint64_t bytes;
+    uint8_t sum[BACKUP_SUM_BYTES];
+};
+
+/* They append, and return the checksum that seeds the next frame. */
+uint64_t backup_header_write(struct byte_buffer *out, const struct backup_header *header);
+uint64_t backup_frame_write(struct byte_buffer *out, const struct backup_frame *frame,
+                            uint64_t seed);
+
+void backup_full_write(uint8_t body[static BACKUP_FULL_BYTES], const struct backup_full *full);
+struct backup_full backup_full_read(const struct backup_frame *frame);
+
+/* ---- reading; the bytes may be anything ---- */
+
+enum backup_read {
+    BACKUP_READ = 0,
+    BACKUP_END, /* also of a file that was cut off */
+    BACKUP_DAMAGED,
+    BACKUP_VERSION, /* of a later release */
+    BACKUP_NO_MEMORY
+};
+
+struct backup_reader {
+    void *context;
+    size_t (*read)(void *context, uint8_t *data, size_t size); /* gives fewer only at the end */
+    uint64_t end, sum;                                         /* of what was read last */
+    struct byte_buffer buffer;                                 /* the owner releases it */
+};
+
+enum backup_read backup_read_header(struct backup_reader *reader, struct backup_header *ret_header);
+
+/* The body is valid until the next call. Its entries can be read. */
+enum backup_read backup_read_frame(struct backup_reader *reader, struct backup_frame *ret_frame);
+
+#endif

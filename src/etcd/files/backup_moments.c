@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_moments.c -- see backup_moments.h. */
+#include "backup_moments.h"
+
+#include "array.h"
+
+#define CHECKS_APART_MS_MAX 5000 /* within a span; they come each second */
+#define STREAMS_APART_MS_MAX 250 /* the follower opens a new stream for each file */
+
+void backup_moments_release(struct backup_moments *moments)
+{
+    free(moments->chains);
+    free(moments->spans);
+    free(moments->bases);
+    *moments = (struct backup_moments){
+        .wish = moments->wish, .context = moments->context, .has_snapshot = moments->has_snapshot};
+}
+
+/* ---- reading ---- */
+
+static bool moments_add_base(struct backup_moments *moments, const struct backup_frame *frame,
+                             uint64_t file)
+{
+    struct backup_base base = {.full = backup_full_read(frame),
+                               .chain = moments->chain_count - 1,
+                               .file = file,
+                               .time_ms = frame->time_ms,
+                               .before_file = moments->before_file};
+    struct backup_chain *chain = &moments->chains[base.chain];
+
+    if (!moments->has_snapshot(moments->context, file, &base.full)) {
+        moments->lost_base = file;
+        return true;
+    }
+    if (moments->lost_base == file)
+        moments->lost_base = 0; /* the follower has taken it again */
+    if (!ARRAY_RESERVE(moments->bases, moments->base_room, moments->base_count + 1, 8))
+        return false;
+    moments->bases[moments->base_count++] = base;
+    if (chain->first_revision == 0)
+        chain->first_revision = base.full.revision;
+    return true;
+}
+
+/* If the follower's clock was set back, a time may be in two spans, and the later one counts. */
+static bool moments_add_check(struct backup_moments *moments, const struct backup_place *place)
+{
+    size_t chain = moments->chain_count - 1;
+    int64_t first_revision = moments->chains[chain].first_revision, wish_ms = moments->wish.time_ms;
+    int64_t apart_ms_max = moments->has_new_stream ? STREAMS_APART_MS_MAX : CHECKS_APART_MS_MAX;
+    struct backup_span *span = moments->is_in_span ? &moments->spans[moments->span_count - 1]
+                                                   : NULL;
+
+    moments->has_new_stream = false;
+    if (first_revision == 0 || place->revision < first_revision)
+        return true;
+    if (span == NULL || place->time_ms < span->last.time_ms ||
+        place->time_ms - span->last.time_ms > apart_ms_max) {
+        if (!ARRAY_RESERVE(moments->spans, moments->span_room, moments->span_count + 1, 8))
+            return false;
+        span = &moments->spans[moments->span_count++];
+        *span = (struct backup_span){chain, *place, *place};
+        moments->is_in_span = true;
+    }
+    if (span->last.time_ms <= wish_ms && wish_ms <= place->time_ms) {
+        moments->at_wish = moments->before_wish;
+        moments->chain_at_wish = chain;
+    }
+    span->last = *place;
+    return true;
+}
+
+/* Whether the revision of the wish is the current one at some point of this frame. */
+static bool moments_is_wished(const struct backup_wish *wish, const struct backup_place *before,
+                              const struct backup_place *place)
+{
+    if (wish->kind == WISH_LATEST)
+        return true;
+    if (wish->kind == WISH_TIME ||
+        (wish->kind == WISH_EXACT && (wish->file != place->file || wish->end != place->end)))
+        return false;
+    return (before->file != 0 ? before : place)->revision <= wish->revision &&
+           wish->revision <= place->revision;
+}
+
+static bool moments_add_frame(struct backup_moments *moments, const struct backup_frame *frame,
+                              const struct backup_place *place)
+{
+    struct backup_chain *chain = &moments->chains[moments->chain_count - 1];
+    const struct backup_wish *wish = &moments->wish;
+
+    moments->has_new_stream = moments->has_new_stream || (frame->flags & BACKUP_FIRST) != 0;
+    if ((frame->flags & BACKUP_WHOLE) == 0)
+        return true;
+    if (moments_is_wished(wish, &chain->last, place))
+        chain->found = (struct backup_moment){
+            .place = *place,
+            .revision = wish->kind == WISH_LATEST ? place->revision : wish->revision,
+            .is_late = (frame->flags & BACKUP_LATE) != 0};
+    if (place->time_ms <= wish->time_ms)
+        moments->before_wish = *place;
+    chain->last = *place;
+    if ((frame->flags & BACKUP_FULL) != 0 && !moments_add_base(moments, frame, place->file))
+        return false;
+    return (frame->flags & BACKUP_CHECKED) == 0 || moments_add_check(moments, place);
+}
+
+static bool moments_add_header(struct backup_moments *moments, const struct backup_header *header)
+{
+    size_t count = moments->chain_count;
+    const struct backup_chain *chain = count > 0 ? &moments->chains[count - 1] : NULL;
+
+    if (chain != NULL && header->previous != 0) {
+        if (chain->last.file + 1 == header->number && chain->last.sum == header->previous &&
+            chain->cluster_id == header->cluster_id)
+            return true;
+        moments->is_torn = true;
+    }
+    if (!ARRAY_RESERVE(moments->chains, moments->chain_room, count + 1, 8))
+        return false;
+    moments->chains[moments->chain_count++] = (struct backup_chain){
+        .cluster_id = header->cluster_id};
+    moments->is_in_span = false;
+    return true;
+}
+
+enum backup_read backup_moments_add(struct backup_moments *moments, struct backup_reader *reader,
+                                    uint64_t number)
+{
+    struct backup_header header;
+    struct backup_frame frame;
+    enum backup_read result = backup_read_header(reader, &header);
+
+    moments->is_torn = false;
+    if (result != BACKUP_READ)
+        return result;
+    if (header.number != number)
+        return BACKUP_DAMAGED;
+    if (!moments_add_header(moments, &header))
+        return BACKUP_NO_MEMORY;
+    moments->before_file = moments->chains[moments->chain_count - 1].last;
+    while ((result = backup_read_frame(reader, &frame)) == BACKUP_READ) {
+        struct backup_place place = {number,      reader->end,    reader->sum,
+                                     frame.proof, frame.revision, frame.time_ms};
+
+        if (!moments_add_frame(moments, &frame, &place))
+            return BACKUP_NO_MEMORY;
+    }
+    return result;
+}
+
+/* ---- one moment ---- */
+
+bool backup_moments_find(const struct backup_moments *moments, size_t chain,
+                         struct backup_moment *ret_moment)
+{
+    const struct backup_wish *wish = &moments->wish;
+    const struct backup_place *last = &moments->chains[chain].last;
+    struct backup_moment moment = moments->chains[chain].found;
+    bool has_later_base = false;
+
+    if (wish->kind == WISH_TIME && chain == moments->chain_at_wish)
+        moment = (struct backup_moment){.place = moments->at_wish,
+                                        .revision = moments->at_wish.revision};
+    if (wish->kind == WISH_LATEST &&
+        (moments->span_count == 0 || moments->spans[moments->span_count - 1].chain != chain))
+        return false;
+    for (size_t i = 0; i < moments->base_count; i++) {
+        const struct backup_base *base = &moments->bases[i];
+
+        if (base->chain != chain)
+            continue;
+        has_later_base = has_later_base || base->file >= moment.place.file;
+        if (base->file <= moment.place.file && base->full.revision <= moment.revision &&
+            (wish->kind != WISH_EXACT || wish->base == base->file))
+            moment.base = *base;
+    }
+    moment.is_settled = wish->kind == WISH_REVISION && moment.revision < last->revision &&
+                        has_later_base;
+    *ret_moment = moment;
+    return moment.base.file != 0;
+}
+
+/* The checksums show that the files are still those in which the moment was found. */
+const char *backup_moment_replay(const struct backup_moment *moment, struct backup_reader *reader,
+                                 uint64_t number, struct change_replay *replay, uint64_t *last_sum)
+{
+    static const char CHANGED[] = "it has changed since it was first read";
+    bool is_last = number == moment->place.file;
+    enum backup_read result = BACKUP_READ;
+    struct backup_header header;
+    struct backup_frame frame;
+    const char *fault = NULL;
+
+    if (backup_read_header(reader, &header) != BACKUP_READ ||
+        (number != moment->base.file && header.previous != *last_sum))
+        return CHANGED;
+    while (fault == NULL && !(is_last && reader->end >= moment->place.end) &&
+           (result = backup_read_frame(reader, &frame)) == BACKUP_READ)
+        if ((frame.flags & BACKUP_FULL) == 0)
+            fault = change_replay_add(replay, frame.body, frame.compacted);
+    *last_sum = reader->sum;
+    if (result == BACKUP_NO_MEMORY)
+        return "there is no memory to read it";
+    return fault == NULL && is_last && reader->sum != moment->place.sum ? CHANGED : fault;
+}

@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_service.c -- decree.v1.Backup/Follow: a feed of the store (change_feed.h) as a stream.
+ *
+ * A stream looks at the store in every turn, so a message leaves in the turn that has applied its changes. Once a second it makes
+ * a linearizable read, and marks the message that completes what this read has shown. A member that is cut off cannot do that, and
+ * ends the stream. The first read comes before the feed opens, so that a member that lags is not taken for another cluster.
+ */
+#include <stdlib.h>
+
+#include <decree/error.h>
+
+#include "backup.pb-c.h"
+#include "change_feed.h"
+#include "migration.h"
+#include "rights.h"
+#include "services.h"
+
+#define STREAMS_MAX 4u
+#define CHECK_MS 1000u
+#define CHECK_AGE_MS_MAX 2000u /* an older read marks no message */
+#define READ_MS_MAX 5000u
+#define PIN_MS_MAX 120000u /* while a compaction waits */
+#define KEPT_BYTES ((size_t)256 << 10)
+
+/* It outlives its call while a read is under way. */
+struct backup_stream {
+    struct backup_stream *next; /* backend->side_context is the first */
+    struct grpc_call *call;     /* NULL: it has ended */
+    const struct services *services;
+    struct task work, check;
+    struct change_feed feed;
+    Decree__V1__BackupRequest request;
+    Decree__V1__BackupChanges message;
+    struct byte_buffer entries;
+    bool is_unsent, is_reading, has_read;
+    uint64_t read_ms, confirmed_ms, unpinned_ms, store_changes;
+    int64_t read_revision;
+};
+
+static struct backup_stream **backup_stream_of(struct grpc_call *call)
+{
+    return (struct backup_stream **)(void *)call->state;
+}
+
+static void backup_close(struct grpc_call *call)
+{
+    struct backup_stream *stream = *backup_stream_of(call), *before;
+    struct backend *backend = call_backend(call);
+
+    if (stream == NULL)
+        return;
+    *backup_stream_of(call) = NULL;
+    before = backend->side_context;
+    while (before != stream && before->next != stream)
+        before = before->next;
+    if (before == stream)
+        backend->side_context = stream->next;
+    else
+        before->next = stream->next;
+    task_cancel(&stream->work);
+    task_cancel(&stream->check);
+    change_feed_close(&stream->feed);
+    byte_buffer_release(&stream->entries);
+    stream->call = NULL;
+    if (!stream->is_reading)
+        free(stream);
+}
+
+static void backup_end(struct backup_stream *stream, enum grpc_status status, const char *text)
+{
+    struct grpc_call *call = stream->call;
+
+    backup_close(call);
+    grpc_stream_end(call, status, text);
+}
+
+static void backup_fail(struct backup_stream *stream, enum feed_result result)
+{
+    if (result == FEED_COMPACTED)
+        backup_end(stream, GRPC_OUT_OF_RANGE,
+                   "decree: a compaction has removed changes that the backup lacks");
+    else if (result == FEED_FOREIGN)
+        backup_end(stream, GRPC_FAILED_PRECONDITION,
+                   "decree: the cluster has another history than the backup");
+    else
+        backup_end(stream, GRPC_RESOURCE_EXHAUSTED,
+                   "decree: the backup reads too slowly, or the member has no memory for it");
+}
+
+static bool backup_has_its_store(const struct backup_stream *stream)
+{
+    return stream->feed.kv == NULL ||
+           stream->store_changes == stream->services->backend->store_changes;
+}
+
+static void backup_on_command(void *context, const struct command *command)
+{
+    for (struct backup_stream *stream = context; stream != NULL; stream = stream->next)
+        if (stream->feed.kv != NULL && backup_has_its_store(stream))
+            change_feed_note(&stream->feed, command);
+}
+
+/* ---- sending ---- */
+
+/* Returns false if the stream has ended. */
+static bool backup_may_go_on(struct backup_stream *stream)
+{
+    struct grpc_call *call = stream->call;
+
+    if (!backup_has_its_store(stream)) {
+        backup_end(stream, GRPC_UNAVAILABLE, "decree: the member has loaded another state");
+    } else if (!migration_serves(kv_migration(call_kv(call)))) {
+        backup_end(stream, GRPC_UNAVAILABLE,
+                   "decree: this cluster migrates, and does not serve its own store now");
+    } else if (rights_on_root(call) != ETCD_OK) {
+        backup_close(call);
+        rights_end_stream(call);
+    } else {
+        return true;
+    }
+    return false;
+}
+
+static enum feed_result backup_open_feed(struct backup_stream *stream)
+{
+    const Decree__V1__BackupRequest *request = &stream->request;
+    const struct backend *backend = stream->services->backend;
+
+    if (request->cluster_id != 0 && request->cluster_id != backend->cluster_id)
+        return FEED_FOREIGN;
+    stream->store_changes = backend->store_changes;
+    return change_feed_open(&stream->feed, call_kv(stream->call), request->revision,
+                            request->proof);
+}
+
+static enum feed_result backup_make_message(struct backup_stream *stream)
+{
+    Decree__V1__BackupChanges *message = &stream->message;
+    const struct feed_position *at = &stream->feed.at;
+    uint64_t now_ms = tasks_now_ms(stream->services->tasks);
+    enum feed_result result;
+    bool is_reached;
+
+    byte_buffer_reset(&stream->entries, KEPT_BYTES);
+    result = change_feed_fill(&stream->feed, &stream->entries);
+    if (result > FEED_MORE || (result == FEED_MORE && stream->entries.size == 0))
+        return result;
+    if (!stream->feed.is_walking)
+        stream->unpinned_ms = now_ms;
+    is_reached = stream->has_read && at->is_whole && !at->is_late &&
+                 at->revision >= stream->read_revision;
+    stream->has_read = stream->has_read && !is_reached;
+    message->is_checked = is_reached && now_ms - stream->read_ms <= CHECK_AGE_MS_MAX;
+    stream->is_unsent = stream->entries.size > 0 || message->is_checked ||
+                        message->compacted != at->compacted;
+    message->clock_ms = now_ms;
+    message->revision = at->revision;
+    message->compacted = at->compacted;
+    message->proof = at->proof;
+    message->is_whole = at->is_whole;
+    message->is_late = at->is_late;
+    message->entries = (ProtobufCBinaryData){stream->entries.size, stream->entries.data};
+    return result;
+}
+
+static void backup_work(struct task *task)
+{
+    struct backup_stream *stream = list_owner(task, struct backup_stream, work);
+    enum feed_result result = FEED_MORE;
+    int error = 0;
+
+    if (!backup_may_go_on(stream) || (stream->feed.kv == NULL && !stream->has_read))
+        return;
+    if (stream->feed.kv == NULL)
+        result = backup_open_feed(stream);
+    if (result <= FEED_MORE && stream->feed.kv != NULL && !stream->is_unsent)
+        result = backup_make_message(stream);
+    if (result <= FEED_MORE && stream->is_unsent)
+        error = grpc_stream_send_message(stream->call, &stream->message.base);
+    if (error == DECREE_FULL)
+        return;
+    stream->is_unsent = false;
+    if (error != 0 || result > FEED_MORE)
+        backup_fail(stream, result);
+    else if (result == FEED_MORE)
+        tasks_add(stream->services->tasks, task);
+    else
+        tasks_add_later(stream->services->tasks, task);
+}
+
+/* ---- once a second ---- */
+
+static void backup_on_read(void *argument, int error, decree_slot slot, void *result)
+{
+    struct backup_stream *stream = argument;
+
+    (void)slot;
+    (void)result;
+    stream->is_reading = false;
+    if (stream->call == NULL) {
+        free(stream);
+    } else if (error == 0) {
+        stream->has_read = true;
+        stream->confirmed_ms = tasks_now_ms(stream->services->tasks);
+        stream->read_revision = kv_revision(call_kv(stream->call));
+        tasks_add(stream->services->tasks, &stream->work);
+    }
+}
+
+/* A stream that has not yet sent what its last read has shown makes no further one. */
+static void backup_check(struct task *task)
+{
+    struct backup_stream *stream = list_owner(task, struct backup_stream, check);
+    struct backend *backend = stream->services->backend;
+    uint64_t now_ms = tasks_now_ms(stream->services->tasks);
+
+    if (!backup_may_go_on(stream))
+        return;
+    if (!stream->has_read && now_ms - stream->confirmed_ms > READ_MS_MAX) {
+        backup_end(stream, GRPC_UNAVAILABLE, "decree: this member reaches no quorum");
+        return;
+    }
+    if (stream->feed.is_walking && now_ms - stream->unpinned_ms > PIN_MS_MAX &&
+        !kv_is_tidy(stream->feed.kv)) {
+        backup_fail(stream, FEED_NO_ROOM);
+        return;
+    }
+    if (stream->has_read) {
+        stream->confirmed_ms = now_ms;
+    } else if (!stream->is_reading) {
+        stream->read_ms = now_ms;
+        stream->is_reading = backend->ops->read(backend, backup_on_read, stream) == 0;
+    }
+    tasks_add_in(stream->services->tasks, task, CHECK_MS);
+}
+
+/* ---- the call ---- */
+
+static void backup_begin(struct grpc_call *call, const Decree__V1__BackupRequest *request)
+{
+    struct backend *backend = call_backend(call);
+    struct backup_stream *stream = backend->side_context;
+    unsigned count = 0;
+
+    for (; stream != NULL; stream = stream->next)
+        count++;
+    stream = count < STREAMS_MAX ? calloc(1, sizeof(*stream)) : NULL;
+    if (stream == NULL) {
+        grpc_stream_end(call, GRPC_RESOURCE_EXHAUSTED,
+                        "decree: too many backups follow this member; use another one");
+        return;
+    }
+    *stream = (struct backup_stream){.next = backend->side_context,
+                                     .call = call,
+                                     .services = call_services(call),
+                                     .request = *request,
+                                     .message = DECREE__V1__BACKUP_CHANGES__INIT};
+    stream->message.cluster_id = backend->cluster_id;
+    stream->confirmed_ms = stream->unpinned_ms = tasks_now_ms(call_tasks(call));
+    *backup_stream_of(call) = stream;
+    backend->side_context = stream;
+    backend->on_side_command = backup_on_command;
+    task_init(&stream->work, backup_work, NULL);
+    task_init(&stream->check, backup_check, NULL);
+    tasks_add(call_tasks(call), &stream->check);
+}
+
+static int backup_call_message(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Decree__V1__BackupRequest *request;
+
+    if (call->has_message) {
+        grpc_stream_end(call, GRPC_INTERNAL, "decree: this call takes one request only");
+        return 0;
+    }
+    request = grpc_decode(call, &decree__v1__backup_request__descriptor, message, size);
+    if (request == NULL)
+        return 0;
+    if (!rights_admit(call))
+        return DECREE_FULL;
+    backup_begin(call, request);
+    return 0;
+}
+
+static void backup_call_writable(struct grpc_call *call)
+{
+    struct backup_stream *stream = *backup_stream_of(call);
+
+    if (stream != NULL)
+        tasks_add(call_tasks(call), &stream->work);
+}
+
+const struct grpc_stream_handler backup_follow_handler = {
+    .message = backup_call_message,
+    .writable = backup_call_writable,
+    .gone = backup_close,
+};

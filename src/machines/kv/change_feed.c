@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: MIT */
+/* change_feed.c -- the feed of change_feed.h. */
+#include "change_feed.h"
+
+#include "checksum.h"
+#include "kv_inside.h"
+#include "snapshot_format.h"
+
+#define PORTION_BYTES ((size_t)64 << 10)
+#define NOTES_BYTES_MAX ((size_t)16 << 20) /* besides the first copy */
+#define NOTE_HEAD_BYTES 12u
+#define LEASE_ENTRY_BYTES_MAX (9 + 2 * VARINT_BYTES_MAX)
+
+/* ---- entries ---- */
+
+/* Returns the entry's checksum if it is the first of its revision, which is never 0. */
+static uint64_t feed_add_change(struct byte_buffer *out, const struct kv_change *change)
+{
+    size_t size = 1 + migration_change_bytes_max(change);
+    uint8_t *room = byte_buffer_reserve(out, size);
+    struct writer writer;
+
+    if (room == NULL)
+        return 0;
+    writer_init(&writer, room, size);
+    write_u8(&writer, FEED_KEY);
+    migration_write_change(&writer, change);
+    size = (size_t)(writer.at - room);
+    byte_buffer_grew(out, size);
+    return change->sub == 0 ? checksum(room, size, 0) | 1 : 0;
+}
+
+/* Writes what the store has of this lease now. Returns the size. */
+static size_t feed_write_lease(const struct kv *kv, int64_t id, uint8_t *entry)
+{
+    struct kv_lease lease;
+    bool exists = kv_lease(kv, id, &lease);
+    struct writer writer;
+
+    writer_init(&writer, entry, LEASE_ENTRY_BYTES_MAX);
+    write_u8(&writer, exists ? FEED_LEASE : FEED_ENDED);
+    write_u64(&writer, (uint64_t)id);
+    if (exists) {
+        write_varint(&writer, (uint64_t)lease.granted);
+        write_varint(&writer, (uint64_t)lease.remaining);
+    }
+    return (size_t)(writer.at - entry);
+}
+
+/* ---- notes ---- */
+
+/* Returns false if there is no room. Otherwise the caller writes exactly size bytes. */
+static bool feed_begin_note(struct change_feed *feed, size_t size, struct writer *ret_writer)
+{
+    uint8_t *room;
+
+    if (feed->notes.size > feed->notes_max)
+        feed->notes.failed = true;
+    room = byte_buffer_reserve(&feed->notes, NOTE_HEAD_BYTES + size);
+    if (room == NULL)
+        return false;
+    byte_buffer_grew(&feed->notes, NOTE_HEAD_BYTES + size);
+    writer_init(ret_writer, room, NOTE_HEAD_BYTES + size);
+    write_u64(ret_writer, (uint64_t)kv_revision(feed->kv));
+    write_u32(ret_writer, (uint32_t)size);
+    return true;
+}
+
+static void feed_note_lease(struct change_feed *feed, int64_t id)
+{
+    uint8_t entry[LEASE_ENTRY_BYTES_MAX];
+    size_t size = feed_write_lease(feed->kv, id, entry);
+    struct writer writer;
+
+    if (id != 0 && feed_begin_note(feed, size, &writer))
+        write_bytes(&writer, entry, size);
+}
+
+static void feed_note_auth(struct change_feed *feed, const struct command_auth *change)
+{
+    const struct command command = {.op = COMMAND_AUTH, .u.auth = *change};
+    size_t size = command_size(&command);
+    struct writer writer;
+
+    if (!feed_begin_note(feed, 1 + varint_bytes(size) + size, &writer))
+        return;
+    write_u8(&writer, FEED_AUTH);
+    write_varint(&writer, size);
+    command_encode(&command, write_space(&writer, size), size);
+}
+
+void change_feed_note(struct change_feed *feed, const struct command *command)
+{
+    struct reader reader;
+
+    if (command->op == COMMAND_AUTH) {
+        feed_note_auth(feed, &command->u.auth);
+    } else if (command->op == COMMAND_LEASE_GRANT) {
+        feed_note_lease(feed, command->u.lease_grant.id);
+    } else if (command->op == COMMAND_LEASE_RENEW) {
+        feed_note_lease(feed, command->u.lease_renew);
+    } else if (command->op == COMMAND_LEASE_REVOKE) {
+        feed_note_lease(feed, command->u.lease_revoke);
+    } else if (command->op == COMMAND_LEASE_EXPIRE) {
+        feed_note_lease(feed, command->u.lease_expire.id);
+    } else if (command->op == COMMAND_LEASE_RENEWALS) {
+        reader_init(&reader, command->u.lease_ids.items.data, command->u.lease_ids.items.size);
+        for (size_t i = 0; i < command->u.lease_ids.id_count; i++)
+            feed_note_lease(feed, command_read_id(&reader));
+    } else if (command->op == COMMAND_LEASE_CHECKPOINT) {
+        reader_init(&reader, command->u.checkpoint.items.data, command->u.checkpoint.items.size);
+        for (size_t i = 0; i < command->u.checkpoint.lease_count; i++)
+            feed_note_lease(feed, command_read_lease(&reader).id);
+    }
+}
+
+static bool feed_copy_users_and_leases(struct change_feed *feed)
+{
+    uint64_t auth_revision = kv_auth_revision(feed->kv);
+    struct snapshot_auth auth;
+    struct kv_lease lease;
+    struct writer writer;
+
+    feed->notes_max = SIZE_MAX;
+    if (!feed_begin_note(feed, 1 + varint_bytes(auth_revision), &writer))
+        return false;
+    write_u8(&writer, FEED_RESET);
+    write_varint(&writer, auth_revision);
+    if (!snapshot_auth_copy(feed->kv, &auth))
+        return false;
+    for (size_t at = 0, size; at < auth.size; at += size) {
+        size = snapshot_auth_entry_size(auth.data + at);
+        if (!feed_begin_note(feed, 1 + size, &writer))
+            break;
+        write_u8(&writer, FEED_USER);
+        write_bytes(&writer, auth.data + at, size);
+    }
+    free(auth.data);
+    for (size_t at = 0; kv_next_lease(feed->kv, &at, &lease);)
+        feed_note_lease(feed, lease.id);
+    feed->copy_left = feed->notes.size;
+    feed->notes_max = feed->notes.size + NOTES_BYTES_MAX;
+    return !feed->notes.failed;
+}
+
+/* Returns false if no note is due before the next revision. */
+static bool feed_give_note(struct change_feed *feed, struct byte_buffer *out)
+{
+    struct byte_buffer *notes = &feed->notes;
+    struct reader reader;
+    size_t size;
+
+    if (feed->notes_given == notes->size)
+        return false;
+    reader_init(&reader, notes->data + feed->notes_given, notes->size - feed->notes_given);
+    if ((int64_t)read_u64(&reader) > feed->at.revision)
+        return false;
+    size = read_u32(&reader);
+    byte_buffer_append(out, reader.at, size);
+    feed->notes_given += NOTE_HEAD_BYTES + size;
+    if (feed->copy_left > 0)
+        feed->copy_left -= NOTE_HEAD_BYTES + size;
+    if (feed->notes_given == notes->size) {
+        byte_buffer_reset(notes, PORTION_BYTES);
+        feed->notes_given = 0;
+    } else if (feed->notes_given > notes->size / 2) {
+        notes->size -= feed->notes_given;
+        memmove(notes->data, notes->data + feed->notes_given, notes->size);
+        feed->notes_given = 0;
+    }
+    return true;
+}
+
+/* ---- opening ---- */
+
+/* A compaction may have removed the first change of its own revision. */
+static uint64_t feed_find_proof(const struct kv *kv, int64_t revision)
+{
+    struct byte_buffer entry = {0};
+    struct kv_change change;
+    struct kv_walk walk;
+    uint64_t proof = 0;
+
+    if (revision <= kv_compacted(kv) || kv_walk_init(&walk, kv, revision) != KV_OK)
+        return 0;
+    kv_walk_seek(&walk, revision);
+    if (kv_walk_next(&walk, &change))
+        proof = feed_add_change(&entry, &change);
+    byte_buffer_release(&entry);
+    return proof;
+}
+
+enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv, int64_t revision,
+                                  uint64_t proof)
+{
+    struct feed_position at = {.revision = revision != 0 ? revision : kv_revision(kv),
+                               .compacted = -1};
+
+    if (at.revision < 1 || at.revision > kv_revision(kv))
+        return FEED_FOREIGN;
+    if (at.revision < kv_compacted(kv))
+        return FEED_COMPACTED;
+    if (!kv_settle(kv, at.revision))
+        return FEED_MORE;
+    at.proof = feed_find_proof(kv, at.revision);
+    if (proof != 0 && at.proof != 0 && proof != at.proof)
+        return FEED_FOREIGN;
+    *feed = (struct change_feed){
+        .kv = kv, .at = at, .opened_at = kv_revision(kv), .portion_bytes = PORTION_BYTES};
+    return feed_copy_users_and_leases(feed) ? FEED_IDLE : FEED_NO_ROOM;
+}
+
+static void feed_end_walk(struct change_feed *feed)
+{
+    if (feed->is_walking)
+        kv_unpin(feed->kv);
+    feed->is_walking = feed->is_ready = false;
+}
+
+void change_feed_close(struct change_feed *feed)
+{
+    feed_end_walk(feed);
+    byte_buffer_release(&feed->notes);
+    *feed = (struct change_feed){0};
+}
+
+/* ---- filling ---- */
+
+/* A late change may name a lease that the reader has never heard of, so that lease follows it. */
+static bool feed_give_change(struct change_feed *feed, struct byte_buffer *out)
+{
+    uint8_t entry[LEASE_ENTRY_BYTES_MAX];
+    struct kv_change change, next;
+    struct kv_lease lease;
+    struct kv_walk ahead;
+    uint64_t proof;
+    bool has_next;
+
+    if (!kv_walk_next(&feed->walk, &change))
+        return false;
+    proof = feed_add_change(out, &change);
+    if (change.sub == 0)
+        feed->next_proof = proof;
+    if (feed->at.is_late && change.pair.lease != 0 && kv_lease(feed->kv, change.pair.lease, &lease))
+        byte_buffer_append(out, entry, feed_write_lease(feed->kv, lease.id, entry));
+    ahead = feed->walk;
+    has_next = kv_walk_next(&ahead, &next);
+    feed->is_inside = has_next && next.pair.mod_revision == change.pair.mod_revision;
+    if (!feed->is_inside) {
+        feed->at.revision = change.pair.mod_revision;
+        feed->at.proof = feed->next_proof;
+    }
+    if (!has_next)
+        feed_end_walk(feed);
+    return true;
+}
+
+static enum feed_result feed_begin_walk(struct change_feed *feed)
+{
+    if (!feed->is_walking && feed->at.revision < kv_revision(feed->kv)) {
+        if (feed->at.revision < kv_compacted(feed->kv))
+            return FEED_COMPACTED;
+        (void)kv_walk_init(&feed->walk, feed->kv, 0);
+        kv_pin(feed->kv);
+        feed->is_walking = true;
+    }
+    if (feed->is_walking && !feed->is_ready) {
+        if (!kv_walk_is_ready(&feed->walk))
+            return FEED_MORE;
+        kv_walk_seek(&feed->walk, feed->at.revision + 1);
+        feed->is_ready = true;
+    }
+    return FEED_IDLE;
+}
+
+/* A portion ends between two revisions if it can. Late changes and others never share one. */
+enum feed_result change_feed_fill(struct change_feed *feed, struct byte_buffer *out)
+{
+    enum feed_result result = feed->notes.failed ? FEED_NO_ROOM : feed_begin_walk(feed);
+
+    if (result != FEED_IDLE)
+        return result;
+    feed->at.is_late = feed->at.revision < feed->opened_at;
+    while (out->size < 2 * feed->portion_bytes && !out->failed) {
+        if (!feed->is_inside) {
+            if (out->size >= feed->portion_bytes ||
+                (feed->at.is_late && feed->at.revision == feed->opened_at))
+                break;
+            if (feed_give_note(feed, out))
+                continue;
+            if (!feed->is_walking)
+                break;
+        }
+        if (!feed_give_change(feed, out))
+            return FEED_COMPACTED;
+    }
+    feed->at.is_whole = !feed->is_inside && (feed->at.is_late || feed->copy_left == 0);
+    if (kv_compacted(feed->kv) <= feed->at.revision)
+        feed->at.compacted = kv_compacted(feed->kv);
+    if (out->failed)
+        return FEED_NO_ROOM;
+    return feed->at.revision < kv_revision(feed->kv) || feed->notes.size > 0 ? FEED_MORE
+                                                                             : FEED_IDLE;
+}
