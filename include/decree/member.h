@@ -21,7 +21,7 @@
  *
  * Disk: the files in data_dir, or your own storage (storage.h). The member writes and syncs within
  * decree_member_run(), with one sync for all commands since the last call. If your loop must never wait for the disk,
- * set extras.disk_threads: the journal then has threads, and everything else stays on yours.
+ * set extras.disk_threads: the journal and a machine of disk.h then have threads, and everything else stays on yours.
  *
  * Beyond that, only TLS and the lookup of a host name start threads, which end with their task.
  */

@@ -135,6 +135,9 @@ struct decree_transport;
 /* A storage of your own, see storage.h. */
 struct decree_storage;
 
+/* A state machine with files of its own, see disk.h. */
+struct decree_disk_machine;
+
 enum decree_role {
     DECREE_ROLE_VOTER = 1,
     DECREE_ROLE_LEARNER, /* has all commands and takes requests, but counts in no quorum */
@@ -267,6 +270,7 @@ struct decree_node_extras { /* strings and structs are copied; 0 and NULL mean t
     void (*leader_changed)(void *context, struct decree_node *node, decree_node_id leader);
     void *context;
     const struct decree_storage *storage; /* instead of the files in data_dir */
+    const struct decree_disk_machine *disk_machine; /* instead of options.machine */
 };
 
 /* decree_node_open() with further options; extras may be NULL. */
