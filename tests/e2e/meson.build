@@ -21,6 +21,9 @@ foreach name : ['as_etcd', 'cert', 'demo', 'files', 'full_disk', 'machines', 'pa
     args: [files('sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach
 
+test('e2e-backup', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment, priority: 1,
+  args: [pytest, files('test_backup.py')])
+
 test('e2e-auto_join', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
   args: [pytest, files('test_auto_join.py')])
 

@@ -10,3 +10,6 @@ test('etcd-lessor_pair', lessor_pair, suite: 'etcd', timeout: 60)
 
 etcd_writer = executable('test_etcd_writer', 'test_etcd_writer.c', 'bolt_checker.c', dependencies: [etcd_dep, cmocka_dep])
 test('etcd-writer', etcd_writer, suite: 'etcd', timeout: 60)
+
+test('etcd-backup', executable('test_backup', 'test_backup.c', '../fuzz/sample_store.c', include_directories: '../fuzz',
+  dependencies: [etcd_dep, cmocka_dep]), suite: 'etcd', timeout: 60)

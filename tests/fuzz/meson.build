@@ -23,6 +23,7 @@ fuzz_roster_reader = declare_dependency(link_with: static_library('fuzz_roster_r
 
 fuzzers = []
 foreach name, needs : {
+  'backup': {'runs': 10000, 'source': 'fuzz_backup.c', 'with': [fuzz_store, etcd_dep]},
   'checkpoint': {'runs': 20000, 'source': 'fuzz_checkpoint.c', 'with': [fuzz_node, fuzz_store, node_dep]},
   'commands': {'runs': 2000, 'source': 'fuzz_commands.c', 'with': [fuzz_store, server_dep, broadcast_dep]},
   'database': {'runs': 20000, 'source': 'fuzz_database.c', 'with': [fuzz_store, etcd_dep]},

@@ -178,7 +178,8 @@ static int build_find(struct building *building, const char *to)
     if (count != 1)
         return count == 0 ? refuse_missing(folder, to) : refuse_several(folder);
     if (folder->moments.wish.kind == WISH_LATEST &&
-        folder->damaged_file >= building->moment.place.file)
+        (folder->damaged_file >= building->moment.place.file ||
+         folder->torn_file > building->moment.place.file))
         return sentence_fail(folder->sentence, DECREE_CORRUPT,
                              "the latest moment is damaged. The last sound one is --to %s (%s)",
                              backup_moment_text(&building->moment).text,
@@ -324,8 +325,10 @@ static void build_describe(const struct building *building)
 {
     const struct backup_moment *moment = &building->moment;
 
-    fprintf(stderr, "The moment has revision %" PRId64 ". For the other members, use --to %s\n",
-            moment->revision, backup_moment_text(moment).text);
+    fprintf(stderr,
+            "The moment has revision %" PRId64 ", near %s.\nFor the other members, use --to %s\n",
+            moment->revision, backup_time_text(moment->place.time_ms).text,
+            backup_moment_text(moment).text);
     if (moment->is_late)
         fprintf(
             stderr,
@@ -454,7 +457,8 @@ int backup_verify(const struct backup_arguments *arguments)
     error = backup_folder_read(folder);
     if (error != 0)
         return command_fail(exit_status(error), "%s: %s\n", arguments->command, folder->sentence);
-    is_sound = folder->damaged_file == 0 && moments->span_count > 0 && moments->lost_base == 0;
+    is_sound = folder->damaged_file == 0 && folder->torn_file == 0 && moments->span_count > 0 &&
+               moments->lost_base == 0;
     if (moments->lost_base != 0)
         fprintf(stderr, "%s: '%s' is missing, or is not the file that was saved\n",
                 arguments->command,

@@ -69,7 +69,7 @@ int backup_folder_list(struct backup_folder *folder)
     DIR *directory;
 
     folder->count = 0;
-    folder->damaged_file = 0;
+    folder->damaged_file = folder->torn_file = 0;
     backup_moments_release(&folder->moments);
     if (error != 0)
         return error;
@@ -182,8 +182,8 @@ static int folder_read_file(struct backup_folder *folder, uint64_t number)
         fprintf(stderr, "warning: the changes before '%s' are missing or incomplete\n", path.text);
     if (result == BACKUP_DAMAGED)
         fprintf(stderr, "warning: '%s' is damaged after byte %" PRIu64 "\n", path.text, reader.end);
-    if (result == BACKUP_DAMAGED || folder->moments.is_torn)
-        folder->damaged_file = number;
+    folder->damaged_file = result == BACKUP_DAMAGED ? number : folder->damaged_file;
+    folder->torn_file = folder->moments.is_torn ? number : folder->torn_file;
     return backup_folder_close_file(folder, number, &reader, error);
 }
 

@@ -18,8 +18,8 @@ struct backup_folder {
     uint64_t *numbers; /* of the files of changes, ascending */
     size_t count, room;
     struct backup_moments moments;
-    uint64_t
-        damaged_file; /* the last one that is damaged, or lacks the end of the one before; 0: none */
+    uint64_t damaged_file,
+        torn_file; /* the last that is damaged, and that lacks the end of the one before; 0: none */
     char sentence[SENTENCE_BYTES];
 };
 

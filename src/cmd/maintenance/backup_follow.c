@@ -25,6 +25,7 @@
 
 #define SILENCE_MS 10000u
 #define RETRY_MS 500u
+#define NEXT_SERVER_MS 20u
 #define FULL_RETRY_MS_MIN 2000
 #define FULL_RETRY_MS_MAX 300000
 #define CHANGES_BYTES_MIN ((uint64_t)64 << 20) /* that make a new full snapshot worth its cost */
@@ -359,7 +360,7 @@ static int follower_run(struct follower *follower)
         if (follower->disk_error != 0) {
             follower_complain(follower, follower->folder.path, strerror(follower->disk_error));
             uv_sleep(RETRY_MS);
-        } else if ((code == GRPC_OUT_OF_RANGE || code == GRPC_FAILED_PRECONDITION) &&
+        } else if ((code == GRPC_OUT_OF_RANGE || code == GRPC_ABORTED) &&
                    follower->cluster_id != 0) {
             backup_say("%s: %s. A new full snapshot follows, and the old files stay",
                        client_endpoint(follower->client), client_error_text(follower->client));
@@ -373,8 +374,7 @@ static int follower_run(struct follower *follower)
                               client_error_text(follower->client));
         }
         follower_trim(follower);
-        if (failures % servers == 0 && (failures > 0 || servers == 1))
-            uv_sleep(RETRY_MS);
+        uv_sleep(failures > 0 && failures % servers == 0 ? RETRY_MS : NEXT_SERVER_MS);
     }
 }
 

@@ -30,7 +30,7 @@ int backup_status(const struct backup_arguments *arguments)
 {
     struct backup_folder folder = {.path = arguments->folder};
     int status, error = backup_folder_read_newest(&folder);
-    bool is_followed, is_fresh, is_damaged = folder.damaged_file != 0;
+    bool is_followed, is_fresh, is_damaged = folder.damaged_file != 0 || folder.torn_file != 0;
     struct backup_place last = {0};
     int64_t age_ms;
 

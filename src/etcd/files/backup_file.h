@@ -4,7 +4,7 @@
  *     00000007.changes     a header and frames. It begins with a new feed (change_feed.h), so it has all users and leases
  *     00000007.snapshot    an ordinary snapshot, taken while that file was written. It counts once a frame names it
  *
- * Numbers are little-endian, and a checksum is XXH3 with 64 bits.
+ * Numbers are little-endian, and a checksum is XXH3 with 64 bits. Commit dacae7b4 is the first that writes this format.
  *
  * HEADER
  *      0  8  "decreeB\n"

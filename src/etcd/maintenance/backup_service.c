@@ -20,6 +20,7 @@
 #define CHECK_AGE_MS_MAX 2000u /* an older read marks no message */
 #define READ_MS_MAX 5000u
 #define PIN_MS_MAX 120000u /* while a compaction waits */
+#define TURN_BYTES ((size_t)1 << 20)
 #define KEPT_BYTES ((size_t)256 << 10)
 
 /* It outlives its call while a read is under way. */
@@ -80,8 +81,7 @@ static void backup_fail(struct backup_stream *stream, enum feed_result result)
         backup_end(stream, GRPC_OUT_OF_RANGE,
                    "decree: a compaction has removed changes that the backup lacks");
     else if (result == FEED_FOREIGN)
-        backup_end(stream, GRPC_FAILED_PRECONDITION,
-                   "decree: the cluster has another history than the backup");
+        backup_end(stream, GRPC_ABORTED, "decree: the cluster has another history than the backup");
     else
         backup_end(stream, GRPC_RESOURCE_EXHAUSTED,
                    "decree: the backup reads too slowly, or the member has no memory for it");
@@ -163,6 +163,7 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     return result;
 }
 
+/* A turn may apply many large commands, so the stream sends several messages in it, or it would never catch up. */
 static void backup_work(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, work);
@@ -173,13 +174,20 @@ static void backup_work(struct task *task)
         return;
     if (stream->feed.kv == NULL)
         result = backup_open_feed(stream);
-    if (result <= FEED_MORE && stream->feed.kv != NULL && !stream->is_unsent)
-        result = backup_make_message(stream);
-    if (result <= FEED_MORE && stream->is_unsent)
+    if (result == FEED_IDLE)
+        result = FEED_MORE;
+    for (size_t bytes = 0;
+         result == FEED_MORE && stream->feed.kv != NULL && error == 0 && bytes < TURN_BYTES;
+         bytes += stream->entries.size) {
+        if (!stream->is_unsent)
+            result = backup_make_message(stream);
+        if (!stream->is_unsent)
+            break;
         error = grpc_stream_send_message(stream->call, &stream->message.base);
-    if (error == DECREE_FULL)
-        return;
-    stream->is_unsent = false;
+        if (error == DECREE_FULL)
+            return;
+        stream->is_unsent = false;
+    }
     if (error != 0 || result > FEED_MORE)
         backup_fail(stream, result);
     else if (result == FEED_MORE)

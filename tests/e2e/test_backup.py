@@ -1,0 +1,187 @@
+# SPDX-License-Identifier: MIT
+"""test_backup.py -- decree backup --follow against real members; restores are compared with the cluster's own hashes."""
+import datetime
+import json
+import resource
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from nodes import DECREE, WITH_PARENT
+from test_lease import granted
+from test_snapshot import closing, decree, restored  # noqa: F401
+from wait import wait_until
+
+SECONDS = 60
+
+
+class Follower:
+    def __init__(self, folder):
+        self.folder = folder / "backups"
+        self.log = folder / "follower.log"
+        self.process = None
+
+    def start(self, endpoints, *options):
+        self.process = subprocess.Popen([*WITH_PARENT, DECREE, "backup", "--follow", self.folder, "--endpoints", endpoints, *options],
+                                        stderr=subprocess.PIPE)
+        with open(self.log, "ab") as log:  # through a pipe, which a limit on the size of files does not end
+            self.copier = subprocess.Popen(["cat"], stdin=self.process.stderr, stdout=log)
+
+    def kill(self):
+        if self.process is not None:
+            self.process.kill()
+            self.process.communicate()
+            self.copier.wait()
+        self.process = None
+
+    def ask(self, part, *words):
+        done = subprocess.run([DECREE, "backup", part, self.folder, "--json", *words], capture_output=True, check=False)
+        return [json.loads(line) for line in done.stdout.splitlines()]
+
+    def reach(self, revision, since=None):
+        """Waits for a copy that is made from now on. Returns its time."""
+        since = since or now()
+
+        def has_it():
+            status = (self.ask("status") or [{}])[0]
+            return status.get("revision") == revision and datetime.datetime.fromisoformat(status["time"]) > since and status["time"]
+        return wait_until(has_it, SECONDS, f"the backup has revision {revision}", pause=0.2)
+
+    def says(self, text):
+        wait_until(lambda: text in self.log.read_text(), SECONDS, f"the follower says '{text}'")
+
+    def export(self, moment, status=0):
+        file = self.folder.parent / "moment"
+        text = decree("backup", "export", self.folder, file, "--to", moment, status=status)
+        return file if status == 0 else text
+
+    def hash(self, moment):
+        link = self.folder.parent / "etcdutl"
+        if not link.exists():
+            link.symlink_to(DECREE)
+        answer = subprocess.run([link, "hashkv", self.export(moment), "-w", "json"], capture_output=True, check=True)
+        return json.loads(answer.stdout)["hash"]
+
+
+def now():
+    return datetime.datetime.now(datetime.timezone.utc)
+
+
+def put(node, key, value=b"v", **options):
+    return node.client.put(key, value, **options).header.revision
+
+
+@pytest.fixture
+def follower(tmp_path):
+    made = Follower(tmp_path)
+    yield made
+    made.kill()
+    print(made.log.read_text())
+
+
+def test_a_deleted_prefix_comes_back(make_cluster, follower, tmp_path, closing):  # noqa: F811
+    cluster = make_cluster(3).started()
+    first, node = cluster.nodes[0], cluster.nodes[1]
+    decree("register", "set", "colour", "red", "--endpoints", cluster.endpoints)
+    follower.start(cluster.endpoints)
+    follower.reach(put(node, b"before"))
+    assert "another" in decree("backup", "--follow", follower.folder, "--endpoints", node.endpoint, status=75)
+    lease = int(granted(node.endpoint, 3600), 16)
+    for i in range(40):
+        put(node, b"app/%02d" % i, b"%d" % i * 5000, lease=lease * (i % 2))
+    first.kill()
+    cluster.wait_for_leader()
+    wanted = put(node, b"app/last")
+    follower.reach(wanted)
+    decree("role", "add", "late", "--endpoints", node.endpoint)
+    time = follower.reach(wanted)
+    pairs = list(node.client.range(b"app/", b"app0").kvs)
+    assert node.client.delete(b"app/", b"app0").deleted == 41
+    follower.reach(put(node, b"after"))
+    assert [(line["revision"], line["deletions"]) for line in follower.ask("changes", "app/", "--deletions")] == [(wanted + 1, 41)]
+    assert {file.stat().st_mode & 0o777 for file in follower.folder.iterdir()} == {0o600}
+
+    before = restored(tmp_path / "before", [follower.folder] * 3, "--to", wanted)
+    closing(before)
+    old = before.started().nodes[2]
+    assert list(old.client.range(b"app/", b"app0").kvs) == pairs
+    assert old.client.hash_kv(wanted).hash == node.client.hash_kv(wanted).hash == follower.hash(time)
+    assert "3600" in decree("lease", "timetolive", f"{lease:x}", "--endpoints", old.endpoint)
+    assert decree("role", "list", "--endpoints", old.endpoint).split() == ["late"]
+    assert "red" in decree("register", "get", "colour", "--endpoints", old.endpoint)
+
+    # One member of three is left, and its copy must not look fresh.
+    cluster.nodes[2].kill()
+    wait_until(lambda: not follower.ask("status", "--max-age", "3s")[0]["fresh"], SECONDS, "the copy grows old", pause=0.3)
+    decree("backup", "status", follower.folder, "--max-age", "3s", status=1)
+
+
+def test_gaps_full_disks_other_histories_and_damage(make_cluster, follower, tmp_path):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    follower.start(node.endpoint)
+    follower.reach(put(node, b"a"))
+    follower.process.send_signal(signal.SIGTERM)
+    assert follower.process.wait() == 0
+    follower.kill()
+    stopped = now()
+    in_gap = [put(node, b"gap/%d" % i) for i in range(3)]
+    hashes = {in_gap[1]: node.client.hash_kv(in_gap[1]).hash}
+    wait_until(lambda: (now() - stopped).total_seconds() > 0.3, SECONDS, "the gap is longer than a change of files")
+    follower.start(node.endpoint)
+    follower.reach(in_gap[-1])
+    refusal = follower.export(stopped.isoformat(), status=64)
+    assert "the nearest before it" in refusal and "the nearest after it" in refusal
+    for wrong in ("yesterday", "2026-02-30 10:00", "2026-02-30T10:00:00Z", "-5", "25:00", "1@2", "-1h", "0"):
+        follower.export(wrong, status=64)
+
+    changes = follower.folder / "00000001.changes"
+    resource.prlimit(follower.process.pid, resource.RLIMIT_FSIZE, (changes.stat().st_size + 2000, resource.RLIM_INFINITY))
+    large = put(node, b"large", b"x" * 5000)
+    hashes[large] = node.client.hash_kv(large).hash
+    follower.says("File too large")
+    decree("backup", "verify", follower.folder)
+    resource.prlimit(follower.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
+    follower.reach(large)
+    follower.kill()
+
+    # A compaction overtakes the backup; then the cluster begins anew, and passes the same revisions.
+    lost, compacted = put(node, b"b"), put(node, b"c")
+    decree("compact", compacted, "--endpoints", node.endpoint)
+    follower.start(node.endpoint)
+    follower.reach(compacted)
+    follower.kill()
+    assert f"--to {large}\n" in follower.export(lost, status=64)
+    assert {revision: follower.hash(revision) for revision in hashes} == hashes
+    last = put(node, b"d")
+    follower.start(node.endpoint)
+    follower.reach(last)
+    follower.kill()
+    node.kill()
+    shutil.rmtree(node.data)
+    cluster.started()
+    while put(node, b"other") < last:
+        pass
+    follower.start(node.endpoint, "--full-every", "1s")
+    follower.says("another history")
+    wait_until((follower.folder / "00000004.snapshot").exists, SECONDS, "the schedule takes a snapshot")
+    follower.reach(last)
+    follower.kill()
+    choices = [line.split()[1] for line in follower.export(last, status=64).splitlines()[1:]]
+    assert len(choices) == 2 and follower.hash(choices[0]) != follower.hash(choices[1]) == node.client.hash_kv(last).hash
+    assert len(follower.ask("list")[0]["histories"]) == 3
+    decree("backup", "verify", follower.folder)
+
+    for name in ("00000001.changes", "00000002.snapshot", max(follower.folder.glob("*.changes")).name):
+        sound = (follower.folder / name).read_bytes()
+        (follower.folder / name).write_bytes(sound[:-60] + bytes([sound[-60] ^ 1]) + sound[-59:])
+        assert name in decree("backup", "verify", follower.folder, status=78)
+        if name > "00000003":
+            assert "damaged" in follower.export("latest", status=78)
+        (follower.folder / name).write_bytes(sound)
+
+    follower.start(node.endpoint, "--keep", "1s")
+    follower.says("00000002.changes' and its snapshot")
+    assert follower.hash("latest") == node.client.hash_kv(last).hash

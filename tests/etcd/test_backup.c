@@ -1,0 +1,334 @@
+/* SPDX-License-Identifier: MIT */
+/* test_backup.c -- a store is followed into a file of changes in memory. Each moment that the file gives back must be one that
+ * the store has had, also when the file is cut off or damaged at any byte. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "backup_moments.h"
+#include "checksum.h"
+#include "kv_auth.h"
+#include "sample_store.h"
+
+#define STEPS_MAX 64
+#define STEP_MS 1000
+
+struct bed {
+    struct kv *kv;
+    struct change_feed feed;
+    struct byte_buffer snapshot, file;
+    uint64_t sum;
+    bool is_first;
+    size_t step; /* the time is STEP_MS for each command */
+    struct {
+        uint64_t keys, all, end;
+        int64_t revision;
+    } after[STEPS_MAX];
+};
+
+struct source {
+    const uint8_t *data;
+    size_t left;
+};
+
+/* Stores that are compacted alike have the same hash; only the present pairs count here. */
+static void add_pair(void *context, const struct kv_pair *pair)
+{
+    const int64_t numbers[] = {pair->create_revision, pair->mod_revision, pair->version,
+                               pair->lease};
+    uint64_t *sum = context;
+
+    *sum = checksum(pair->key.data, pair->key.size, checksum(numbers, sizeof(numbers), *sum));
+    *sum = pair->value.size > 0 ? checksum(pair->value.data, pair->value.size, *sum) : *sum;
+}
+
+static uint64_t sum_of_keys(const struct kv *kv)
+{
+    const struct kv_bytes lowest = {(const uint8_t *)"", 1};
+    struct kv_range_request request = {.key = lowest, .range_end = lowest};
+    struct kv_range_result result;
+    uint64_t sum = (uint64_t)kv_revision(kv);
+
+    assert_int_equal(kv_range(kv, &request, add_pair, &sum, &result), KV_OK);
+    return sum;
+}
+
+static uint64_t sum_of_all(const struct kv *kv)
+{
+    uint64_t sum;
+    struct kv_lease lease;
+    struct kv_user user;
+    struct kv_role role;
+
+    assert_int_equal(kv_hash(kv, 0, &sum), KV_OK);
+    sum += 2 * kv_auth_revision(kv) + kv_auth_is_enabled(kv) + (uint64_t)kv_compacted(kv) * 1000;
+    for (int64_t id = 1; id < 10; id++)
+        if (kv_lease(kv, id, &lease))
+            sum = checksum((int64_t[]){id, lease.granted, lease.remaining}, 24, sum);
+    for (size_t i = 0; kv_user_at(kv, i, &user); i++)
+        sum = checksum(user.name.data, user.name.size,
+                       sum + user.since + 100 * user.role_count + 1000 * user.password_hash.size);
+    for (size_t i = 0; kv_role_at(kv, i, &role); i++)
+        sum = checksum(role.name.data, role.name.size, sum + role.permission_count);
+    return sum;
+}
+
+/* ---- the follower ---- */
+
+static void append(struct bed *bed, uint32_t flags, struct kv_bytes body)
+{
+    const struct feed_position *at = &bed->feed.at;
+    struct backup_frame frame = {flags | (at->is_whole ? BACKUP_WHOLE : 0u) |
+                                     (at->is_late ? BACKUP_LATE : 0u) |
+                                     (bed->is_first ? BACKUP_FIRST : 0u),
+                                 (int64_t)bed->step * STEP_MS,
+                                 at->revision,
+                                 at->compacted,
+                                 at->proof,
+                                 body};
+
+    bed->sum = backup_frame_write(&bed->file, &frame, bed->sum);
+    bed->is_first = false;
+}
+
+static void drain(struct bed *bed)
+{
+    for (enum feed_result result = FEED_MORE; result == FEED_MORE;) {
+        struct byte_buffer out = {0};
+
+        result = change_feed_fill(&bed->feed, &out);
+        assert_true(result <= FEED_MORE);
+        append(bed, result == FEED_IDLE ? BACKUP_CHECKED : 0,
+               (struct kv_bytes){out.data, out.size});
+        byte_buffer_release(&out);
+    }
+}
+
+static void connect_feed(struct bed *bed, struct feed_position from)
+{
+    assert_int_equal(change_feed_open(&bed->feed, bed->kv, from.revision, from.proof), FEED_IDLE);
+    bed->feed.portion_bytes = 8;
+    bed->is_first = true;
+    drain(bed);
+}
+
+static void take_command(void *context, const uint8_t *data, size_t size)
+{
+    struct bed *bed = context;
+    struct kv_result result;
+    struct command command;
+
+    assert_true(++bed->step < STEPS_MAX && command_decode(data, size, &command));
+    kv_apply(bed->kv, data, size, &result);
+    assert_int_equal(result.error, KV_OK);
+    if (bed->feed.kv != NULL) {
+        change_feed_note(&bed->feed, &command);
+        drain(bed);
+    }
+    bed->after[bed->step].keys = sum_of_keys(bed->kv);
+    bed->after[bed->step].all = sum_of_all(bed->kv);
+    bed->after[bed->step].revision = kv_revision(bed->kv);
+    bed->after[bed->step].end = bed->file.size;
+}
+
+static void bed_begin(struct bed *bed)
+{
+    uint8_t body[BACKUP_FULL_BYTES];
+
+    *bed = (struct bed){.kv = kv_new(NULL)};
+    bed->sum = backup_header_write(&bed->file, &(struct backup_header){.number = 1});
+    connect_feed(bed, (struct feed_position){0});
+    store_write_snapshot(bed->kv, &bed->snapshot);
+    backup_full_write(body, &(struct backup_full){.revision = 1});
+    append(bed, BACKUP_FULL | BACKUP_CHECKED, (struct kv_bytes){body, sizeof(body)});
+    bed->after[0].all = sum_of_all(bed->kv);
+    bed->after[0].revision = 1;
+    bed->after[0].end = bed->file.size;
+}
+
+static void bed_end(struct bed *bed)
+{
+    change_feed_close(&bed->feed);
+    assert_int_equal(kv_pins(bed->kv), 0);
+    kv_free(bed->kv);
+    byte_buffer_release(&bed->snapshot);
+    byte_buffer_release(&bed->file);
+}
+
+/* ---- the restore ---- */
+
+static size_t read_source(void *context, uint8_t *data, size_t size)
+{
+    struct source *source = context;
+
+    size = size < source->left ? size : source->left;
+    memcpy(data, source->data, size);
+    source->data += size;
+    source->left -= size;
+    return size;
+}
+
+static bool is_there(void *context, uint64_t file, const struct backup_full *full)
+{
+    (void)context;
+    (void)full;
+    return file == 1;
+}
+
+struct outcome {
+    enum backup_read read;
+    bool is_found;
+    struct backup_moment moment;
+    uint64_t keys, all, stand_ins;
+};
+
+static struct outcome restore(const struct bed *bed, size_t size, struct backup_wish wish)
+{
+    struct backup_moments moments = {.wish = wish, .has_snapshot = is_there};
+    struct source source = {bed->file.data, size};
+    struct backup_reader reader = {.context = &source, .read = read_source};
+    struct outcome outcome = {.read = backup_moments_add(&moments, &reader, 1)};
+
+    outcome.is_found = moments.chain_count > 0 && backup_moments_find(&moments, 0, &outcome.moment);
+    if (outcome.is_found) {
+        struct kv *kv = store_load_snapshot(bed->snapshot.data, bed->snapshot.size, 0);
+        struct change_replay replay;
+        uint64_t sum = 0;
+
+        source = (struct source){bed->file.data, size};
+        change_replay_begin(&replay, kv, outcome.moment.revision);
+        assert_null(backup_moment_replay(&outcome.moment, &reader, 1, &replay, &sum));
+        assert_null(change_replay_end(&replay, &outcome.stand_ins));
+        outcome.keys = sum_of_keys(kv);
+        outcome.all = sum_of_all(kv);
+        kv_free(kv);
+    }
+    backup_moments_release(&moments);
+    byte_buffer_release(&reader.buffer);
+    return outcome;
+}
+
+static struct outcome at_time(const struct bed *bed, int64_t time_ms)
+{
+    return restore(bed, bed->file.size, (struct backup_wish){WISH_TIME, .time_ms = time_ms});
+}
+
+static struct outcome at_revision(const struct bed *bed, int64_t revision)
+{
+    return restore(bed, bed->file.size, (struct backup_wish){WISH_REVISION, .revision = revision});
+}
+
+/* ---- cases ---- */
+
+static void test_every_moment(void **state)
+{
+    struct bed bed;
+
+    (void)state;
+    bed_begin(&bed);
+    sample_commands(SAMPLE_KEYS | SAMPLE_LEASES | SAMPLE_USERS, take_command, &bed);
+    for (size_t i = 0; i <= bed.step; i++) {
+        struct outcome timed = at_time(&bed, (int64_t)i * STEP_MS + (i < bed.step ? 999 : 0));
+        struct backup_wish exact = {WISH_EXACT, .revision = timed.moment.revision, .base = 1,
+                                    .file = 1, .end = timed.moment.place.end};
+
+        assert_int_equal(timed.all, bed.after[i].all);
+        assert_int_equal(restore(&bed, bed.file.size, exact).all, bed.after[i].all);
+        if (bed.after[i + 1].revision != bed.after[i].revision)
+            assert_int_equal(at_revision(&bed, bed.after[i].revision).all, bed.after[i].all);
+    }
+    assert_false(at_time(&bed, (int64_t)bed.step * STEP_MS + 1).is_found);
+    assert_false(at_revision(&bed, kv_revision(bed.kv) + 1).is_found);
+    assert_false(at_revision(&bed, 0).is_found);
+    assert_false(at_revision(&bed, kv_revision(bed.kv)).moment.is_settled);
+    assert_true(at_revision(&bed, 2).moment.is_settled);
+    bed_end(&bed);
+}
+
+/* The whole frames of a step all give its state, so a fault at a byte may give the step that has this byte, or the one before. */
+static void assert_is_last_before(const struct bed *bed, const struct outcome *outcome, size_t byte)
+{
+    size_t step = 0;
+
+    assert_int_equal(outcome->is_found, byte >= bed->after[0].end);
+    if (!outcome->is_found)
+        return;
+    while (bed->after[step + 1].end <= byte)
+        step++;
+    assert_true(outcome->moment.place.end <= byte);
+    assert_int_equal(outcome->all,
+                     bed->after[step + (outcome->moment.place.end > bed->after[step].end)].all);
+}
+
+static void test_every_cut_and_flip(void **state)
+{
+    const struct backup_wish latest = {WISH_LATEST};
+    struct outcome outcome;
+    struct bed bed;
+
+    (void)state;
+    bed_begin(&bed);
+    sample_commands(SAMPLE_KEYS | SAMPLE_USERS, take_command, &bed);
+    for (size_t byte = 0; byte < bed.file.size; byte++) {
+        outcome = restore(&bed, byte, latest);
+        assert_int_equal(outcome.read, BACKUP_END);
+        assert_is_last_before(&bed, &outcome, byte);
+        bed.file.data[byte] ^= (uint8_t)(1u << byte % 8);
+        outcome = restore(&bed, bed.file.size, latest);
+        bed.file.data[byte] ^= (uint8_t)(1u << byte % 8);
+        assert_int_equal(outcome.read, BACKUP_DAMAGED);
+        assert_is_last_before(&bed, &outcome, byte);
+    }
+    memset(bed.file.data + bed.after[3].end + 20, 0, bed.file.size - bed.after[3].end - 20);
+    outcome = restore(&bed, bed.file.size, latest);
+    assert_int_equal(outcome.read, BACKUP_END); /* as after a loss of power */
+    assert_int_equal(outcome.all, bed.after[3].all);
+    bed_end(&bed);
+}
+
+static void test_a_gap_has_its_revisions_but_no_times(void **state)
+{
+    struct feed_position left;
+    uint64_t stand_ins = 0;
+    size_t gap;
+    struct bed bed;
+
+    (void)state;
+    bed_begin(&bed);
+    sample_commands(SAMPLE_KEYS, take_command, &bed);
+    left = bed.feed.at;
+    gap = bed.step;
+    change_feed_close(&bed.feed);
+    sample_commands(SAMPLE_LEASES | SAMPLE_USERS, take_command, &bed);
+    assert_int_equal(change_feed_open(&bed.feed, bed.kv, left.revision, left.proof + 2),
+                     FEED_FOREIGN);
+    assert_int_equal(change_feed_open(&bed.feed, bed.kv, kv_revision(bed.kv) + 1, 0), FEED_FOREIGN);
+    assert_int_equal(change_feed_open(&bed.feed, bed.kv, 2, 0), FEED_COMPACTED);
+    connect_feed(&bed, left);
+    for (size_t i = gap + 1; i < bed.step; i++) {
+        struct outcome outcome = at_revision(&bed, bed.after[i].revision);
+
+        assert_false(at_time(&bed, (int64_t)i * STEP_MS).is_found);
+        assert_int_equal(outcome.keys, bed.after[i].keys);
+        assert_true(outcome.moment.is_late);
+        stand_ins += outcome.stand_ins;
+    }
+    assert_true(stand_ins > 0);
+    assert_int_equal(at_time(&bed, (int64_t)gap * STEP_MS).all, bed.after[gap].all);
+    assert_int_equal(at_time(&bed, (int64_t)bed.step * STEP_MS).all, bed.after[bed.step].all);
+    bed_end(&bed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_moment),
+        cmocka_unit_test(test_every_cut_and_flip),
+        cmocka_unit_test(test_a_gap_has_its_revisions_but_no_times),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
