@@ -24,8 +24,8 @@ class Follower:
         self.process = None
 
     def start(self, endpoints, *options):
-        self.process = subprocess.Popen([*WITH_PARENT, DECREE, "backup", "--follow", self.folder, "--endpoints", endpoints, *options],
-                                        stderr=subprocess.PIPE)
+        words = ["backup", "--follow", self.folder, "--endpoints", endpoints, *options]
+        self.process = subprocess.Popen([*WITH_PARENT, DECREE, *words], stderr=subprocess.PIPE)
         with open(self.log, "ab") as log:  # through a pipe, which a limit on the size of files does not end
             self.copier = subprocess.Popen(["cat"], stdin=self.process.stderr, stdout=log)
 
@@ -40,13 +40,14 @@ class Follower:
         done = subprocess.run([DECREE, "backup", part, self.folder, "--json", *words], capture_output=True, check=False)
         return [json.loads(line) for line in done.stdout.splitlines()]
 
-    def reach(self, revision, since=None):
+    def reach(self, revision):
         """Waits for a copy that is made from now on. Returns its time."""
-        since = since or now()
+        since = now()
 
         def has_it():
             status = (self.ask("status") or [{}])[0]
-            return status.get("revision") == revision and datetime.datetime.fromisoformat(status["time"]) > since and status["time"]
+            is_there = status.get("revision") == revision
+            return is_there and datetime.datetime.fromisoformat(status["time"]) > since and status["time"]
         return wait_until(has_it, SECONDS, f"the backup has revision {revision}", pause=0.2)
 
     def says(self, text):
@@ -100,7 +101,8 @@ def test_a_deleted_prefix_comes_back(make_cluster, follower, tmp_path, closing):
     pairs = list(node.client.range(b"app/", b"app0").kvs)
     assert node.client.delete(b"app/", b"app0").deleted == 41
     follower.reach(put(node, b"after"))
-    assert [(line["revision"], line["deletions"]) for line in follower.ask("changes", "app/", "--deletions")] == [(wanted + 1, 41)]
+    deletions = follower.ask("changes", "app/", "--deletions")
+    assert [(line["revision"], line["deletions"]) for line in deletions] == [(wanted + 1, 41)]
     assert {file.stat().st_mode & 0o777 for file in follower.folder.iterdir()} == {0o600}
 
     before = restored(tmp_path / "before", [follower.folder] * 3, "--to", wanted)

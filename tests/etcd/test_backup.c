@@ -10,6 +10,7 @@
 
 #include "backup_moments.h"
 #include "checksum.h"
+#include "fuzz.h"
 #include "kv_auth.h"
 #include "sample_store.h"
 
@@ -33,6 +34,19 @@ struct source {
     const uint8_t *data;
     size_t left;
 };
+
+/* sample_store.c needs these two. The fuzzers' own come with their main() and their false checksums. */
+int fuzz_in_portions(const uint8_t *data, size_t size, size_t portion,
+                     int (*take)(void *context, const uint8_t *data, size_t size), void *context)
+{
+    assert_int_equal(portion, 0);
+    return take(context, data, size);
+}
+
+bool fuzz_equal(const void *a, size_t a_size, const void *b, size_t b_size)
+{
+    return a_size == b_size && memcmp(a, b, a_size) == 0;
+}
 
 /* Stores that are compacted alike have the same hash; only the present pairs count here. */
 static void add_pair(void *context, const struct kv_pair *pair)
@@ -134,16 +148,22 @@ static void take_command(void *context, const uint8_t *data, size_t size)
     bed->after[bed->step].end = bed->file.size;
 }
 
-static void bed_begin(struct bed *bed)
+static void take_snapshot(struct bed *bed)
 {
     uint8_t body[BACKUP_FULL_BYTES];
 
+    byte_buffer_release(&bed->snapshot);
+    store_write_snapshot(bed->kv, &bed->snapshot);
+    backup_full_write(body, &(struct backup_full){.revision = kv_revision(bed->kv)});
+    append(bed, BACKUP_FULL | BACKUP_CHECKED, (struct kv_bytes){body, sizeof(body)});
+}
+
+static void bed_begin(struct bed *bed)
+{
     *bed = (struct bed){.kv = kv_new(NULL)};
     bed->sum = backup_header_write(&bed->file, &(struct backup_header){.number = 1});
     connect_feed(bed, (struct feed_position){0});
-    store_write_snapshot(bed->kv, &bed->snapshot);
-    backup_full_write(body, &(struct backup_full){.revision = 1});
-    append(bed, BACKUP_FULL | BACKUP_CHECKED, (struct kv_bytes){body, sizeof(body)});
+    take_snapshot(bed);
     bed->after[0].all = sum_of_all(bed->kv);
     bed->after[0].revision = 1;
     bed->after[0].end = bed->file.size;
@@ -248,6 +268,22 @@ static void test_every_moment(void **state)
     bed_end(&bed);
 }
 
+static void test_a_snapshot_that_is_ahead_of_its_file(void **state)
+{
+    struct bed bed;
+    size_t first;
+
+    (void)state;
+    bed_begin(&bed);
+    sample_commands(SAMPLE_LEASES, take_command, &bed);
+    take_snapshot(&bed);
+    first = bed.step;
+    sample_commands(SAMPLE_USERS, take_command, &bed);
+    for (size_t i = first; i <= bed.step; i++)
+        assert_int_equal(at_time(&bed, (int64_t)i * STEP_MS).all, bed.after[i].all);
+    bed_end(&bed);
+}
+
 /* The whole frames of a step all give its state, so a fault at a byte may give the step that has this byte, or the one before. */
 static void assert_is_last_before(const struct bed *bed, const struct outcome *outcome, size_t byte)
 {
@@ -326,6 +362,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_moment),
+        cmocka_unit_test(test_a_snapshot_that_is_ahead_of_its_file),
         cmocka_unit_test(test_every_cut_and_flip),
         cmocka_unit_test(test_a_gap_has_its_revisions_but_no_times),
     };

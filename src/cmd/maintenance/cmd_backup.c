@@ -17,7 +17,7 @@ enum { KEY_FOLLOW = 0x300, KEY_KEEP, KEY_FULL_EVERY, KEY_MAX_AGE, KEY_TO, KEY_DE
 
 static const char help[] =
     "Usage: decree backup --follow DIR [OPTION...]\n"
-    "  or:  decree backup status|list|verify DIR [OPTION...]\n"
+    "  or:  decree backup follow|status|list|verify DIR [OPTION...]\n"
     "  or:  decree backup changes DIR [PREFIX] [OPTION...]\n"
     "  or:  decree backup export DIR FILE [OPTION...]\n"
     "Keeps full snapshots and every change between them in DIR, so that you can\n"
@@ -30,13 +30,24 @@ static const char help[] =
     "  verify    check every file, and restore from every snapshot as a test\n"
     "  export    write the store of one moment as an ordinary snapshot\n"
     "\n"
+    "      --follow=DIR           The folder to write; it is made if it is missing\n"
+    "      --keep=TIME            follow: keep every moment this long (default 7d)\n"
+    "      --full-every=TIME      follow: between full snapshots (default 24h)\n"
+    "      --max-age=TIME         status: fail if the copy is older (default 1m)\n"
+    "      --deletions            changes: only revisions that have deleted keys\n"
+    "      --to=TIME|REV          export: the moment (default latest)\n"
+    "      --json                 Print JSON\n"
+    "      --endpoints=HOST:PORT,...\n"
+    "                             follow: the servers. `decree help connection` has\n"
+    "                             the options for logins and TLS\n"
+    "\n"
     "To go back before a wrong deletion:\n"
     "  decree backup --follow backups &                        (before)\n"
     "  decree backup changes backups app/ --deletions          (it prints 1043)\n"
     "  decree snapshot restore backups --to 1042 --data ./before\n"
     "\n"
-    "`decree backup --follow --help` and so on list the options. For a single file,\n"
-    "use `decree snapshot save`.\n";
+    "`decree backup --follow --help` and so on say more. For a single file, use\n"
+    "`decree snapshot save`.\n";
 
 static const struct argp_option follow_options[] = {
     {"follow", KEY_FOLLOW, "DIR", OPTION_HIDDEN, NULL, 1},
