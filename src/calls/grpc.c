@@ -234,6 +234,7 @@ void grpc_call_init(struct grpc_call *call, struct grpc_server *server,
     call->wire = wire;
     call->server = server;
     call->context = server->options.context;
+    call->spoils = server->options.spoils != NULL ? *server->options.spoils : 0;
     call->in = in;
     call->out = out;
     list_init(&call->deadline.link);
@@ -472,6 +473,18 @@ void grpc_log_refused(const struct grpc_call *call, const char *reason)
 
 /* ---- replies ---- */
 
+/* Before a message leaves. Returns false if the call is over. */
+static inline bool grpc_may_send(struct grpc_call *call)
+{
+    const struct grpc_options *options = &call->server->options;
+
+    if (options->spoils != NULL && *options->spoils != call->spoils && !call->is_over) {
+        call->spoils = *options->spoils;
+        options->spoil(call);
+    }
+    return !call->is_over;
+}
+
 struct byte_buffer *grpc_reply_begin(struct grpc_call *call)
 {
     static const uint8_t PREFIX[GRPC_PREFIX_BYTES];
@@ -489,7 +502,9 @@ void grpc_reply_end(struct grpc_call *call)
         grpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a reply of this size");
         return;
     }
-    assert(out->size >= GRPC_PREFIX_BYTES);
+    assert(out->size >= GRPC_PREFIX_BYTES && !call->is_over);
+    if (!grpc_may_send(call))
+        return;
     grpc_count_sent(call, out->size - GRPC_PREFIX_BYTES);
     grpc_prefix_write(out->data, (uint32_t)(out->size - GRPC_PREFIX_BYTES));
     grpc_call_finish(call, GRPC_OK);
@@ -551,7 +566,7 @@ int grpc_send_piece(struct grpc_call *call, const struct grpc_piece *piece)
 
     assert(piece->size > 0 && piece->at + piece->size <= piece->message_bytes);
     assert(call->opened || call->answer != NULL);
-    if (!grpc_is_awaited(call))
+    if (!grpc_may_send(call))
         return DECREE_CLOSED;
     if (piece->message_bytes > UINT32_MAX)
         return DECREE_TOO_LARGE;
@@ -621,7 +636,7 @@ static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_room
 {
     int error;
 
-    if (call->is_over)
+    if (!grpc_may_send(call))
         return DECREE_CLOSED;
     if (size > UINT32_MAX)
         return DECREE_TOO_LARGE;
@@ -673,7 +688,7 @@ int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer)
 
     _Static_assert(GRPC_ROOM_BYTES == GRPC_PREFIX_BYTES, "the prefix fits");
     grpc_prefix_write(buffer->data, (uint32_t)size);
-    if (call->is_over || size > UINT32_MAX || call->wire->take == NULL ||
+    if (!grpc_may_send(call) || size > UINT32_MAX || call->wire->take == NULL ||
         !call->wire->take(call, buffer))
         return grpc_stream_send(call, buffer->data + GRPC_ROOM_BYTES, size);
     grpc_count_sent(call, size);

@@ -105,6 +105,8 @@
       "decree: this cluster migrates, and cannot serve now; see `decree migrate --status`")      \
     X(OUT_OF_TURN, GRPC_FAILED_PRECONDITION,                                                     \
       "decree: the order does not fit the phase of the migration, or the store is not empty")    \
+    X(DAMAGED, GRPC_UNAVAILABLE,                                                                 \
+      "decree: a file of this member is damaged; ask another member, or see this one's log")     \
     X(TIMEOUT, GRPC_UNAVAILABLE, "etcdserver: request timed out")                                \
     X(NO_LEADER, GRPC_UNAVAILABLE, "etcdserver: no leader")                                      \
     X(STOPPED, GRPC_UNAVAILABLE, "etcdserver: server stopped")

@@ -423,7 +423,7 @@ static int member_open_node(struct member *member, char *error_text)
     log_backend_attach(&member->log_backend, member->host);
     replica_admitter_open(&member->admitter, &member->loop, member->host, &options->replicas,
                           member->tls.peers.context, options->logger);
-    return 0;
+    return host_store_check(&member->store, error_text);
 }
 
 static int member_listen(struct member *member, char *error_text)
@@ -647,7 +647,8 @@ static int init_machines(struct member *member, bool restored, char *error_text)
 {
     const struct serve_options *options = member->options;
     struct decree_machine store;
-    int error = host_store_init(&member->store, options->data_dir, &member->memory);
+    int error = host_store_init(&member->store, options->data_dir, &member->memory,
+                                HOST_STORE_SERVES);
 
     if (error != 0)
         return sentence_explain(error_text, error);
@@ -719,7 +720,7 @@ static int serve_once(const struct serve_options *options, bool *is_outdated, ch
     if (member->front != NULL)
         etcd_front_free(member->front);
     failpoints_free(member->failpoints);
-    kv_backend_release(&member->store.backend);
+    host_store_release(&member->store);
     log_backend_release(&member->log_backend);
     member_memory_release(&member->memory);
     serve_tls_release(&member->tls);

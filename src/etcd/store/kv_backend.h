@@ -9,6 +9,7 @@
 #define DECREE_ETCD_KV_BACKEND_H
 
 #include "etcd.h"
+#include "kv_mending.h"
 #include "kv_quota.h"
 #include "kv_stores.h"
 
@@ -43,8 +44,11 @@ struct kv_backend {
      * called after each slice of tidying, and returns the milliseconds until it needs the next, or TASKS_NEVER. */
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);
     uint64_t (*upkeep)(struct kv_backend *backend);
-    bool has_skipped; /* a command that this release does not know */
+    uint64_t retried_ms; /* when files that could not be written last got another try */
+    bool has_skipped;    /* a command that this release does not know */
     struct kv_stores stores;
+    struct kv_mending mending;
+    bool can_hold;           /* the engine has kv_exchange.h, so commands can wait for a repair */
     struct kv_result result; /* of the last command applied */
     struct kv_quota quota;
     struct kv_backend_rules rules;
@@ -63,6 +67,11 @@ void kv_backend_set_quota(struct kv_backend *backend, int64_t bytes);
 
 /* The state machine to open the engine with. */
 struct decree_machine kv_backend_machine(struct kv_backend *backend);
+
+/* Its functions for local checkpoints; see machine_exchange.h. The context is the backend. */
+void *kv_backend_local_begin(void *context);
+void kv_backend_on_checkpoint(void *context);
+bool kv_backend_wants_checkpoint(void *context);
 
 /* The engine has started: the backend takes its ids, and uses it until kv_backend_detach(). node is copied. */
 void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *node,

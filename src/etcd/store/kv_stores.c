@@ -12,37 +12,27 @@
 
 struct kv_old_store {
     struct kv_old_store *next;
-    struct kv *kv; /* NULL: it is freed; its files may not be yet */
-    struct slab_files *files;
+    struct kv *kv;
 };
 
 struct kv_loading {
     struct image_loader *loader;
-    struct slab_files *files;
     struct kv_old_store *old; /* allocated before the store may need it */
 };
 
-static void close_files(const struct kv_stores *stores, struct slab_files *files)
+static struct kv *new_store(const struct kv_stores *stores)
 {
-    if (files != NULL)
-        stores->port.close(files);
+    struct kv_options options = stores->port.options(stores->port.context);
+
+    return kv_new(&options);
 }
 
 int kv_stores_init(struct kv_stores *stores, const struct kv_store_port *port,
                    const struct logger *logger)
 {
-    struct kv_slab_file_port files;
-    struct kv_options options;
-
     *stores = (struct kv_stores){.port = *port, .logger = logger};
-    if (port->open(port->context, &files, &options) != 0)
-        return DECREE_NOMEM;
-    stores->files = files.context;
-    stores->kv = kv_new(&options);
-    if (stores->kv != NULL)
-        return 0;
-    kv_stores_release(stores);
-    return DECREE_NOMEM;
+    stores->kv = new_store(stores);
+    return stores->kv != NULL ? 0 : DECREE_NOMEM;
 }
 
 void kv_stores_release(struct kv_stores *stores)
@@ -52,43 +42,33 @@ void kv_stores_release(struct kv_stores *stores)
 
         stores->old = old->next;
         kv_free(old->kv);
-        close_files(stores, old->files);
         free(old);
     }
     kv_free(stores->kv);
-    close_files(stores, stores->files);
     *stores = (struct kv_stores){0};
 }
 
 /* ---- old stores ---- */
 
-/* Takes the memory for the list from `old`. */
-static void retire(struct kv_stores *stores, struct kv_old_store *old, struct kv *kv,
-                   struct slab_files *files)
+/* Takes the memory for the list from `old`. kv may be NULL. */
+static void retire(struct kv_stores *stores, struct kv_old_store *old, struct kv *kv)
 {
-    *old = (struct kv_old_store){.next = stores->old, .kv = kv, .files = files};
+    *old = (struct kv_old_store){.next = stores->old, .kv = kv};
     stores->old = old;
 }
 
 bool kv_stores_free_some(struct kv_stores *stores)
 {
-    struct kv_old_store **at = &stores->old;
-
-    while (*at != NULL) {
+    for (struct kv_old_store **at = &stores->old; *at != NULL; at = &(*at)->next) {
         struct kv_old_store *old = *at;
 
-        if (old->kv != NULL && kv_pins(old->kv) == 0) {
-            if (!kv_free_some(old->kv))
-                old->kv = NULL;
-            return old->kv == NULL || !kv_free_waits(old->kv);
-        }
-        if (old->kv == NULL && (old->files == NULL || stores->port.is_empty(old->files))) {
-            *at = old->next;
-            close_files(stores, old->files);
-            free(old);
-        } else {
-            at = &old->next;
-        }
+        if (old->kv != NULL && kv_pins(old->kv) > 0)
+            continue;
+        if (old->kv != NULL && kv_free_some(old->kv))
+            return !kv_waits(old->kv);
+        *at = old->next;
+        free(old);
+        return true;
     }
     return false;
 }
@@ -96,26 +76,24 @@ bool kv_stores_free_some(struct kv_stores *stores)
 int kv_stores_renew(struct kv_stores *stores)
 {
     struct kv_old_store *old = malloc(sizeof(*old));
-    struct kv_stores fresh;
+    struct kv *fresh = old != NULL ? new_store(stores) : NULL;
 
-    if (old == NULL || kv_stores_init(&fresh, &stores->port, stores->logger) != 0) {
+    if (fresh == NULL) {
         free(old);
         return DECREE_NOMEM;
     }
-    migration_pass_on(stores->kv, fresh.kv);
-    kv_continue_counters(fresh.kv, stores->kv);
-    retire(stores, old, stores->kv, stores->files);
-    stores->kv = fresh.kv;
-    stores->files = fresh.files;
+    migration_pass_on(stores->kv, fresh);
+    kv_continue_counters(fresh, stores->kv);
+    retire(stores, old, stores->kv);
+    stores->kv = fresh;
     return 0;
 }
 
 /* ---- loading ---- */
 
-static void loading_free(const struct kv_stores *stores, struct kv_loading *loading)
+static void loading_free(struct kv_loading *loading)
 {
     image_loader_free(loading->loader);
-    close_files(stores, loading->files);
     free(loading->old);
     free(loading);
 }
@@ -123,19 +101,16 @@ static void loading_free(const struct kv_stores *stores, struct kv_loading *load
 struct kv_loading *kv_stores_load_begin(struct kv_stores *stores)
 {
     struct kv_loading *loading = calloc(1, sizeof(*loading));
-    struct kv_slab_file_port files;
-    struct kv_options options;
+    struct kv_options options = stores->port.options(stores->port.context);
 
     if (loading == NULL)
         return NULL;
     loading->old = malloc(sizeof(*loading->old));
-    if (loading->old != NULL && stores->port.open(stores->port.context, &files, &options) == 0) {
-        loading->files = files.context;
+    if (loading->old != NULL)
         loading->loader = image_loader_new(&options);
-    }
     if (loading->loader != NULL)
         return loading;
-    loading_free(stores, loading);
+    loading_free(loading);
     return NULL;
 }
 
@@ -185,14 +160,12 @@ int kv_stores_load_end(struct kv_stores *stores, struct kv_loading *loading, boo
         error = check_revision(stores, kv);
     if (kv != NULL && error == 0) {
         kv_continue_counters(kv, stores->kv);
-        retire(stores, loading->old, stores->kv, stores->files);
+        retire(stores, loading->old, stores->kv);
         stores->kv = kv;
-        stores->files = loading->files;
     } else {
-        retire(stores, loading->old, kv != NULL ? kv : rest, loading->files);
+        retire(stores, loading->old, kv != NULL ? kv : rest);
     }
     loading->old = NULL;
-    loading->files = NULL;
-    loading_free(stores, loading);
+    loading_free(loading);
     return error;
 }

@@ -119,6 +119,7 @@ static const char *end_slab(struct image_records *records)
     if (records->count > STORE_SLAB_RECORDS_MAX)
         return "a slab has too many records";
     store_load_end(&records->kv->store, records->size, records->count, records->first_revision);
+    kv_move_slab(records->kv);
     records->bytes = NULL;
     return NULL;
 }

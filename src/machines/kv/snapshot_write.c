@@ -2,8 +2,8 @@
 /* snapshot_write.c -- the writer: two walks over the records, the first to know the sizes.
  *
  * Both walks make the same chunks; the first adds their sizes up, the second fills them in, one at a
- * time. Whether a record of before the compaction is needed is a question to the index; the first
- * walk notes the answers, a bit each, for the second.
+ * time. Whether a record of before the compaction is needed is a question to the index. Each
+ * walk asks it, because waste may vanish between the two, when a slab moves to a file.
  */
 #include <stdlib.h>
 
@@ -20,12 +20,6 @@ struct chunk {
     size_t size, sent; /* with head; to be read */
     uint64_t entries;  /* bytes; also while nothing but sizes is wanted */
     uint32_t count;
-};
-
-struct answers { /* of records up to the compaction: is it needed? */
-    uint8_t *bits;
-    uint64_t count, at;
-    size_t capacity;
 };
 
 struct snapshot_writer {
@@ -46,7 +40,6 @@ struct snapshot_writer {
     enum snapshot_kind kind; /* what comes next */
     uint64_t position;       /* of the walk */
     int64_t last_main;
-    struct answers answers;
     struct chunk chunk;
     uint64_t checksum; /* of the chunk before */
     uint64_t made;     /* bytes of all chunks so far, and the header */
@@ -265,37 +258,11 @@ static bool add_leases(struct snapshot_writer *writer)
     return writer->lease_count > 0;
 }
 
-static void note_answer(struct snapshot_writer *writer, bool needed)
-{
-    struct answers *answers = &writer->answers;
-
-    if (!ARRAY_RESERVE(answers->bits, answers->capacity, (size_t)(answers->count / 8) + 1, 1024)) {
-        writer->failed = true;
-        return;
-    }
-    if (answers->count % 8 == 0)
-        answers->bits[answers->count / 8] = 0;
-    answers->bits[answers->count / 8] |= (uint8_t)(needed ? 1u << answers->count % 8 : 0);
-    answers->count++;
-}
-
-static bool is_needed(struct snapshot_writer *writer, const struct record *record,
+static bool is_needed(const struct snapshot_writer *writer, const struct record *record,
                       uint64_t position)
 {
-    struct answers *answers = &writer->answers;
-    bool needed;
-
-    if (record->revision.main > writer->header.compacted)
-        return true;
-    if (writer->measured) {
-        assert(answers->at < answers->count);
-        needed = (answers->bits[answers->at / 8] >> answers->at % 8 & 1) != 0;
-        answers->at++;
-        return needed;
-    }
-    needed = kv_is_needed(writer->kv, record->key, position, writer->header.compacted);
-    note_answer(writer, needed);
-    return needed;
+    return record->revision.main > writer->header.compacted ||
+           kv_is_needed(writer->kv, record->key, position, writer->header.compacted);
 }
 
 static void add_record(struct snapshot_writer *writer, const struct record *record)
@@ -318,14 +285,8 @@ static void add_record(struct snapshot_writer *writer, const struct record *reco
 static bool next_record(struct snapshot_writer *writer, struct record *ret_record,
                         uint64_t *ret_position)
 {
-    uint64_t before = writer->position;
-
-    if (!store_next(&writer->kv->store, &writer->position, ret_record, NULL) ||
-        ret_record->revision.main > writer->header.revision)
-        return false;
-    /* At the end of a slab the next begins. */
-    *ret_position = before >> 32 == writer->position >> 32 ? before : writer->position >> 32 << 32;
-    return true;
+    return store_next_head(&writer->kv->store, &writer->position, ret_record, ret_position) &&
+           ret_record->revision.main <= writer->header.revision;
 }
 
 static bool map_value(struct snapshot_writer *writer, struct record *record)
@@ -345,7 +306,11 @@ static bool add_records(struct snapshot_writer *writer, uint32_t *visits)
 
         if (!next_record(writer, &record, &position))
             return false;
-        if (is_needed(writer, &record, position) && map_value(writer, &record))
+        if (!is_needed(writer, &record, position))
+            continue;
+        if (writer->measured || writer->map != NULL)
+            (void)store_read_value(&writer->kv->store, position, &record);
+        if (map_value(writer, &record))
             add_record(writer, &record);
     }
     return true;
@@ -466,7 +431,6 @@ void snapshot_writer_free(struct snapshot_writer *writer)
     free(writer->leases);
     free(writer->small);
     free(writer->auth.data);
-    free(writer->answers.bits);
     free(writer->chunk.data);
     free(writer);
 }

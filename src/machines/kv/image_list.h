@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: MIT */
+/* image_list.h -- the entries of a list (image.h): the slabs that the store had when it began, and their files.
+ *
+ * The store is pinned, so no record dies meanwhile. A slab may still move to another file, before or after its entry. Either
+ * file has its records, and stays for as long as the list needs it (slab_folder.h).
+ */
+#ifndef DECREE_KV_IMAGE_LIST_H
+#define DECREE_KV_IMAGE_LIST_H
+
+#include "image_out.h"
+#include "kv_inside.h"
+
+struct image_list {
+    struct store *store;
+    uint64_t number;    /* in the folder */
+    uint32_t next, end; /* slabs */
+    uint32_t file_count;
+    uint64_t record_count;
+    int64_t trimmed;
+};
+
+/* The store is pinned and has a folder. */
+void image_list_init(struct image_list *list, struct kv *kv);
+
+/* These three follow each other. Each does a piece of work, and returns true if there is more. */
+bool image_list_await(struct image_list *list, struct image_out *out);
+bool image_list_write(struct image_list *list, struct image_out *out);
+bool image_list_end(struct image_list *list, struct image_out *out);
+
+#endif

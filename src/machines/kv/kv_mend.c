@@ -1,0 +1,369 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_mend.c -- see kv_mend.h.
+ *
+ * A mended slab is a new one in memory, which moves to a file like any other. Each of its records is chosen so:
+ *
+ *     item and value are whole     the slab's own record
+ *     only the value is damaged    the offered record with the item's revision and sum
+ *     the item is damaged          the offered records between the whole items on both sides
+ *
+ * The last may be too many, if the other store has not compacted as far. With one damaged item, the sum that the slab lacks
+ * shows which of them is meant.
+ */
+#include "kv_mend.h"
+
+#include "array.h"
+#include "kv_inside.h"
+#include "store_files.h"
+
+#define OFFERED_BYTES_MAX ((size_t)1 << 30)
+
+uint64_t kv_spoiled_reads(const struct kv *kv)
+{
+    return kv->store.folder != NULL ? kv->store.folder->spoiled_reads : 0;
+}
+
+bool kv_is_complete(const struct kv *kv)
+{
+    return !kv->is_incomplete;
+}
+
+bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_damage)
+{
+    for (uint32_t i = from; kv->store.damaged_slabs > 0 && i < kv->store.slab_count; i++) {
+        const struct filed_slab *filed = kv->store.slabs[i].filed;
+
+        if (filed != NULL && filed->damage != SLAB_UNDAMAGED) {
+            *ret_damage = (struct kv_damage){i, filed->file->number, {filed->first, filed->last}};
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- giving ---- */
+
+/* Reads the next record that is not known to be dead or damaged, without its value. at begins with 0. */
+static bool next_whole(const struct slab *slab, uint32_t *at, struct slab_item *ret_item)
+{
+    const uint8_t *next;
+
+    for (; slab->filed != NULL && *at < slab->record_count; ++*at) {
+        if (!slab_bit(slab->filed->dead, *at) &&
+            slab_table_read(&slab->filed->table, *at, ret_item)) {
+            ++*at;
+            return true;
+        }
+    }
+    if (slab->bytes == NULL)
+        return false;
+    next = kv_record_check(slab->bytes + *at, slab->bytes + slab->used, &ret_item->record);
+    if (next == NULL)
+        return false;
+    ret_item->head = (struct kv_bytes){slab->bytes + *at, (size_t)(next - slab->bytes) - *at};
+    *at = (uint32_t)(next - slab->bytes);
+    return true;
+}
+
+static void give_item(const struct store *store, const struct slab *slab,
+                      const struct slab_item *item, struct byte_buffer *out)
+{
+    if (slab->filed != NULL && !slab_item_is_whole(item)) {
+        store_note_damage(store, slab, SLAB_BAD_VALUE);
+        return;
+    }
+    byte_buffer_append(out, item->head.data, item->head.size);
+    if (slab->filed != NULL && slab_item_is_apart(item))
+        byte_buffer_append(out, item->record.value.data, item->record.value.size);
+}
+
+bool kv_mend_give(const struct kv *kv, struct revision_range *range, size_t bytes_max,
+                  struct byte_buffer *out)
+{
+    const struct store *store = &kv->store;
+    struct slab_item item;
+
+    for (uint32_t number = store_slab_before(store, range->first.main);
+         number < store->slab_count && store->slabs[number].first_revision <= range->last.main;
+         number++) {
+        for (uint32_t at = 0; next_whole(&store->slabs[number], &at, &item);) {
+            struct revision revision = item.record.revision;
+
+            if (revision_compare(revision, range->last) > 0)
+                return false;
+            if (revision_compare(revision, range->first) < 0)
+                continue;
+            give_item(store, &store->slabs[number], &item, out);
+            range->first = (struct revision){revision.main, revision.sub + 1};
+            if (out->size >= bytes_max)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* ---- collecting ---- */
+
+struct choice {                  /* a record for the new slab */
+    struct kv_bytes head, value; /* its bytes; the first may be all */
+    struct revision revision;
+    uint64_t sum;
+    uint32_t name; /* in the old slab, unless is_guess */
+    bool is_guess; /* for a damaged item */
+};
+
+struct choices {
+    struct choice *all;
+    size_t count, capacity;
+    bool failed;
+};
+
+struct kv_mender {
+    struct kv_damage damage;
+    struct byte_buffer offered;
+};
+
+struct kv_mender *kv_mender_new(const struct kv_damage *damage)
+{
+    struct kv_mender *mender = calloc(1, sizeof(*mender));
+
+    if (mender != NULL)
+        mender->damage = *damage;
+    return mender;
+}
+
+void kv_mender_free(struct kv_mender *mender)
+{
+    if (mender != NULL)
+        byte_buffer_release(&mender->offered);
+    free(mender);
+}
+
+bool kv_mender_add(struct kv_mender *mender, const uint8_t *data, size_t size)
+{
+    if (size > OFFERED_BYTES_MAX - mender->offered.size)
+        return false;
+    byte_buffer_append(&mender->offered, data, size);
+    return !mender->offered.failed;
+}
+
+static void choices_add(struct choices *choices, const struct choice *choice)
+{
+    choices->failed |= !ARRAY_RESERVE(choices->all, choices->capacity, choices->count + 1, 64);
+    if (!choices->failed)
+        choices->all[choices->count++] = *choice;
+}
+
+/* Returns the size of the whole records. offers may be NULL. */
+static size_t mender_read(const struct kv_mender *mender, struct choices *offers)
+{
+    const struct byte_buffer *bytes = &mender->offered;
+    struct record record;
+    size_t at = 0;
+
+    while (at < bytes->size) {
+        const uint8_t *next = kv_record_check(bytes->data + at, bytes->data + bytes->size, &record);
+        struct choice offer = {.head = {bytes->data + at, 0}, .is_guess = true};
+
+        if (next == NULL)
+            break;
+        offer.head.size = (size_t)(next - offer.head.data);
+        at += offer.head.size;
+        if (offers == NULL)
+            continue;
+        offer.revision = record.revision;
+        offer.sum = slab_record_sum(offer.head.data, offer.head.size, &record);
+        choices_add(offers, &offer);
+    }
+    return at;
+}
+
+void kv_mender_next_giver(struct kv_mender *mender)
+{
+    mender->offered.size = mender_read(mender, NULL);
+}
+
+/* ---- choosing ---- */
+
+struct chooser {
+    struct choices offers, chosen;
+    size_t next; /* of the offers */
+};
+
+static int compare_offers(const void *a, const void *b)
+{
+    const struct choice *one = a, *other = b;
+    int order = revision_compare(one->revision, other->revision);
+
+    return order != 0                            ? order
+           : (one->head.data > other->head.data) ? -1
+                                                 : 1; /* the later giver first */
+}
+
+/* Passes the offers before the revision, and may take one of each. */
+static void choose_before(struct chooser *chooser, struct revision end, bool takes)
+{
+    const struct choice *offers = chooser->offers.all;
+
+    for (; chooser->next < chooser->offers.count &&
+           revision_compare(offers[chooser->next].revision, end) < 0;
+         chooser->next++)
+        if (takes && (chooser->next == 0 || revision_compare(offers[chooser->next - 1].revision,
+                                                             offers[chooser->next].revision) != 0))
+            choices_add(&chooser->chosen, &offers[chooser->next]);
+}
+
+static void choose_item(struct chooser *chooser, const struct slab_item *item)
+{
+    struct choice choice = {item->head, {NULL, 0},  item->record.revision,
+                            item->sum,  item->name, false};
+    bool is_found = slab_item_is_whole(item);
+
+    if (is_found && slab_item_is_apart(item))
+        choice.value = item->record.value;
+    for (size_t i = chooser->next;
+         !is_found && i < chooser->offers.count &&
+         revision_compare(chooser->offers.all[i].revision, choice.revision) == 0;
+         i++) {
+        choice.head = chooser->offers.all[i].head;
+        is_found = chooser->offers.all[i].sum == item->sum;
+    }
+    chooser->chosen.failed |= !is_found;
+    choices_add(&chooser->chosen, &choice);
+}
+
+static void choose_all(struct chooser *chooser, const struct filed_slab *filed)
+{
+    bool has_gap = false;
+    struct slab_item item;
+
+    choose_before(chooser, filed->first, false);
+    for (uint32_t at = 0; at < filed->table.count; at++) {
+        if (!slab_table_read(&filed->table, at, &item)) {
+            has_gap |= !slab_bit(filed->dead, at);
+            continue;
+        }
+        choose_before(chooser, item.record.revision, has_gap);
+        if (!slab_bit(filed->dead, at))
+            choose_item(chooser, &item);
+        choose_before(chooser,
+                      (struct revision){item.record.revision.main, item.record.revision.sub + 1},
+                      false);
+        has_gap = false;
+    }
+    choose_before(chooser, (struct revision){filed->last.main, filed->last.sub + 1}, has_gap);
+}
+
+/* Returns true if the records are those of the slab, perhaps after dropping all guesses but one. */
+static bool choices_settle(struct choices *chosen, const struct slab *slab)
+{
+    size_t live = slab->record_count - slab->wasted_count, known = 0, kept = 0;
+    uint64_t sum = 0, lacking = slab->sum;
+
+    for (size_t i = 0; i < chosen->count; i++) {
+        sum += chosen->all[i].sum;
+        lacking -= chosen->all[i].is_guess ? 0 : chosen->all[i].sum;
+        known += !chosen->all[i].is_guess;
+    }
+    if (chosen->count == live || known + 1 != live)
+        return chosen->count == live && sum == slab->sum;
+    for (size_t i = 0; i < chosen->count; i++)
+        if (!chosen->all[i].is_guess || chosen->all[i].sum == lacking)
+            chosen->all[kept++] = chosen->all[i];
+    chosen->count = kept;
+    return kept == live;
+}
+
+/* ---- installing ---- */
+
+/* Finds where the index has the positions of the records. It reads keys from the old slab meanwhile. */
+static void find_marks(struct kv *kv, uint32_t number, const struct choices *chosen,
+                       uint64_t **marks)
+{
+    for (size_t i = 0; i < chosen->count; i++) {
+        uint64_t position = (uint64_t)number << 32 | chosen->all[i].name;
+        struct index_cursor cursor;
+
+        index_find(&kv->index, kv_record_read_key(chosen->all[i].head.data), &cursor);
+        marks[i] = key_index_find(index_at(&kv->index, &cursor), position);
+        assert(marks[i] != NULL);
+    }
+}
+
+/* The sums of the records come from before their bytes are copied, so new rot gets no new sum. */
+static void install(struct kv *kv, uint32_t number, const struct choices *chosen, uint64_t **marks)
+{
+    struct store *store = &kv->store;
+    const struct slab *old = &store->slabs[number];
+    struct rewrite rewrite = {number, {.first_revision = old->first_revision, .sum = old->sum}};
+    struct slab *slab = &rewrite.slab;
+
+    for (size_t i = 0; i < chosen->count; i++)
+        slab->size += (uint32_t)(chosen->all[i].head.size + chosen->all[i].value.size);
+    slab->bytes = allocator_new(&kv->allocator, slab->size);
+    for (size_t i = 0; i < chosen->count; i++) {
+        const struct choice *choice = &chosen->all[i];
+
+        if (marks != NULL)
+            key_index_move(marks[i], (uint64_t)number << 32 | slab->used);
+        memcpy(slab->bytes + slab->used, choice->head.data, choice->head.size);
+        slab->used += (uint32_t)choice->head.size;
+        if (choice->value.size > 0)
+            memcpy(slab->bytes + slab->used, choice->value.data, choice->value.size);
+        slab->used += (uint32_t)choice->value.size;
+        slab->record_count++;
+    }
+    store->memory_bytes += slab->size;
+    store->record_bytes += (uint64_t)slab->size - (old->used - old->waste);
+    slab_folder_report(store->folder, SLAB_MENDED, old->filed);
+    store_rewrite_end(store, &rewrite);
+    store->folder->wants_list = true;
+    kv->trim_begun = false;
+    if (kv->scrub.slab == number)
+        kv->scrub.walk = (struct slab_walk){.offset = 0};
+}
+
+static enum kv_mend_result mend_with(struct kv *kv, uint32_t number, struct choices *chosen)
+{
+    bool is_indexed = !kv->is_incomplete || number < kv->index_at >> 32;
+    uint64_t **marks = NULL;
+
+    if (chosen->failed || !choices_settle(chosen, &kv->store.slabs[number]))
+        return KV_MEND_LACKS;
+    for (size_t i = 0; i < chosen->count && is_indexed; i++)
+        if (chosen->all[i].is_guess)
+            kv->store.rot = STORE_ROT_IN_FILE;
+    if (kv->store.rot != NULL)
+        return KV_MEND_WAITS;
+    if (is_indexed) {
+        marks = allocator_new(&kv->allocator, chosen->count * sizeof(*marks));
+        find_marks(kv, number, chosen, marks);
+    }
+    install(kv, number, chosen, marks);
+    allocator_free(&kv->allocator, marks, chosen->count * sizeof(*marks));
+    return KV_MENDED;
+}
+
+/* The records get new positions, so the slab waits for all who keep one. */
+enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv)
+{
+    uint32_t number = mender->damage.slab;
+    struct chooser chooser = {.next = 0};
+    enum kv_mend_result result;
+    struct kv_damage now;
+
+    assert(kv->sub == 0);
+    if (!kv_damage_next(kv, number, &now) || now.slab != number || now.file != mender->damage.file)
+        return KV_MENDED;
+    if (kv->pins > 0 || kv->deletions != NULL ||
+        (kv->is_incomplete && kv->index_at >> 32 == number && (uint32_t)kv->index_at != 0))
+        return KV_MEND_WAITS;
+    (void)mender_read(mender, &chooser.offers);
+    if (chooser.offers.count > 1)
+        qsort(chooser.offers.all, chooser.offers.count, sizeof(struct choice), compare_offers);
+    choose_all(&chooser, kv->store.slabs[number].filed);
+    result = mend_with(kv, number, &chooser.chosen);
+    free(chooser.offers.all);
+    free(chooser.chosen.all);
+    return result;
+}
