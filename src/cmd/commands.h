@@ -43,6 +43,7 @@ enum command_group {
     X(CLUSTER, "member", member, "list, add, remove and replace the members of the cluster")     \
     X(CLUSTER, "move-leader", move_leader, "make another member the leader")                     \
     X(CLUSTER, "snapshot", snapshot, "save the store to a file, or restore a cluster from it")   \
+    X(CLUSTER, "backup", backup, "keep every change, to restore the store of any moment")        \
     X(CLUSTER, "recover", recover, "make a new cluster of one member, after a majority is lost") \
     X(CLUSTER, "migrate", migrate, "move a running etcd into this cluster, or back")             \
     X(CLUSTER, "make-mirror", make_mirror, "copy keys and their changes to another cluster")     \
