@@ -4,7 +4,8 @@
  *     groups_bench GROUPS OUTSTANDING SECONDS DIR
  *
  * Each group has OUTSTANDING commands of 64 bytes under way, at its leader. With 0, each gets one command, and then the
- * program measures the sleeping groups. With 0 GROUPS it runs an ordinary node instead.
+ * program measures the sleeping groups. With 0 GROUPS it runs an ordinary node instead. A second run in the same DIR
+ * measures a restart.
  */
 #include <netinet/in.h>
 #include <pthread.h>
@@ -22,7 +23,6 @@
 #include <decree/groups.h>
 
 #define PROCESSES 3
-#define AWAKE_MAX 100u
 #define OPENERS 8 /* threads, whose syncs overlap */
 #define GROUPS_MAX 20000u
 #define PATIENCE_S 120
@@ -122,16 +122,6 @@ struct openers {
     atomic_uint next;
 };
 
-/* Waits until only a few groups are awake. On a busy machine a thousand would spend all its time on heartbeats. */
-static void await_sleep(struct decree_groups *groups)
-{
-    struct decree_groups_metrics metrics = {.struct_size = sizeof(metrics)};
-
-    while (outstanding == 0 && decree_groups_measure(groups, &metrics) == 0 &&
-           metrics.awake > AWAKE_MAX)
-        pause_for(50000);
-}
-
 static void *open_some(void *context)
 {
     struct decree_node_options options = {.machine = empty_machine(NULL)};
@@ -141,7 +131,6 @@ static void *open_some(void *context)
     for (unsigned i; (i = openers->next++) < group_count;) {
         int error;
 
-        await_sleep(openers->groups);
         (void)snprintf(name, sizeof(name), "shard-%u", i);
         error = decree_group_open(&openers->shards[i].node, openers->groups, name, &options, NULL,
                                   &why);
@@ -175,14 +164,13 @@ static struct decree_groups *open_all(struct shard *shards, const char *name, co
 }
 
 /* Each leader begins the load of its group. Returns true when all groups have one. */
-static bool begin_loads(struct decree_groups *groups, struct shard *shards, unsigned count)
+static bool begin_loads(struct shard *shards, unsigned count)
 {
     bool all = true;
 
     for (unsigned i = 0; i < count; i++) {
         struct decree_status status;
 
-        await_sleep(groups);
         decree_node_status(shards[i].node, &status);
         if (status.leading && !atomic_exchange(&board->is_loaded[i], true))
             for (unsigned j = 0; j == 0 || j < outstanding; j++)
@@ -207,8 +195,8 @@ static void run_process(int index, const char *cluster, const char *root)
     check(shards == NULL ? DECREE_NOMEM : 0, NULL);
     groups = open_all(shards, name, cluster, folder);
     meet(OPENING);
-    while (!begin_loads(groups, shards, count))
-        pause_for(10000);
+    while (!begin_loads(shards, count))
+        pause_for(50000);
     board->awake[index] = 1;
     meet(FIRST_COMMANDS);
     for (;;) {
@@ -253,17 +241,21 @@ static double cpu_seconds(pid_t child)
     return clock_getcpuclockid(child, &clock) == 0 ? clock_seconds(clock) : 0;
 }
 
-static double resident_megabytes(pid_t child)
+/* field: as in the process's status, with the colon. */
+static double megabytes_of(pid_t child, const char *field)
 {
-    char path[64], line[128] = "", *second;
+    char path[64], line[256];
+    double kilobytes = 0;
     FILE *file;
 
-    (void)snprintf(path, sizeof(path), "/proc/%d/statm", (int)child);
-    if ((file = fopen(path, "r")) == NULL || fgets(line, sizeof(line), file) == NULL)
+    (void)snprintf(path, sizeof(path), "/proc/%d/status", (int)child);
+    if ((file = fopen(path, "r")) == NULL)
         exit(1);
+    while (fgets(line, sizeof(line), file) != NULL)
+        if (strncmp(line, field, strlen(field)) == 0)
+            kilobytes = strtod(line + strlen(field), NULL);
     (void)fclose(file);
-    (void)strtoul(line, &second, 10);
-    return (double)strtoul(second, NULL, 10) * (double)sysconf(_SC_PAGESIZE) / 1e6;
+    return kilobytes * 1024 / 1e6;
 }
 
 static unsigned long all_done(void)
@@ -294,8 +286,8 @@ static bool await(enum phase phase)
 /* Memory and the share of a core are those of the process that takes most. */
 static bool measure(const pid_t children[PROCESSES], double seconds)
 {
-    double began = clock_seconds(CLOCK_MONOTONIC), opening, cpu[PROCESSES];
-    double cpu_sum = 0, cpu_max = 0, megabytes = 0;
+    double began = clock_seconds(CLOCK_MONOTONIC), opening, settling, cpu[PROCESSES];
+    double cpu_sum = 0, cpu_max = 0, megabytes = 0, peak = 0;
     unsigned long count;
 
     if (!await(OPENING))
@@ -303,6 +295,7 @@ static bool measure(const pid_t children[PROCESSES], double seconds)
     opening = clock_seconds(CLOCK_MONOTONIC) - began;
     if (!await(FIRST_COMMANDS) || !await(RUNNING))
         return false;
+    settling = clock_seconds(CLOCK_MONOTONIC) - began;
     usleep(1500000);
     began = clock_seconds(CLOCK_MONOTONIC);
     count = all_done();
@@ -312,15 +305,19 @@ static bool measure(const pid_t children[PROCESSES], double seconds)
     seconds = clock_seconds(CLOCK_MONOTONIC) - began;
     count = all_done() - count;
     for (int i = 0; i < PROCESSES; i++) {
-        double used = cpu_seconds(children[i]) - cpu[i], resident = resident_megabytes(children[i]);
+        double used = cpu_seconds(children[i]) - cpu[i];
+        double resident = megabytes_of(children[i], "VmRSS:"),
+               most = megabytes_of(children[i], "VmHWM:");
 
         cpu_sum += used;
         cpu_max = used > cpu_max ? used : cpu_max;
         megabytes = resident > megabytes ? resident : megabytes;
+        peak = most > peak ? most : peak;
     }
-    printf("per_second %.0f cpu_us %.2f core_percent %.2f megabytes %.1f opening_s %.2f\n",
+    printf("per_second %.0f cpu_us %.2f core_percent %.2f megabytes %.1f peak_megabytes %.1f "
+           "opening_s %.2f settling_s %.2f\n",
            (double)count / seconds, count == 0 ? 0 : cpu_sum * 1e6 / (double)count,
-           cpu_max * 100 / seconds, megabytes, opening);
+           cpu_max * 100 / seconds, megabytes, peak, opening, settling);
     return waitpid(-1, NULL, WNOHANG) == 0;
 }
 
@@ -335,7 +332,7 @@ int main(int argc, char **argv)
         outstanding = (unsigned)strtoul(argv[2], NULL, 10);
     }
     if (group_count > GROUPS_MAX || group_count + outstanding == 0) {
-        fprintf(stderr, "usage: %s GROUPS OUTSTANDING SECONDS DIR; DIR must be empty\n", argv[0]);
+        fprintf(stderr, "usage: %s GROUPS OUTSTANDING SECONDS DIR\n", argv[0]);
         return 64;
     }
     board = mmap(NULL, sizeof(*board), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);

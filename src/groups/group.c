@@ -11,6 +11,7 @@
 #define MAIL_KEPT_BYTES (64u << 10)
 #define RISE_AGAIN_NS UINT64_C(10000000) /* without memory */
 #define FRAME_TYPE_AT 3u
+#define PLACE_ELECTIONS 3u /* then a group that is still awake gives up its place in the line */
 
 static const struct shared_links_limits *group_limits(const struct group *group)
 {
@@ -121,19 +122,75 @@ static struct reader group_mail(const struct group *group)
     return mail;
 }
 
-static void group_wake(struct group *group, uint64_t now_ns, bool after_silence)
+/* News of a neighbour that is back are outdated. */
+static bool route_has_gone(const struct route *route, unsigned news)
 {
-    if (!group->sleep.is_asleep)
-        return;
-    sleep_end(&group->sleep, group->engine, group_limits(group), now_ns, after_silence);
-    group_tell_all(group, SECTION_WAKE, (struct iovec){NULL, 0});
+    return (route->taken_news & news & (route->is_up ? 0u : ROUTE_SILENT | ROUTE_REFUSED)) != 0 ||
+           ((route->taken_news & news & ROUTE_ABSENT) != 0 && route->is_absent);
 }
 
-static void group_report_gone(struct group *group, decree_node_id member)
+static void group_take_news(struct group *group)
 {
     const struct transport_sink *sink = engine_transport_sink(group->engine);
 
-    sink->unreachable(sink->context, member);
+    if (!group->has_news)
+        return;
+    group->has_news = false;
+    group->sleep.check_ns = 0;
+    for (struct route *route = group->tenant.routes; route != NULL; route = route->next) {
+        if (route_has_gone(route, ROUTE_REFUSED | ROUTE_ABSENT))
+            sink->unreachable(sink->context, route->member);
+        route->taken_news = 0;
+    }
+}
+
+/* The group is awake afterwards, and has its news. */
+static void group_wake(struct group *group, uint64_t now_ns)
+{
+    bool after_silence = false;
+
+    if (group->sleep.is_asleep) {
+        for (const struct route *route = group->tenant.routes; route != NULL; route = route->next)
+            after_silence = after_silence || route_has_gone(route, ROUTE_SILENT);
+        sleep_end(&group->sleep, group->engine, group_limits(group), now_ns, after_silence);
+        group_tell_all(group, SECTION_WAKE, (struct iovec){NULL, 0});
+        sharing_lock(group->sharing);
+        waking_line_step_out(&group->ticket);
+        if (group->ticket.has_place)
+            group->place_ends_ns = engine_own_ns(group->engine) +
+                                   PLACE_ELECTIONS * group_limits(group)->election_ns;
+        sharing_unlock(group->sharing);
+    }
+    group_take_news(group);
+}
+
+/* A group that has lost its leader goes first. */
+static bool group_ask_for_place(struct group *group)
+{
+    struct decree_status status;
+    const struct route *leader;
+    bool has_place;
+
+    engine_status(group->engine, &status);
+    leader = tenant_route(&group->tenant, status.leader);
+    sharing_lock(group->sharing);
+    has_place = waking_line_ask(&group->sharing->line, &group->ticket,
+                                leader != NULL && (!leader->is_up || leader->is_absent));
+    sharing_unlock(group->sharing);
+    return has_place;
+}
+
+static void group_leave_line(struct group *group)
+{
+    struct waking_ticket *next;
+
+    sharing_lock(group->sharing);
+    next = waking_line_leave(&group->sharing->line, &group->ticket);
+    if (next != NULL)
+        group->sharing->executor->wake_group(group->sharing,
+                                             list_owner(next, struct group, ticket));
+    sharing_unlock(group->sharing);
+    group->place_ends_ns = 0;
 }
 
 static void group_take_message(struct group *group, const struct section *section)
@@ -163,7 +220,7 @@ static void group_meet_life(struct group *group, uint64_t life, uint64_t now_ns)
         group->tenant.life = life;
         sharing_unlock(group->sharing);
         group->sleep.has_announced = false;
-        group_wake(group, now_ns, false);
+        group_wake(group, now_ns);
     } else if (!group->knows_other_life) {
         group->knows_other_life = true;
         log_warn(group->logger, "group_life_differs",
@@ -185,8 +242,8 @@ static void group_take_absent(struct group *group, struct route *route,
         return;
     if (!route->is_absent) {
         route->is_absent = true;
-        group_wake(group, now_ns, false);
-        group_report_gone(group, section->from);
+        route->taken_news |= ROUTE_ABSENT;
+        group->has_news = true;
     }
     reader_init(&body, section->body, section->size);
     life = read_varint(&body);
@@ -241,7 +298,7 @@ static void group_take_section(struct group *group, decree_node_id sender,
         return;
     if (route != NULL)
         route->is_absent = false;
-    group_wake(group, now_ns, false);
+    group_wake(group, now_ns);
     if (section->kind == SECTION_SLEEP)
         group_take_sleep(group, section);
     else if (section->kind != SECTION_PULSE)
@@ -250,34 +307,19 @@ static void group_take_section(struct group *group, decree_node_id sender,
         group_take_message(group, section);
 }
 
-static void group_take_news(struct group *group, uint64_t now_ns)
-{
-    unsigned news = 0;
-
-    for (const struct route *route = group->tenant.routes; route != NULL; route = route->next)
-        news |= route->taken_news;
-    group_wake(group, now_ns, (news & ROUTE_SILENT) != 0);
-    group->sleep.check_ns = 0;
-    for (struct route *route = group->tenant.routes; route != NULL; route = route->next) {
-        if ((route->taken_news & ROUTE_REFUSED) != 0)
-            group_report_gone(group, route->member);
-        route->taken_news = 0;
-    }
-}
-
 /* ---- turns ---- */
 
 bool group_begin_turn(struct group *group, uint64_t now_ns)
 {
     struct section section;
     decree_node_id sender;
-    bool has_news, is_stirred, has_namesake;
+    bool is_stirred, has_namesake;
     decree_lsn durable;
 
     if (!engine_rise(group->engine))
         return false;
     sharing_lock(group->sharing);
-    has_news = tenant_take(&group->tenant, &group->mail);
+    group->has_news = tenant_take(&group->tenant, &group->mail) || group->has_news;
     is_stirred = group->is_stirred;
     group->is_stirred = false;
     has_namesake = group->tenant.has_namesake;
@@ -289,15 +331,16 @@ bool group_begin_turn(struct group *group, uint64_t now_ns)
                  "with another token or other quorums; the two ignore each other\"");
     group->knows_namesake = has_namesake;
     if (!group->sleep.is_asleep)
-        engine_set_now(group->engine, now_ns);
-    if (has_news)
-        group_take_news(group, now_ns);
+        sleep_set_clock(group->engine, group_limits(group), now_ns);
     group_journal_poll(group->journal, durable);
-    if (group->sleep.is_asleep && (is_stirred || engine_due_at(group->engine) == 0))
-        group_wake(group, now_ns, false);
+    if (!group->sleep.is_asleep || is_stirred ||
+        (group->sleep.since_ns != 0 && engine_due_at(group->engine) == 0))
+        group_wake(group, now_ns);
     for (struct reader mail = group_mail(group); mail_next(&mail, &sender, &section);)
         group_take_section(group, sender, &section, now_ns);
     byte_buffer_reset(&group->mail, MAIL_KEPT_BYTES);
+    if (group->has_news && (!group->sleep.is_asleep || group_ask_for_place(group)))
+        group_wake(group, now_ns);
     return !group->sleep.is_asleep;
 }
 
@@ -317,7 +360,8 @@ static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
     engine_rest(group->engine);
     group_free_buffers(group);
     sharing_lock(group->sharing);
-    has_work = group->is_stirred || group->tenant.has_news || group->tenant.inbox.size > 0;
+    has_work = group->is_stirred || group->tenant.has_news || group->tenant.inbox.size > 0 ||
+               group->ticket.has_place;
     if (!has_work)
         byte_buffer_release(&group->tenant.inbox);
     sharing_unlock(group->sharing);
@@ -353,6 +397,9 @@ uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy)
     group->sleep.has_announced = true;
     if (step == SLEEP_LEAD)
         group_tell_sleep(group, &notice);
+    if (group->place_ends_ns != 0 && (step == SLEEP_LEAD || step == SLEEP_BEGIN ||
+                                      engine_own_ns(group->engine) >= group->place_ends_ns))
+        group_leave_line(group);
     if (step != SLEEP_LEAD && step != SLEEP_BEGIN)
         return engine_due_at(group->engine);
     sleep_begin(&group->sleep, group->engine, now_ns);
@@ -371,6 +418,7 @@ static int group_enter_as(struct group *group, decree_node_id self, uint64_t wir
     sharing_lock(group->sharing);
     group->tenant = (struct tenant){
         .key = group->tenant.key, .wire_id = wire_id, .life = life, .self = self};
+    waking_ticket_init(&group->ticket);
     error = shared_links_enter(&group->sharing->links, &group->tenant);
     group->has_entered = error == 0;
     sharing_unlock(group->sharing);
@@ -382,7 +430,8 @@ int group_enter(struct group *group, struct engine *engine, struct group_journal
 {
     group->engine = engine;
     group->journal = journal;
-    group->sleep = (struct group_sleep){.is_asleep = false};
+    group->sleep = (struct group_sleep){.is_asleep = true};
+    group->has_news = true;
     return group_enter_as(group, self, engine_roster(engine)->wire_id, life);
 }
 
@@ -424,6 +473,7 @@ void group_leave(struct group *group)
 {
     if (!group->has_entered)
         return;
+    group_leave_line(group);
     sharing_lock(group->sharing);
     shared_links_leave(&group->sharing->links, &group->tenant);
     group->has_entered = false;

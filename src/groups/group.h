@@ -32,10 +32,13 @@ struct group {
     struct decoder decoder;
     struct byte_buffer mail;
     struct group_sleep sleep;
+    bool has_news;          /* it is new, or its routes have news; that waits until it wakes */
+    uint64_t place_ends_ns; /* by the clock of the engine; 0: it knows of no place in the line */
     bool knows_other_life, knows_namesake; /* the log has them */
 
     /* Under the lock. */
     struct tenant tenant;
+    struct waking_ticket ticket;
     bool has_entered;
     bool is_stirred; /* the owner has work for the engine */
 };

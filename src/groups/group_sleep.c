@@ -93,7 +93,18 @@ void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_
 bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
                        uint64_t now_ns)
 {
-    return sleep->is_asleep && now_ns - sleep->since_ns < limits->election_ns / 3;
+    return sleep->is_asleep && sleep->since_ns != 0 &&
+           now_ns - sleep->since_ns < limits->election_ns / 3;
+}
+
+/* (7) */
+void sleep_set_clock(struct engine *engine, const struct shared_links_limits *limits,
+                     uint64_t now_ns)
+{
+    uint64_t passed_ns = engine_behind_ns(engine, now_ns);
+
+    engine_pause(engine, passed_ns - min_u64(passed_ns, 3 * limits->heartbeat_ns / 2));
+    engine_set_now(engine, now_ns);
 }
 
 /* (5) */
@@ -102,7 +113,7 @@ void sleep_end(struct group_sleep *sleep, struct engine *engine,
 {
     uint64_t margin_ns = min_u64(MARGIN_HEARTBEATS * limits->heartbeat_ns, limits->election_ns);
     uint64_t silence_ns = min_u64(limits->election_ns / 2, limits->election_ns - margin_ns);
-    uint64_t slept_ns = now_ns - sleep->since_ns;
+    uint64_t slept_ns = engine_behind_ns(engine, now_ns);
 
     engine_pause(engine, slept_ns - (after_silence ? min_u64(silence_ns, slept_ns) : 0));
     engine_set_now(engine, now_ns);

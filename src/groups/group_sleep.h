@@ -11,6 +11,9 @@
  *  4. Any request, message or news of a neighbour (shared_links.h) wakes a member, and it sends WAKE to all. Only pulses that
  *     were under way when it fell asleep are dropped. So if a notice is lost, the heartbeats of those that are awake mend that.
  *  5. If a neighbour has fallen silent, the clock makes up for that silence. So a dead leader is replaced in the usual time.
+ *  6. A member begins asleep. Its start and news wake it only when it has a place in the line (waking_line.h).
+ *  7. If a turn is late, the clock counts little more than a heartbeat for it. So an overloaded process does not take its own
+ *     delay for the silence of others.
  */
 #ifndef DECREE_GROUPS_GROUP_SLEEP_H
 #define DECREE_GROUPS_GROUP_SLEEP_H
@@ -23,10 +26,10 @@ struct sleep_notice {
     decree_slot applied;
 };
 
-struct group_sleep { /* all zero: awake */
+struct group_sleep {
     bool is_asleep;
     bool has_announced; /* its start */
-    uint64_t since_ns;  /* asleep */
+    uint64_t since_ns;  /* asleep; 0: it has not run yet */
     uint64_t check_ns;  /* it stays awake until then; 0: not set yet */
     uint64_t activity;
     bool is_told; /* SLEEP has come in this turn, with this notice */
@@ -52,6 +55,10 @@ void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_
 /* Returns true if a pulse that comes now is dropped. */
 bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
                        uint64_t now_ns);
+
+/* At the beginning of a turn of a group that is awake. */
+void sleep_set_clock(struct engine *engine, const struct shared_links_limits *limits,
+                     uint64_t now_ns);
 
 /* Sets the clock of the engine, which has risen. */
 void sleep_end(struct group_sleep *sleep, struct engine *engine,

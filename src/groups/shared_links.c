@@ -241,15 +241,18 @@ static void neighbour_hear(const struct shared_links *links, struct neighbour *n
         neighbour_tell(links, neighbour, ROUTE_STIRRED);
 }
 
+/* While this process was held up, it could not hear. */
 void shared_links_tick(struct shared_links *links, uint64_t now_ns)
 {
     const struct shared_links_limits *limits = &links->limits;
     uint64_t silence_ns = max_u64(limits->election_ns / 2, 2 * limits->heartbeat_ns);
+    uint64_t late_ns = now_ns - min_u64(links->tick_ns, now_ns);
 
     links->tick_ns = now_ns + limits->heartbeat_ns;
     for (uint32_t i = links->neighbour_count; i-- > 0;) {
         struct neighbour *neighbour = links->neighbours[i];
 
+        neighbour->heard_ns = min_u64(neighbour->heard_ns + late_ns, now_ns);
         if (neighbour->is_up && now_ns - neighbour->heard_ns >= silence_ns) {
             neighbour->is_up = false;
             neighbour_tell(links, neighbour, ROUTE_SILENT);

@@ -33,7 +33,12 @@ struct shared_links_limits {
     size_t inbox_bytes;  /* of one group */
 };
 
-enum route_news { ROUTE_STIRRED = 1 << 0, ROUTE_SILENT = 1 << 1, ROUTE_REFUSED = 1 << 2 };
+enum route_news {
+    ROUTE_STIRRED = 1 << 0,
+    ROUTE_SILENT = 1 << 1,
+    ROUTE_REFUSED = 1 << 2,
+    ROUTE_ABSENT = 1 << 3 /* the group sets this one */
+};
 
 struct bundle_queue {
     struct bundle *first, *last;

@@ -11,6 +11,7 @@ void sharing_init(struct sharing *sharing, const char *name, uint64_t run, decre
 
     shared_log_init(&sharing->log, &sharing->limits.log, &hooks, lsn);
     shared_links_init(&sharing->links, &sharing->limits.links, group_on_mail, name, run);
+    waking_line_init(&sharing->line, sharing->limits.waking_places);
 }
 
 void sharing_release(struct sharing *sharing)

@@ -16,6 +16,7 @@
 #include "shared_links.h"
 #include "shared_log.h"
 #include "transport.h"
+#include "waking_line.h"
 
 struct group;
 struct group_journal;
@@ -39,6 +40,7 @@ struct sharing_limits {
     struct schedule_limits
         own;                /* of the groups' own journals; checkpoint_bytes is the least default */
     uint64_t segment_bytes; /* their segments grow to this size */
+    uint32_t waking_places; /* see waking_line.h */
 };
 
 struct sharing {
@@ -49,6 +51,7 @@ struct sharing {
     /* Under the lock. */
     struct shared_log log;
     struct shared_links links;
+    struct waking_line line;
     struct store_error failure; /* of any journal; it ends all groups. code 0: none; written once */
     bool is_stuck;              /* the shared journal cannot write */
     bool is_closing;            /* a group's journal does not wait for a full disk any more */

@@ -30,7 +30,8 @@ static const struct sharing_limits limits = {.log = {.entry_bytes = 2000,
                                                      .tail_bytes = 4096,
                                                      .fill_bytes = 4096,
                                                      .fetch_slots = 16},
-                                             .segment_bytes = 32768};
+                                             .segment_bytes = 32768,
+                                             .waking_places = 2};
 static const struct disk_journal_options small_files = {.segment_bytes = 16384,
                                                         .value_bytes_max = 1};
 

@@ -283,7 +283,7 @@ static void expect_sleep_and_new_leaders(void)
         EXPECT(++dead < PROCESSES);
     network.is_silent[dead] = true;
     process_end(&world.processes[dead], true);
-    run_for(5 * ELECTION_NS / 2);
+    run_for(4 * ELECTION_NS); /* half of the groups wait for a place */
     for (unsigned i = 0; i < GROUPS; i++)
         EXPECT(member_leads(member_at(i)) + member_leads(member_at(GROUPS + i)) +
                    member_leads(member_at(2 * GROUPS + i)) ==

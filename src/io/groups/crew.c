@@ -11,6 +11,7 @@
 
 #define MS_NS UINT64_C(1000000)
 #define FLUSH_NS (MS_NS / 2) /* in a long row of turns */
+#define ROW_NS (4 * MS_NS)   /* then it is interrupted for a poll */
 #define WATCH_NS (5 * MS_NS)
 #define TAKE_OVER_NS (10 * MS_NS)
 #define QUIET_WATCHES 20u /* then the watcher sleeps until the next turn */
@@ -206,13 +207,13 @@ static uint64_t crew_flush(struct crew *crew, uint64_t now_ns)
 /* Runs the turns that are ready now; those that they wake come after the next poll. Returns false if the watcher has taken over. */
 static bool crew_run_ready(struct crew *crew)
 {
-    uint64_t now_ns = uv_hrtime(), flushed_ns = now_ns;
+    uint64_t now_ns = uv_hrtime(), flushed_ns = now_ns, until_ns = now_ns + ROW_NS;
     uint32_t count = 0;
 
     (void)crew_fire(crew, &crew->turns, now_ns);
     for (struct list_link *at = crew->turns.ready.next; at != &crew->turns.ready; at = at->next)
         count++;
-    for (; count > 0 && !list_alone(&crew->turns.ready); count--) {
+    for (; count > 0 && !list_alone(&crew->turns.ready) && now_ns < until_ns; count--) {
         crew->lead_turn_ns = now_ns;
         crew->lead_turns++;
         if (crew->watcher_sleeps)

@@ -393,7 +393,8 @@ static struct sharing_limits host_limits(const struct groups_host_options *optio
                                            .tail_bytes = 4 * MIB,
                                            .fill_bytes = 32 * KIB,
                                            .fetch_slots = 4096},
-                                   .segment_bytes = 2 * MIB};
+                                   .segment_bytes = 2 * MIB,
+                                   .waking_places = 96};
 }
 
 static void host_release(struct groups_host *host)

@@ -80,6 +80,16 @@ void engine_pause(struct engine *engine, uint64_t duration_ns)
     engine->paused_ns += duration_ns;
 }
 
+uint64_t engine_own_ns(const struct engine *engine)
+{
+    return engine->view.now_ns;
+}
+
+uint64_t engine_behind_ns(const struct engine *engine, uint64_t now_ns)
+{
+    return now_ns - engine->paused_ns - engine->view.now_ns;
+}
+
 uint64_t engine_due_at(const struct engine *engine)
 {
     uint64_t wake_ns = engine_wake_at(engine);

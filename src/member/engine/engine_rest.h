@@ -24,6 +24,10 @@ bool engine_is_untouched(const struct engine *engine);
 /* The engine's clock stands still for so long: it leaves that much out of all later times and deadlines. */
 void engine_pause(struct engine *engine, uint64_t duration_ns);
 
+/* The engine's clock, which does not count pauses; and how far engine_set_now() would move it. */
+uint64_t engine_own_ns(const struct engine *engine);
+uint64_t engine_behind_ns(const struct engine *engine, uint64_t now_ns);
+
 /* engine_wake_at() by the owner's clock; 0: at once. */
 uint64_t engine_due_at(const struct engine *engine);
 

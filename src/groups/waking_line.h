@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: MIT */
+/* waking_line.h -- lets only some groups at a time wake for work that no request waits for. It is pure.
+ *
+ * A start, or the failure of another process, concerns all groups at once. If thousands woke, their heartbeats would be late,
+ * which causes elections and so more work. So such a group stays asleep until it gets one of a few places.
+ *
+ * Requests and messages never wait for a place. So processes need not agree on an order, and no two wait for each other.
+ */
+#ifndef DECREE_GROUPS_WAKING_LINE_H
+#define DECREE_GROUPS_WAKING_LINE_H
+
+#include <stdint.h>
+
+#include "linked_list.h"
+
+struct waking_ticket {
+    struct list_link link;
+    bool has_place;
+};
+
+struct waking_line {
+    struct list_link urgent, others;
+    uint32_t free_places;
+};
+
+void waking_line_init(struct waking_line *line, uint32_t places);
+void waking_ticket_init(struct waking_ticket *ticket);
+
+/* Returns true if the ticket has a place. Otherwise it waits. */
+bool waking_line_ask(struct waking_line *line, struct waking_ticket *ticket, bool is_urgent);
+
+/* The ticket waits no longer, but keeps a place that it has. */
+void waking_line_step_out(struct waking_ticket *ticket);
+
+/* It also gives up its place. Returns the ticket that has that place now, or NULL. */
+struct waking_ticket *waking_line_leave(struct waking_line *line, struct waking_ticket *ticket);
+
+#endif
