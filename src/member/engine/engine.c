@@ -593,8 +593,3 @@ void engine_hand_over(struct engine *engine, decree_node_id to)
 
     log_core_step_surely(&engine->log, &event);
 }
-
-uint64_t engine_registers_kept_bytes(const struct engine *engine)
-{
-    return engine->registers.core == NULL ? 0 : registers_kept_bytes(engine->registers.core);
-}

@@ -4,8 +4,14 @@
 #include "engine_inside.h"
 
 #include "numbers.h"
+#include "register_members.h"
 
 /* ---- checkpoints ---- */
+
+uint64_t engine_registers_kept_bytes(const struct engine *engine)
+{
+    return engine->registers.core == NULL ? 0 : registers_kept_bytes(engine->registers.core);
+}
 
 /* A member that is down counts as it was last seen. */
 static bool engine_saves_locally(struct engine *engine)
