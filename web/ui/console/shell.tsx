@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MIT
-// The frame around the pages: header, tabs and the cluster's health, or nothing but the login.
+// The frame around the pages: header, tabs and the cluster's health, or the login with what anybody may know.
 
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { Header } from "../shared/header";
 import { api } from "./api";
-import { HealthBanner } from "./cluster/health-banner";
+import { HealthBanner, LoneLoginNote, PublicBanner } from "./cluster/health-banner";
+import { Findings } from "./insight/findings";
 import { LoginForm } from "./login";
 import { pages } from "./pages";
 import { page } from "./route";
@@ -42,7 +43,9 @@ export function Shell() {
         </nav>
       )}
       <main class="console-main" ref={main} tabIndex={-1}>
-        {needsLogin.value ? <LoginForm /> : <HealthBanner />}
+        {needsLogin.value ? <PublicBanner /> : <HealthBanner />}
+        {needsLogin.value ? <LoginForm /> : <LoneLoginNote />}
+        {needsLogin.value && <Findings />}
         {isRequired.value !== undefined && !needsLogin.value && current && <current.View />}
       </main>
     </>

@@ -4,9 +4,10 @@
 // A member's client URL may lead the browser elsewhere: behind a tunnel, 127.0.0.1 is another machine. So an endpoint
 // gets a token, a password or a write only after its /metrics have named the cluster that served the page.
 
-import { Endpoint } from "./endpoint";
+import { Endpoint, webOrigins } from "./endpoint";
 import { ApiError, asApiError, refusal } from "./errors";
 import { fetchJson, fetchStream, fetchText, type Request, TimeoutError } from "./http";
+import type { Diagnosis } from "./insight";
 import { Metrics } from "./metrics";
 import { Session } from "./session";
 
@@ -15,6 +16,8 @@ const CALL_TIMEOUT_MS = 10_000;
 const PROOF_LIFE_MS = 2000;
 const ENDPOINTS_MAX = 64;
 const ATTEMPTS_MAX = 4;
+/** Every token of a member opens these. */
+const STATUS_PATHS = /\/v3\/(members|maintenance)\/status$/;
 
 export interface CallOptions {
   signal?: AbortSignal;
@@ -87,6 +90,7 @@ export class Client {
           yield result;
         }
       } catch (error) {
+        if (!signal.aborted && this.isBeyondLogin(request, asApiError(error))) throw new ApiError("alone");
         this.noteFailure(endpoint, request, asApiError(error));
         if (!signal.aborted && asApiError(error).kind !== "login") throw error;
       }
@@ -95,9 +99,70 @@ export class Client {
     if (!signal.aborted) throw new ApiError(this.session.needsLogin.value ? "login" : "unavailable");
   }
 
+  /** Asks each member in reach once. Returns the answers by member id, and throws only if there is none. */
+  async survey<Answer>(path: string, body: object, options: CallOptions = {}): Promise<Map<string, Answer>> {
+    const members = [...this.reached()].filter(([, endpoint]) => !this.hasRefusedToken(endpoint));
+    const results = await Promise.allSettled(
+      members.map(async ([id, endpoint]) => {
+        const limits = { timeoutMs: 2 * PROBE_TIMEOUT_MS, ...options };
+        return [id, await this.ask<Answer>(endpoint, path, body, limits)] as const;
+      }),
+    );
+    const answers = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+    if (answers.length > 0) return new Map(answers);
+    throw asApiError(results.find((result) => result.status === "rejected")?.reason);
+  }
+
+  /** Members answer, but none knows a leader. They then serve only what they have by themselves. */
+  get isLeaderless(): boolean {
+    const members = [...this.reached().values()];
+    return members.length > 0 && !members.some(({ metrics }) => metrics?.get("etcd_server_has_leader"));
+  }
+
   async logIn(user: string, password: string): Promise<void> {
-    const { token } = await this.write<{ token: string }>("/v3/auth/authenticate", { name: user, password });
+    const request = { name: user, password };
+    if (this.isLeaderless) return this.logInAlone(user, request);
+    const { token } = await this.write<{ token: string }>("/v3/auth/authenticate", request);
     this.session.begin({ user, token });
+  }
+
+  /** Only a user learns the addresses of the other members, so these get the password in a second round. */
+  private async logInAlone(user: string, request: object): Promise<void> {
+    const tokens: Record<string, string> = {};
+    const call = <Answer>({ url }: Endpoint, path: string, body: object, token?: string) =>
+      fetchJson<Answer>({ url: `${url}/v3/insight/${path}`, body, token, timeoutMs: CALL_TIMEOUT_MS });
+    const logInAt = async (endpoint: Endpoint) => {
+      const id = (await this.probe(endpoint))?.memberId;
+      if (!id) throw new ApiError("unavailable");
+      tokens[id] ??= (await call<{ token: string }>(endpoint, "login", request)).token;
+      return tokens[id];
+    };
+    const [first = this.home] = this.reached().values();
+    const token = await logInAt(first);
+    const { members = [] } = await call<Diagnosis>(first, "diagnose", {}, token);
+    this.setUrls(members.flatMap(({ client_urls }) => webOrigins(client_urls)));
+    await Promise.allSettled(this.endpoints.map(logInAt));
+    this.session.begin({ user, token, tokens });
+  }
+
+  /** One endpoint of each member that has passed its latest probe, by member id. */
+  private reached(): Map<string, Endpoint> {
+    const members = new Map<string, Endpoint>();
+    for (const endpoint of this.endpoints) {
+      const id = endpoint.reach === "ok" && endpoint.metrics?.memberId;
+      if (id && endpoint.provenAt >= (members.get(id)?.provenAt ?? 0)) members.set(id, endpoint);
+    }
+    return members;
+  }
+
+  private tokenFor({ metrics }: Endpoint): string | undefined {
+    const login = this.session.login.value;
+    return login?.tokens?.[metrics?.memberId ?? ""] ?? login?.token;
+  }
+
+  /** A member refuses the token of a login without a quorum for most calls, although the token is valid. */
+  private isBeyondLogin({ url }: Request, { kind }: ApiError): boolean {
+    return kind === "login" && this.session.login.value?.tokens !== undefined && !STATUS_PATHS.test(url);
   }
 
   /** Calls an endpoint that has just passed its probe. */
@@ -112,13 +177,14 @@ export class Client {
     try {
       return await fetchJson<Answer>(request);
     } catch (error) {
+      if (this.isBeyondLogin(request, asApiError(error))) throw new ApiError("alone");
       this.noteFailure(endpoint, request, asApiError(error));
       throw error;
     }
   }
 
   hasRefusedToken(endpoint: Endpoint): boolean {
-    return endpoint.refusedToken !== undefined && endpoint.refusedToken === this.session.login.value?.token;
+    return endpoint.refusedToken !== undefined && endpoint.refusedToken === this.tokenFor(endpoint);
   }
 
   private request(
@@ -132,7 +198,7 @@ export class Client {
     return {
       url: endpoint.url + path,
       body,
-      token: this.session.login.value?.token,
+      token: this.tokenFor(endpoint),
       timeoutMs,
       signals: [signal, abandoned],
     };
@@ -185,7 +251,7 @@ export class Client {
 
   private noteFailure(endpoint: Endpoint, { token }: Request, error: ApiError): void {
     if (error.kind === "unavailable") endpoint.provenAt = 0;
-    if (error.kind !== "login" || !token || token !== this.session.login.value?.token) return;
+    if (error.kind !== "login" || !token || token !== this.tokenFor(endpoint)) return;
     endpoint.refusedToken = token;
     if (error.reason.includes("auth store is old")) this.session.end("expired");
     else this.endRefusedSession();

@@ -10,6 +10,8 @@ export type Failure =
   | "unknown"
   /** The token is missing or invalid. */
   | "login"
+  /** A login without a quorum does not open this. */
+  | "alone"
   /** The user lacks a right. */
   | "denied"
   /** Any other definite refusal. */

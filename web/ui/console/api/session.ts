@@ -6,6 +6,8 @@ import { batch, computed, signal } from "@preact/signals";
 export interface Login {
   user: string;
   token: string;
+  /** After a login without a quorum, each member has a token of its own. They are by member id. */
+  tokens?: Readonly<Record<string, string>>;
 }
 
 export class Session {
@@ -22,8 +24,8 @@ export class Session {
   restore(cluster: string): void {
     this.key = `decree.login.${cluster}`;
     withTabStorage((storage) => {
-      const { user, token } = JSON.parse(storage.getItem(this.key) ?? "{}");
-      if (typeof user === "string" && typeof token === "string") this.login.value = { user, token };
+      const { user, token, tokens } = JSON.parse(storage.getItem(this.key) ?? "{}");
+      if (typeof user === "string" && typeof token === "string") this.login.value = { user, token, tokens };
     });
   }
 

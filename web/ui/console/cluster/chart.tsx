@@ -1,39 +1,44 @@
 // SPDX-License-Identifier: MIT
 // A small chart over time. A time without a measurement is a gap in the line.
 
-import { clock } from "../format";
-import type { Point } from "../model/history";
+import { bytes, clock } from "../format";
 import { say } from "../say";
 import "./chart.css";
 
 const GAP_MS = 3500;
 
-export interface Line {
+export interface Line<Point> {
   label: string;
   isDashed?: boolean;
+  /** Counts from 0. */
+  colour?: number;
+  /** In place of the chart's. */
+  points?: readonly Point[];
   value(point: Point): number | undefined;
   /** The text of a value, if the chart's format is not enough. */
   text?(point: Point): string;
 }
 
-interface ChartProps {
+interface ChartProps<Point> {
   title: string;
   points: readonly Point[];
-  lines: readonly Line[];
+  lines: readonly Line<Point>[];
   from: number;
   to: number;
   /** The scale goes at least up to this value. */
   topMin: number;
+  /** Points that are further apart are not joined. */
+  gapMs?: number;
   format(value?: number): string;
 }
 
-export function Chart(props: ChartProps) {
-  const { title, points, lines, from, to, topMin, format } = props;
-  const values = lines.flatMap((line) => points.flatMap((point) => line.value(point) ?? []));
+export function Chart<Point extends { at: number }>(props: ChartProps<Point>) {
+  const { title, points, lines, from, to, topMin, format, gapMs = GAP_MS } = props;
+  const values = lines.flatMap((line) => (line.points ?? points).flatMap((point) => line.value(point) ?? []));
   const peak = Math.max(0, ...values);
-  const top = roundUp(Math.max(topMin, peak));
-  const latest = (line: Line) => {
-    const point = points.findLast((point) => point.at > to - GAP_MS && line.value(point) !== undefined);
+  const top = roundUp(Math.max(topMin, peak), format === bytes);
+  const latest = (line: Line<Point>) => {
+    const point = (line.points ?? points).findLast((point) => point.at > to - gapMs && line.value(point) !== undefined);
     return point ? (line.text?.(point) ?? format(line.value(point))) : format();
   };
   return (
@@ -42,7 +47,9 @@ export function Chart(props: ChartProps) {
       <dl>
         {lines.map((line) => (
           <div key={line.label}>
-            <dt class={line.isDashed ? "dashed" : undefined}>{line.label}</dt>
+            <dt class={line.isDashed ? "dashed" : undefined} style={colourOf(line)}>
+              {line.label}
+            </dt>
             <dd>{latest(line)}</dd>
           </div>
         ))}
@@ -62,6 +69,7 @@ export function Chart(props: ChartProps) {
               <path
                 key={line.label}
                 class={line.isDashed ? "chart-line dashed" : "chart-line"}
+                style={colourOf(line)}
                 d={pathOf(line, props, top)}
               />
             ))}
@@ -76,20 +84,26 @@ export function Chart(props: ChartProps) {
   );
 }
 
-function roundUp(value: number): number {
+const colourOf = ({ colour }: { colour?: number }) =>
+  colour === undefined ? undefined : { "--curve": `var(--value${colour % 8})` };
+
+function roundUp(value: number, isBinary: boolean): number {
+  if (isBinary) return 2 ** Math.ceil(Math.log2(value));
   const power = 10 ** Math.floor(Math.log10(value));
   return power * ([1, 2, 3, 4, 6, 8].find((factor) => factor * power >= value) ?? 10);
 }
 
 /** Each piece begins with a short stroke, so that a single measurement is visible. */
-function pathOf(line: Line, { points, from, to }: ChartProps, top: number): string {
+function pathOf<Point extends { at: number }>(line: Line<Point>, chart: ChartProps<Point>, top: number): string {
+  const { from, to, gapMs = GAP_MS } = chart;
+  const points = line.points ?? chart.points;
   return points
     .map((point, index) => {
       const value = line.value(point);
       if (value === undefined) return "";
       const previous = points[index - 1];
       const place = `${((100 * (point.at - from)) / (to - from)).toFixed(2)} ${(100 - (100 * value) / top).toFixed(1)}`;
-      const continues = previous && line.value(previous) !== undefined && point.at - previous.at < GAP_MS;
+      const continues = previous && line.value(previous) !== undefined && point.at - previous.at < gapMs;
       return continues ? `L${place}` : `M${place}m-.5 0h.5`;
     })
     .join("");

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: MIT
 // The first page: the cluster at a glance.
 
+import { api } from "../api";
 import { clock, count } from "../format";
+import { EventRows, useReports } from "../insight/events-page";
+import { Findings, useDiskProbe } from "../insight/findings";
 import { monitor } from "../live";
+import { mergeEvents } from "../model/chronicle";
 import type { ClusterView } from "../model/view";
 import { say } from "../say";
 import { ClusterRing } from "./cluster-ring";
@@ -10,11 +14,15 @@ import { Latencies, Throughput } from "./curves";
 import { MemberCard, MemberFigures } from "./member-card";
 import { Fact, LivePage, Panel, ToneSign } from "./parts";
 
+const RECENT_EVENTS = 30;
+
 export function ClusterPage() {
+  useDiskProbe();
   return (
     <LivePage title="tab.cluster">
       {(view) => (
         <>
+          <Findings />
           <div class="cluster-top">
             <ClusterRing view={view} />
             <Summary view={view} />
@@ -56,18 +64,36 @@ function Summary({ view }: { view: ClusterView }) {
 }
 
 function Events() {
+  // Only root may read what the members remember.
+  const isRoot =
+    !api.session.isRequired.value ||
+    api.session.login.value?.user === "root" ||
+    monitor.diagnoses.value.some(({ audience }) => audience === "root");
   return (
     <Panel title={say("events")}>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll the list. */}
-      <ol class="cluster-events" tabIndex={0} aria-label={say("events.order")}>
-        {monitor.events.value.map(({ number, at, tone, word, parts }) => (
-          <li key={number}>
-            <time class="muted">{clock(at)}</time>
-            <ToneSign tone={tone} />
-            <span>{say(word, parts)}</span>
-          </li>
-        ))}
+      <ol class="event-list cluster-events" tabIndex={0} aria-label={say("events.order")}>
+        {isRoot ? <RememberedEvents /> : <SeenEvents />}
       </ol>
     </Panel>
+  );
+}
+
+function RememberedEvents() {
+  const { data } = useReports(false);
+  return data ? <EventRows events={mergeEvents(data).slice(0, RECENT_EVENTS)} /> : <SeenEvents />;
+}
+
+function SeenEvents() {
+  return (
+    <>
+      {monitor.events.value.map(({ number, at, tone, word, parts }) => (
+        <li key={number}>
+          <time class="muted">{clock(at)}</time>
+          <ToneSign tone={tone} />
+          <span>{say(word, parts)}</span>
+        </li>
+      ))}
+    </>
   );
 }

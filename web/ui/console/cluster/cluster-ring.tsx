@@ -14,7 +14,7 @@ import {
   rowOf,
 } from "../model/view";
 import { say } from "../say";
-import { conditionText, roleText } from "./parts";
+import { conditionText, isStranded, roleText } from "./parts";
 
 const STATES: Partial<Record<Condition, RingNode["state"]>> = {
   ready: "up",
@@ -50,11 +50,11 @@ function nodeOf(member: Member, id: number, view: ClusterView): RingNode {
   return {
     id,
     name,
-    state: STATES[condition] ?? "sick",
+    state: isStranded(member) ? "sick" : (STATES[condition] ?? "sick"),
     role: member === view.leader ? "leader" : role,
     disk: DISKS[condition],
     lines: [
-      condition === "ready" ? texts.role : texts.condition,
+      condition === "ready" && !isStranded(member) ? texts.role : texts.condition,
       ...(CONDITIONS[condition].runs ? [say("ring.slot", { slot: count(slot) })] : []),
     ],
     description: say("ring.node", texts),

@@ -4,7 +4,7 @@
 import { useSignal } from "@preact/signals";
 import { count, duration, names } from "../format";
 import { monitor } from "../live";
-import { WHOLE_CLUSTER } from "../model/history";
+import { type Point, WHOLE_CLUSTER } from "../model/history";
 import { LATENCY_KINDS, type LatencyKind } from "../model/measures";
 import type { ClusterView } from "../model/view";
 import { say } from "../say";
@@ -24,7 +24,7 @@ function curveOf(id: string, view: ClusterView) {
 }
 
 export function Throughput({ view }: { view: ClusterView }) {
-  const lines: Line[] = [{ label: say("chart.decided"), value: ({ slots }) => slots }];
+  const lines: Line<Point>[] = [{ label: say("chart.decided"), value: ({ slots }) => slots }];
   return (
     <Chart title={say("chart.slots")} {...curveOf(WHOLE_CLUSTER, view)} lines={lines} topMin={10} format={count} />
   );
@@ -70,7 +70,7 @@ export function Latencies({ view }: { view: ClusterView }) {
   );
 }
 
-function linesOf(kind: LatencyKind): Line[] {
+function linesOf(kind: LatencyKind): Line<Point>[] {
   return [
     { label: say("chart.mean"), value: (point) => point[kind]?.mean },
     {

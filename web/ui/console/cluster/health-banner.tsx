@@ -1,25 +1,77 @@
 // SPDX-License-Identifier: MIT
-// The sentence of health above each page.
+// Above each page: how many more failures the cluster survives, and its health in a sentence.
 
+import { api } from "../api";
+import { pageOf } from "../insight/findings";
+import { say as sayInsight } from "../insight/say";
+import { PlainText } from "../keys/bytes-view";
 import { monitor } from "../live";
-import { healthOf } from "../model/health";
+import { bestOf, hasQuorum, isGrave } from "../model/findings";
+import { healthOf, marginOf } from "../model/health";
 import { page } from "../route";
 import { say } from "../say";
 import { ToneSign } from "./parts";
 
 export function HealthBanner() {
-  const view = monitor.view.value;
-  const health = monitor.outage.value ?? (view && healthOf(view));
+  const outage = monitor.outage.value;
+  const view = outage ? undefined : monitor.view.value;
+  const grave = monitor.findings.value.filter(isGrave);
+  const health = outage ?? (view && healthOf(view, grave.length > 0));
   if (!health) return null;
-  const hasAdvice = !monitor.outage.value && health.tone !== "good" && page.value !== "members";
-  const sick = health.tone === "warn" && view?.members.find(({ condition }) => condition !== "ready");
+  const margin = view && marginOf(view);
+  const tone = margin?.tone === "bad" ? "bad" : health.tone;
+  const isFull = ["health.NOSPACE", "health.quota"].includes(health.word);
+  const hasAdvice = view && tone !== "good" && health.word !== "health.findings" && page.value !== "members";
+  const sick = tone === "warn" && view?.members.find(({ condition }) => condition !== "ready");
+  const finding = health.word === "health.findings" && page.value !== "" ? grave[0] : undefined;
   return (
-    <div class={`card health tone-${health.tone}`}>
-      <ToneSign tone={health.tone} />
-      <p role="status" aria-label={say("health")}>
-        {say(health.word, health.parts)}
-      </p>
+    <div class={`card health tone-${tone}`}>
+      <ToneSign tone={tone} />
+      <div>
+        <p role="status" aria-label={say("health")}>
+          {margin && <strong>{say(margin.word, margin.parts)} </strong>}
+          {say(health.word, health.parts)}
+        </p>
+        {finding && (
+          <p>
+            <PlainText text={finding.text} />
+          </p>
+        )}
+      </div>
+      {finding && pageOf(finding) !== page.value && <a href="#/">{sayInsight("findings")}</a>}
+      {isFull && page.value !== "space" && <a href="#/space">{sayInsight("more.space")}</a>}
       {hasAdvice && <a href={sick ? `#/members?id=${sick.id}` : "#/members"}>{say("advice.title")}</a>}
     </div>
+  );
+}
+
+/** What a member tells anybody, for those who cannot log in. */
+export function PublicBanner() {
+  const best = bestOf(monitor.diagnoses.value);
+  if (!best) return null;
+  const tone = !hasQuorum(best) ? "bad" : monitor.findings.value.some(isGrave) ? "warn" : "plain";
+  return (
+    <div class={`card health tone-${tone}`}>
+      <ToneSign tone={tone} />
+      <div>
+        <p role="status" aria-label={say("health")}>
+          <strong>{best.quorum.text} </strong>
+          {say(hasQuorum(best) ? "login.public" : "login.alone")}
+        </p>
+      </div>
+    </div>
+  );
+}
+
+/** A login without a quorum opens little, and stays so when the quorum returns. */
+export function LoneLoginNote() {
+  if (!api.session.login.value?.tokens || !monitor.view.value?.leader) return null;
+  return (
+    <p class="card keys-bar">
+      {say("login.quorumBack")}
+      <button type="button" class="primary" onClick={() => api.session.end()}>
+        {say("login.again")}
+      </button>
+    </p>
   );
 }

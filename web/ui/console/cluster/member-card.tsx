@@ -2,9 +2,12 @@
 // One member: its condition with the reasons, and its figures.
 
 import type { ComponentChildren } from "preact";
+import { amount } from "../api/messages";
 import type { Metrics } from "../api/metrics";
-import { bytes, clock, count } from "../format";
+import { bytes, clock, count, duration, moment, span } from "../format";
+import { Bar } from "../insight/table";
 import { monitor } from "../live";
+import { ageAt, bestOf, diagnosisOf } from "../model/findings";
 import { reasonsOf } from "../model/health";
 import { type ClusterView, CONDITIONS, type Member } from "../model/view";
 import { say } from "../say";
@@ -19,7 +22,7 @@ export function MemberCard({
   view: ClusterView;
   children: ComponentChildren;
 }) {
-  const reasons = monitor.outage.value ? [] : reasonsOf(member, view);
+  const reasons = monitor.outage.value ? [] : [...reasonsOf(member, view), ...silenceOf(member)];
   return (
     <article class="card live-panel" id={`member-${member.id}`} aria-label={member.name} tabIndex={-1}>
       <div class="live-heading">
@@ -34,6 +37,27 @@ export function MemberCard({
   );
 }
 
+function silenceOf({ row }: Member): string[] {
+  const best = bestOf(monitor.diagnoses.value);
+  const seen = best?.members?.find(({ id }) => id === row.id);
+  const ageMs = best && seen && !seen.is_heard ? ageAt(best, seen.since_at_ms) : 0;
+  if (ageMs < 1000 || row.state === "unstarted") return [];
+  return [say("why.since", { time: moment(Date.now() - ageMs), span: span(ageMs / 1000) })];
+}
+
+function Vitals({ id }: Member) {
+  const own = diagnosisOf(monitor.diagnoses.value, id);
+  if (!own) return null;
+  return (
+    <>
+      <Fact label="fact.uptime">
+        {say("value.uptime", { span: span(ageAt(own, own.started_at_ms) / 1000), version: own.version ?? "" })}
+      </Fact>
+      <Fact label="fact.sync">{duration(own.syncs ? amount(own.sync_us) / 1e6 : undefined)}</Fact>
+    </>
+  );
+}
+
 export function MemberFigures({ member }: { member: Member }) {
   const { reach, reading, name, condition } = member;
   return (
@@ -44,6 +68,7 @@ export function MemberFigures({ member }: { member: Member }) {
       {reach === "ok" && member.hasRefusedToken && <p class="muted">{say("reach.token", { name })}</p>}
       {reading && (
         <dl class={reach === "ok" ? "live-facts" : "live-facts stale"}>
+          <Vitals {...member} />
           <Storage metrics={reading.metrics} />
         </dl>
       )}
@@ -66,11 +91,11 @@ function Storage({ metrics }: { metrics: Metrics }) {
     <>
       <Fact label="fact.store">
         {say(quota ? "value.of" : "value.noQuota", { part: bytes(used), whole: bytes(quota) })}
-        {quota ? <Gauge part={(used ?? 0) / quota} /> : null}
+        {quota ? <Bar part={(used ?? 0) / quota} /> : null}
       </Fact>
       <Fact label="fact.disk">
         {disk ? say("value.free", { part: bytes(free), whole: bytes(disk) }) : bytes()}
-        {disk ? <Gauge part={1 - free / disk} /> : null}
+        {disk ? <Bar part={1 - free / disk} /> : null}
       </Fact>
       <Fact label="fact.journal">{bytes(metrics.get("decree_journal_bytes"))}</Fact>
       <Fact label="fact.checkpoint">{checkpoint === 0 ? say("value.none") : bytes(checkpoint)}</Fact>
@@ -89,13 +114,5 @@ function Storage({ metrics }: { metrics: Metrics }) {
       </Fact>
       <Fact label="fact.memory">{bytes(metrics.get("process_resident_memory_bytes"))}</Fact>
     </>
-  );
-}
-
-function Gauge({ part }: { part: number }) {
-  return (
-    <svg class="gauge" aria-hidden="true">
-      <rect width={`${100 * Math.min(1, Math.max(0, part))}%`} height="100%" />
-    </svg>
   );
 }

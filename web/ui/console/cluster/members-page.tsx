@@ -42,7 +42,9 @@ function Members({ view }: { view: ClusterView }) {
           <Steps steps={ifCurrent(memberAdvice(member, view))} />
         </MemberCard>
       ))}
-      <p class="muted">{say("quorums", { voters, vote, prepare })}</p>
+      <p class="muted">
+        {say("quorums", { voters, vote, prepare })} {voters > 1 && say("advice.lead")}
+      </p>
       <Panel title={say("advice.routine")}>
         <p class="muted">{say("advice.where")}</p>
         {view.members.some(({ row }) => row.client_urls?.some((url) => url.startsWith("https:"))) && (
@@ -73,14 +75,14 @@ function Identity({ member: { id, row, condition } }: { member: Member }) {
   );
 }
 
-function Steps({ steps, isOrdered = steps.length > 1 }: { steps: readonly Step[]; isOrdered?: boolean }) {
+export function Steps({ steps, isOrdered = steps.length > 1 }: { steps: readonly Step[]; isOrdered?: boolean }) {
   const List = isOrdered ? "ol" : "ul";
   if (steps.length === 0) return null;
   return (
     <List class="advice-steps">
       {steps.map(({ id, text, command }) => (
         <li key={id}>
-          {text}
+          {text} {id === "delete" && <a href="#/space">{say("advice.space")}</a>}
           {command && (
             <figure class="advice-command" aria-label={command}>
               <code>{keepOptionsWhole(command)}</code>

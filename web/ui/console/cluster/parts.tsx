@@ -54,13 +54,19 @@ export function Fact({ label, children }: { label: Word; children: ComponentChil
   );
 }
 
-export const conditionText = ({ condition }: Member) =>
-  say(monitor.outage.value ? "condition.unknown" : `condition.${condition}`);
+/** A member without a fault of its own still serves no write while the quorum is lost. */
+export const isStranded = ({ condition }: Member) => condition === "ready" && monitor.view.value?.quorum.isLost;
+
+export function conditionText(member: Member): string {
+  if (monitor.outage.value) return say("condition.unknown");
+  return say(isStranded(member) ? "condition.stranded" : `condition.${member.condition}`);
+}
+
 export const roleText = (member: Member, view: ClusterView) =>
   say(member === view.leader ? "role.leader" : `role.${member.row.role}`);
 
 export function ConditionBadge({ member }: { member: Member }) {
-  const tone = monitor.outage.value ? "plain" : CONDITIONS[member.condition].tone;
+  const tone = monitor.outage.value ? "plain" : isStranded(member) ? "bad" : CONDITIONS[member.condition].tone;
   return (
     <span class={`with-icon toned tone-${tone}`}>
       <ToneSign tone={tone} />

@@ -47,7 +47,7 @@ export function ConflictNote({ conflict, of }: { conflict: Conflict; of: "new" |
   return (
     <div ref={useFocus<HTMLDivElement>(conflict)} tabIndex={-1} class="keys-note keys-stack tone-warn">
       <p role="alert">{found ? say(`conflict.${of}`, { revision: String(found.changed) }) : say("conflict.gone")}</p>
-      {found && <ValueBlock bytes={found.value} label={say("conflict.value")} />}
+      {found && <ValueBlock bytes={found.value} name={found.key} label={say("conflict.value")} />}
     </div>
   );
 }

@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import type { Bytes } from "./bytes";
 import { KeyText, ValueBlock } from "./bytes-view";
 import { Deletion } from "./change";
+import { Comparisons } from "./comparison";
 import { draftOf, newDraft, setDraft } from "./drafts";
 import { Editor } from "./editor";
 import { History } from "./history";
@@ -51,7 +52,9 @@ export function KeyCard({ name }: { name: Bytes }) {
           <KeyText bytes={name} size={TITLE_BYTES_MAX} />
         </ItemHeading>
         <Progress of={present} />
-        {present.data && at > 0n && <Earlier name={name} at={at} onRestore={draft ? undefined : edit} />}
+        {present.data && at > 0n && (
+          <Earlier name={name} at={at} present={present.data.pair} onRestore={draft ? undefined : edit} />
+        )}
         {present.data && at === 0n && !draft && (
           <Present pair={present.data.pair} onEdit={edit} onDeleted={() => setOutcome(say("delete.done"))} />
         )}
@@ -95,7 +98,8 @@ function Present({ pair, onEdit, onDeleted }: { pair?: Pair; onEdit(value: Bytes
   );
 }
 
-function Earlier({ name, at, onRestore }: { name: Bytes; at: bigint; onRestore?(value: Bytes): void }) {
+function Earlier(props: { name: Bytes; at: bigint; present?: Pair; onRestore?(value: Bytes): void }) {
+  const { name, at, present, onRestore } = props;
   const earlier = usePolled<Reading>(String(at), async (signal, last) => last ?? readKey(name, at, true, signal));
   const pair = earlier.data?.pair;
   return (
@@ -105,7 +109,7 @@ function Earlier({ name, at, onRestore }: { name: Bytes; at: bigint; onRestore?(
         <a href={keysLink({ key: name })}>{say("key.present")}</a>
       </p>
       <Progress of={earlier} />
-      {pair && <Version pair={pair} />}
+      {pair && <Version pair={pair} present={present} />}
       {pair && onRestore && (
         <div class="keys-buttons">
           <button type="button" onClick={() => onRestore(pair.value)}>
@@ -118,10 +122,10 @@ function Earlier({ name, at, onRestore }: { name: Bytes; at: bigint; onRestore?(
   );
 }
 
-function Version({ pair }: { pair: Pair }) {
+function Version({ pair, present }: { pair: Pair; present?: Pair }) {
   return (
     <>
-      <ValueBlock bytes={pair.value} label={say("value")} />
+      <ValueBlock bytes={pair.value} name={pair.key} label={say("value")} />
       <dl class="keys-facts">
         <Fact name={say("key.size")}>{pair.value.length.toLocaleString()}</Fact>
         <Fact name={say("key.version")}>{pair.version}</Fact>
@@ -135,6 +139,7 @@ function Version({ pair }: { pair: Pair }) {
           </Fact>
         )}
       </dl>
+      <Comparisons pair={pair} present={present} />
     </>
   );
 }

@@ -57,6 +57,8 @@ function summary({ pairs, count }: Listing, before: number, span: Span): string 
   });
 }
 
+export const spanLink = ({ from, end }: Span) => keysLink({ prefix: from, end: end === prefixEnd(from) ? "" : end });
+
 export function spanText({ from, end }: Span): string {
   const parts = { from: toEscaped(from), end: toEscaped(end) };
   if (end === "\0" && from <= "\0") return say("span.all");
@@ -76,9 +78,9 @@ function ReadableSpans() {
       </p>
       <Progress of={spans} />
       <ul class="keys-rows">
-        {spans.data?.map(({ from, end }) => (
+        {spans.data?.map((span) => (
           <li>
-            <a href={keysLink({ prefix: from, end: end === prefixEnd(from) ? "" : end })}>{spanText({ from, end })}</a>
+            <a href={spanLink(span)}>{spanText(span)}</a>
           </li>
         ))}
       </ul>

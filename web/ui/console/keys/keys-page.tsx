@@ -4,18 +4,24 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { fromEscaped, toEscaped } from "./bytes";
 import { NewKey } from "./editor";
+import { FolderList, Path } from "./folders";
 import { KeyCard } from "./key-card";
 import { KeyList } from "./key-list";
 import { LiveChanges } from "./live-changes";
-import { EscapesHint, ListAndItem, VERBATIM } from "./parts";
+import { EscapesHint, ListAndItem, StaleNote, VERBATIM } from "./parts";
 import { keysLink, placePart, searchedSpan } from "./place";
 import { say } from "./say";
+import { spaceLink } from "./space-page";
+import { NAME_BYTES_MAX } from "./usage";
 
 const TYPING_MS = 250;
 
 export function KeysPage() {
   const key = placePart("key");
   const isNew = placePart("new") !== "";
+  const prefix = placePart("prefix");
+  const [isFlat, setFlat] = useState(false);
+  const hasFolders = !placePart("end") && prefix.length < NAME_BYTES_MAX;
   const list = (
     <>
       <div class="keys-heading">
@@ -25,15 +31,33 @@ export function KeysPage() {
         </button>
       </div>
       <Search />
-      <KeyList key={keysLink()} span={searchedSpan()} />
+      <div class="keys-bar">
+        <Path prefix={prefix} link={(folder) => keysLink({ prefix: folder, end: "" })} />
+        {hasFolders && (
+          <div class="keys-formats">
+            <button type="button" aria-pressed={isFlat} onClick={() => setFlat(!isFlat)}>
+              {say("folders.flat")}
+            </button>
+          </div>
+        )}
+      </div>
+      {hasFolders && !isFlat ? (
+        <FolderList key={prefix} prefix={prefix} />
+      ) : (
+        <KeyList key={keysLink()} span={searchedSpan()} />
+      )}
+      <a href={spaceLink(prefix)}>{say("folders.space")}</a>
     </>
   );
   return (
-    <ListAndItem title={say("title")} isOpen={isNew || key !== ""} list={list}>
-      {isNew && <NewKey />}
-      {!isNew && key && <KeyCard key={key} name={key} />}
-      <LiveChanges span={searchedSpan()} />
-    </ListAndItem>
+    <>
+      <StaleNote />
+      <ListAndItem title={say("title")} isOpen={isNew || key !== ""} list={list}>
+        {isNew && <NewKey />}
+        {!isNew && key && <KeyCard key={key} name={key} />}
+        <LiveChanges span={searchedSpan()} />
+      </ListAndItem>
+    </>
   );
 }
 

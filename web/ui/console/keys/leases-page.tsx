@@ -1,51 +1,20 @@
 // SPDX-License-Identifier: MIT
 // The page of leases: the time that each has left, and the keys of the open one (#/leases?id=DECIMAL).
 
-import { useState } from "preact/hooks";
 import type { Int64 } from "../api";
+import { count, span } from "../format";
 import { query } from "../route";
 import { KeyText } from "./bytes-view";
 import { LeaseButtons, NewLease } from "./lease-forms";
-import { type Lease, PAGE_LEASES, readLease, readLeaseIds, readTimes } from "./leases";
+import { type Lease, PAGE_LEASES, readLease, readLeaseIds, readLeases } from "./leases";
 import { leaseName } from "./pairs";
-import { Fact, ItemHeading, ListAndItem, Pager, Progress } from "./parts";
+import { Fact, ItemHeading, ListAndItem, Progress, usePages } from "./parts";
 import { keysLink, leaseIn } from "./place";
 import { usePolled } from "./polling";
 import { say } from "./say";
 import { PAGE_KEYS } from "./store";
 
 const COUNTDOWN_MS = 1000;
-
-function duration(total: number): string {
-  const [days, hours, minutes] = [
-    Math.floor(total / 86_400),
-    Math.floor(total / 3600) % 24,
-    Math.floor(total / 60) % 60,
-  ];
-  if (days > 0) return say("time.days", { days, hours });
-  if (hours > 0) return say("time.hours", { hours, minutes });
-  return say(minutes > 0 ? "time.minutes" : "time.seconds", { minutes, seconds: total % 60 });
-}
-
-/** Returns one page of a list, and the bar that turns the pages. */
-function usePages<Item>(all: readonly Item[], size: number) {
-  const [wanted, setPage] = useState(0);
-  const pages = Math.ceil(all.length / size);
-  const page = Math.max(0, Math.min(wanted, pages - 1));
-  const items = all.slice(page * size, (page + 1) * size);
-  const place = { first: page * size + 1, last: page * size + items.length, count: all.length.toLocaleString() };
-  const bar = pages > 1 && (
-    <div class="keys-bar">
-      <p class="muted">{say("page.place", place)}</p>
-      <Pager
-        words="page"
-        back={page > 0 && (() => setPage(page - 1))}
-        forth={page + 1 < pages && (() => setPage(page + 1))}
-      />
-    </div>
-  );
-  return { items, bar };
-}
 
 export function LeasesPage() {
   const open = leaseIn("id");
@@ -62,7 +31,11 @@ export function LeasesPage() {
 function LeaseList({ open }: { open?: Int64 }) {
   const ids = usePolled("", readLeaseIds);
   const { items, bar } = usePages(ids.data ?? [], PAGE_LEASES);
-  const times = usePolled(items.join(), (signal) => readTimes(items, signal), COUNTDOWN_MS);
+  const times = usePolled<Map<Int64, Lease>>(
+    items.join(),
+    (signal, last) => readLeases(items, signal, last),
+    COUNTDOWN_MS,
+  );
   return (
     <>
       <div class="keys-heading">
@@ -78,12 +51,13 @@ function LeaseList({ open }: { open?: Int64 }) {
       )}
       {ids.data?.length === 0 && <p class="muted">{say("leases.none")}</p>}
       {bar}
-      <ul class="keys-rows" aria-label={say("leases.list")}>
+      <ul class="keys-rows keys-leases" aria-label={say("leases.list")}>
         {items.map((id) => (
           <li key={id}>
             <a href={`#/leases?id=${id}`} aria-current={id === open}>
               <span class="bytes">{leaseName(id)}</span>
               <small>{timeLeft(times.data?.get(id))}</small>
+              <FirstKey keys={times.data?.get(id)?.keys} />
             </a>
           </li>
         ))}
@@ -92,9 +66,19 @@ function LeaseList({ open }: { open?: Int64 }) {
   );
 }
 
+function FirstKey({ keys }: { keys?: readonly string[] }) {
+  if (!keys) return null;
+  return (
+    <span class="muted">
+      {keys[0] === undefined ? say("leases.noKeys") : <KeyText bytes={keys[0]} size={96} />}
+      {keys.length > 1 && ` ${say("leases.moreKeys", { count: count(keys.length - 1) })}`}
+    </span>
+  );
+}
+
 function timeLeft(lease?: Lease): string {
   if (!lease) return "";
-  return lease.secondsLeft < 0 ? say("leases.ended") : say("leases.left", { time: duration(lease.secondsLeft) });
+  return lease.secondsLeft < 0 ? say("leases.ended") : say("leases.left", { time: span(lease.secondsLeft) });
 }
 
 function LeaseCard({ id }: { id: Int64 }) {
@@ -109,8 +93,8 @@ function LeaseCard({ id }: { id: Int64 }) {
       {lease && lease.secondsLeft >= 0 && (
         <>
           <dl class="keys-facts">
-            <Fact name={say("lease.left")}>{duration(lease.secondsLeft)}</Fact>
-            <Fact name={say("lease.granted")}>{duration(lease.secondsGranted)}</Fact>
+            <Fact name={say("lease.left")}>{span(lease.secondsLeft)}</Fact>
+            <Fact name={say("lease.granted")}>{span(lease.secondsGranted)}</Fact>
             <Fact name={say("lease.keys")}>{lease.keys.length.toLocaleString()}</Fact>
           </dl>
           <progress class="keys-time" aria-hidden="true" value={lease.secondsLeft} max={lease.secondsGranted} />

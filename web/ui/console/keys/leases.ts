@@ -36,9 +36,13 @@ export async function readLeaseIds(signal: AbortSignal, last?: Int64[]): Promise
 }
 
 /** One call at a time leaves the other connections to the console's probes. */
-export async function readTimes(ids: readonly Int64[], signal: AbortSignal): Promise<Map<Int64, Lease>> {
+export async function readLeases(
+  ids: readonly Int64[],
+  signal: AbortSignal,
+  last?: ReadonlyMap<Int64, Lease>,
+): Promise<Map<Int64, Lease>> {
   const leases = new Map<Int64, Lease>();
-  for (const id of ids) leases.set(id, await timeToLive(id, false, signal));
+  for (const id of ids) leases.set(id, await readLease(id, signal, last?.get(id)));
   return leases;
 }
 

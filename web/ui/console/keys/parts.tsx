@@ -2,12 +2,14 @@
 // The pieces that the pages for keys and leases share.
 
 import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Icon } from "../../shared/icon";
+import { monitor } from "../live";
 import type { Polled } from "./polling";
 import { say } from "./say";
 import { isCompacted } from "./store";
 import "./keys.css";
+import "./values.css";
 
 /** The element with this reference takes the focus when it appears, and at each new subject. */
 export function useFocus<Target extends HTMLElement>(subject?: unknown) {
@@ -74,6 +76,32 @@ export function Pager({ words, back, forth }: { words: "page" | "history"; back:
       </button>
     </div>
   );
+}
+
+/** Returns one page of a list, and the bar that turns the pages. */
+export function usePages<Item>(all: readonly Item[], size: number) {
+  const [wanted, setPage] = useState(0);
+  const pages = Math.ceil(all.length / size);
+  const page = Math.max(0, Math.min(wanted, pages - 1));
+  const items = all.slice(page * size, (page + 1) * size);
+  const place = { first: page * size + 1, last: page * size + items.length, count: all.length.toLocaleString() };
+  const bar = pages > 1 && (
+    <div class="keys-bar">
+      <p class="muted">{say("page.place", place)}</p>
+      <Pager
+        words="page"
+        back={page > 0 && (() => setPage(page - 1))}
+        forth={page + 1 < pages && (() => setPage(page + 1))}
+      />
+    </div>
+  );
+  return { items, bar };
+}
+
+/** Without a leader, a member serves the keys that it has. */
+export function StaleNote() {
+  const view = monitor.view.value;
+  return view && !view.leader ? <p class="keys-note tone-warn">{say("leaderless")}</p> : null;
 }
 
 export function Fact({ name, children }: { name: string; children: ComponentChildren }) {

@@ -6,7 +6,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { type ApiError, asApiError } from "../api";
 import { pause } from "../pause";
 
-const POLL_MS = 2000;
+export const POLL_MS = 2000;
 /** A slow read is repeated less often: the pause after it is this many times as long, up to a limit. */
 const IDLE_FACTOR = 10;
 const IDLE_INTERVALS_MAX = 5;
@@ -45,6 +45,7 @@ export function usePolled<Data>(
   subject: string,
   read: (signal: AbortSignal, last?: Data) => Promise<Data>,
   intervalMs = POLL_MS,
+  idleIntervalsMax = IDLE_INTERVALS_MAX,
 ): Polled<Data> {
   const [state, setState] = useState<Polled<Data> & { subject?: string }>({});
   const current = state.subject === subject ? state : {};
@@ -66,7 +67,7 @@ export function usePolled<Data>(
       if (isFinal) return;
       const idleMs = error
         ? POLL_MS
-        : Math.min(IDLE_FACTOR * (performance.now() - began), IDLE_INTERVALS_MAX * intervalMs);
+        : Math.min(IDLE_FACTOR * (performance.now() - began), idleIntervalsMax * intervalMs);
       await pause(Math.max(intervalMs, idleMs), signal, refreshed);
     }
   });

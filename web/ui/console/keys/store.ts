@@ -22,7 +22,7 @@ export interface Listing {
 
 /** Reads no values, and only the present revision, whose keys the store counts without visiting them. */
 export async function listKeys(span: Span, signal: AbortSignal): Promise<Listing> {
-  const request = { ...rangeOf(span), limit: PAGE_KEYS + 1, keys_only: true };
+  const request = { ...rangeOf(span), limit: PAGE_KEYS + 1, keys_only: true, serializable: api.isLeaderless };
   const { kvs = [], count = "0" } = await api.read<RangeResponse>("/v3/kv/range", request, { signal });
   const pairs = kvs.map(pairOf);
   return { pairs: pairs.slice(0, PAGE_KEYS), count: Number(count), next: pairs[PAGE_KEYS]?.key };
@@ -36,7 +36,7 @@ export interface Reading {
 
 /** Revision 0 is the present. */
 export async function readKey(key: Bytes, at: bigint, withValue: boolean, signal: AbortSignal): Promise<Reading> {
-  const request = { key: btoa(key), revision: String(at), keys_only: !withValue };
+  const request = { key: btoa(key), revision: String(at), keys_only: !withValue, serializable: api.isLeaderless };
   const { header, kvs = [] } = await api.read<RangeResponse>("/v3/kv/range", request, { signal });
   return { pair: kvs.map(pairOf)[0], storeRevision: int(header.revision) };
 }
@@ -74,15 +74,30 @@ export async function changeKey(
   return answer.succeeded || isInEffect ? undefined : { found };
 }
 
+export async function readRoles(name: string, signal: AbortSignal): Promise<string[]> {
+  return (await api.read<{ roles?: string[] }>("/v3/auth/user/get", { name }, { signal })).roles ?? [];
+}
+
+export interface Permission {
+  type: "READ" | "WRITE" | "READWRITE";
+  span: Span;
+}
+
+export async function readPermissions(role: string, signal: AbortSignal): Promise<Permission[]> {
+  type Role = { perm?: { permType?: Permission["type"]; key?: string; range_end?: string }[] };
+  const { perm = [] } = await api.read<Role>("/v3/auth/role/get", { role }, { signal });
+  return perm.map(({ permType = "READ", key = "", range_end = "" }) => ({
+    type: permType,
+    span: { from: atob(key), end: atob(range_end) || `${atob(key)}\0` },
+  }));
+}
+
 /** Returns the ranges that the roles of a user may read. */
 export async function readableSpans(name: string, signal: AbortSignal): Promise<Span[]> {
-  type Role = { perm?: { permType?: string; key?: string; range_end?: string }[] };
-  const { roles = [] } = await api.read<{ roles?: string[] }>("/v3/auth/user/get", { name }, { signal });
   const spans = new Map<string, Span>();
-  for (const role of roles.slice(0, PAGE_KEYS)) {
-    const { perm = [] } = await api.read<Role>("/v3/auth/role/get", { role }, { signal });
-    for (const { key = "", range_end = "" } of perm.filter(({ permType }) => permType !== "WRITE"))
-      spans.set(`${key} ${range_end}`, { from: atob(key), end: atob(range_end) || `${atob(key)}\0` });
+  for (const role of (await readRoles(name, signal)).slice(0, PAGE_KEYS)) {
+    for (const { type, span } of await readPermissions(role, signal))
+      if (type !== "WRITE") spans.set(JSON.stringify(span), span);
   }
   return [...spans.values()].slice(0, 4 * PAGE_KEYS);
 }

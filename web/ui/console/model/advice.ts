@@ -6,7 +6,7 @@ import { type Parts, words } from "../../shared/words";
 import english from "../../words/en/console-advice.json" with { type: "json" };
 import { names } from "../format";
 import { argumentFor, decreeCommand, quote } from "./commands";
-import { blockingDisks, risksOf } from "./health";
+import { blockingDisks, risksOf, spareVoters } from "./health";
 import { type ClusterView, CONDITIONS, currentReading, isVoter, type Member, STALL_MS } from "./view";
 
 const advise = words("console-advice", english);
@@ -44,19 +44,35 @@ export function clusterAdvice(view: ClusterView): Step[] {
 }
 
 /** Recovery loses writes, and the console does not know the data folder. So it offers the help, not the command. */
-function quorumAdvice({ members, witnessName }: ClusterView): Step[] {
+function quorumAdvice(view: ClusterView): Step[] {
+  const { members, witnessName } = view;
   const missing = members.filter((member) => isVoter(member) && !CONDITIONS[member.condition].votes);
-  const slot = (member: Member) => currentReading(member)?.metrics.slot ?? Number(member.row.applied ?? 0);
-  const [survivor] = members
-    .filter(({ condition }) => CONDITIONS[condition].runs && condition !== "repairing")
-    .sort((a, b) => slot(b) - slot(a));
+  const survivor = survivorOf(view);
   return [
     ...(missing.some(({ condition }) => condition === "unheard")
       ? [step("otherSide", undefined, { name: witnessName })]
       : []),
     step("bringBack", undefined, { names: names(missing) }),
-    ...(survivor ? [step("recover", "decree recover --help", { name: survivor.name })] : []),
+    ...(survivor ? [rescue(view, survivor), step("recover", "decree recover --help", { name: survivor.name })] : []),
   ];
+}
+
+/** Returns the running member with the longest log. */
+function survivorOf({ members }: ClusterView): Member | undefined {
+  const slot = (member: Member) => currentReading(member)?.metrics.slot ?? Number(member.row.applied ?? 0);
+  return members
+    .filter(({ condition }) => CONDITIONS[condition].runs && condition !== "repairing")
+    .sort((a, b) => slot(b) - slot(a))[0];
+}
+
+const snapshotCommand = (view: ClusterView, source: Member) =>
+  decreeCommand({ ...view, members: [source] }, "snapshot", "save", "decree.snapshot");
+
+/** A snapshot needs no quorum, but the login for it does. */
+function rescue(view: ClusterView, survivor: Member): Step {
+  const needsLogin = view.witness.metrics.get("decree_auth_enabled");
+  const command = snapshotCommand(view, survivor).replace(/ --user root$/, "");
+  return step(needsLogin ? "rescueAsRoot" : "rescue", command, { name: survivor.name });
 }
 
 export function memberAdvice(member: Member, view: ClusterView): Step[] {
@@ -108,12 +124,13 @@ function remedies(member: Member, view: ClusterView): Step[] {
 
 /** Returns the commands of everyday work. */
 export function routineAdvice(view: ClusterView): Step[] {
-  if (!view.leader || view.quorum.isLost) return [];
-  return [
-    step("status", decreeCommand(view, "member", "status")),
-    step("snapshot", decreeCommand({ ...view, members: [view.leader] }, "snapshot", "save", "decree.snapshot")),
-    ...handOver(view, "handOver"),
-  ];
+  const source = view.leader ?? survivorOf(view);
+  const steps = [step("diagnose", decreeCommand(view, "diagnose"))];
+  if (view.quorum.isLost || !source) return steps;
+  steps.push(step("status", decreeCommand(view, "member", "status")), step("snapshot", snapshotCommand(view, source)));
+  steps.push(step("backup", decreeCommand(view, "backup", "--follow", "backups")));
+  if (!view.leader || view.quorum.voters === 1) return steps;
+  return [...steps, ...(spareVoters(view) > 0 ? handOver(view, "handOver") : [step("fragile")])];
 }
 
 function handOver(view: ClusterView, id: Step["id"]): Step[] {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The changes between two views. Members keep no list of events, so the console lists those that it sees.
+// The changes between two views. They serve those who may not read the events that the members remember.
 
 import type { Statement } from "./health";
 import { growth, hasRestarted } from "./measures";

@@ -24,7 +24,7 @@ export interface Statement {
 export type Risk = "quota" | "disk" | "certificate";
 
 /** The sentence has no running figures, because a screen reader reads each change aloud. */
-export function healthOf(view: ClusterView): Statement {
+export function healthOf(view: ClusterView, hasFindings = false): Statement {
   const { leader, quorum, members, witness } = view;
   const fallen = members.find(
     ({ id, condition }) => id === view.formerLeader?.id && ["down", "frozen", "unheard"].includes(condition),
@@ -55,14 +55,39 @@ export function healthOf(view: ClusterView): Statement {
     const [risk] = risksOf(member);
     if (risk) return state("warn", `health.${risk}`, { name: member.name });
   }
+  if (hasFindings) return state("warn", "health.findings");
   return state("good", members.length === 1 ? "health.alone" : "health.ready", { count: members.length });
 }
 
-/** Returns the voters whose disks have stalled or failed, if the others are no quorum. They are still heard. */
-export function blockingDisks({ members, quorum, leader }: ClusterView): Member[] {
-  const waiting = members
+/** Returns how many more voters may fail, whichever they are. The leader may be one, so an election must succeed too. */
+export function spareVoters(view: ClusterView): number {
+  const { heard, prepare, vote } = view.quorum;
+  return Math.max(0, heard - waitingDisks(view).length - Math.max(prepare, vote));
+}
+
+export function marginOf(view: ClusterView): Statement {
+  const { heard, voters, isLost } = view.quorum;
+  const spare = spareVoters(view);
+  const parts = { spare, voters, working: heard - waitingDisks(view).length };
+  if (isLost || blockingDisks(view).length > 0) {
+    const isCertain = !view.members.some(({ condition }) => condition === "unheard");
+    return { tone: "bad", word: isCertain ? "margin.stopped" : "margin.unknown" };
+  }
+  if (voters === 1) return { tone: "plain", word: "margin.alone" };
+  if (spare === 0) return { tone: parts.working < voters ? "bad" : "plain", word: "margin.none", parts };
+  return { tone: "good", word: spare === 1 ? "margin.one" : "margin.several", parts };
+}
+
+function waitingDisks({ members }: ClusterView): Member[] {
+  return members
     .filter(isVoter)
     .filter(({ condition, reading }) => (condition === "stalled" || condition === "troubled") && reading?.diskWaitMs);
+}
+
+/** Returns the voters whose disks have stalled or failed, if the others are no quorum. They are still heard. */
+export function blockingDisks(view: ClusterView): Member[] {
+  const { quorum, leader } = view;
+  const waiting = waitingDisks(view);
   const needed = leader ? quorum.vote : Math.max(quorum.prepare, quorum.vote);
   return quorum.heard - waiting.length < needed ? waiting : [];
 }
@@ -86,7 +111,7 @@ export function risksOf(member: Member): Risk[] {
 /** Returns sentences. A cause of a lag is named only if a figure shows it. */
 export function reasonsOf(member: Member, view: ClusterView): string[] {
   const { condition, name, row } = member;
-  if (condition === "ready") return [];
+  if (condition === "ready") return view.quorum.isLost ? [say("why.stranded", { name })] : [];
   const own = currentReading(member);
   const reasons = [
     say(`why.${condition}`, {

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: MIT
-// Polls once a second, and publishes the view, the curves and the events as signals.
+// Polls once a second, and publishes the view, the findings, the curves and the events as signals.
 
-import { batch, signal } from "@preact/signals";
+import { batch, computed, signal } from "@preact/signals";
 import type { Client } from "../api/client";
+import type { Diagnosis } from "../api/insight";
 import { pause } from "../pause";
 import { eventsBetween } from "./events";
+import { mergeFindings } from "./findings";
 import type { Statement } from "./health";
 import { extendHistory, type History } from "./history";
 import { Poller } from "./poller";
@@ -23,13 +25,21 @@ export class Monitor {
   readonly history = signal<History>(new Map());
   /** The newest is first. */
   readonly events = signal<readonly LoggedEvent[]>([]);
+  /** Of the members that have answered last time. They need no login. */
+  readonly diagnoses = signal<readonly Diagnosis[]>([]);
+  readonly findings = computed(() => mergeFindings(this.diagnoses.value));
   private readonly poller: Poller;
   private isActive = false;
   private isLooping = false;
   private isLost = false;
+  private isDiagnosing = false;
 
   constructor(private readonly client: Client) {
     this.poller = new Poller(client);
+    // The findings for one user are not for the next.
+    client.session.login.subscribe(() => {
+      this.diagnoses.value = [];
+    });
   }
 
   setActive(isActive: boolean): void {
@@ -49,12 +59,22 @@ export class Monitor {
       while (this.isActive) {
         const deadline = pause(ROUND_MS);
         await this.refresh(deadline);
+        void this.diagnose();
         await deadline;
       }
     } finally {
       this.isLooping = false;
       this.outage.value = WAITING;
     }
+  }
+
+  private async diagnose(): Promise<void> {
+    if (this.isDiagnosing) return;
+    this.isDiagnosing = true;
+    const login = this.client.session.login.value;
+    const answers = await this.client.survey<Diagnosis>("/v3/insight/diagnose", {}).catch(() => undefined);
+    this.isDiagnosing = false;
+    if (login === this.client.session.login.value) this.diagnoses.value = [...(answers?.values() ?? [])];
   }
 
   private publish(now: number): void {

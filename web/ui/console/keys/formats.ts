@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: MIT
+// The ways to show a value. Each gives bytes again, so all pass through the same escapes on their way to the page.
+
+import { type Bytes, head, toPieces } from "./bytes";
+import { hasEnvelope, outline } from "./kubernetes";
+
+export type Format = "fields" | "json" | "text" | "hex";
+
+const SAMPLE_BYTES = 1024;
+const INDENTS_MAX = 32;
+
+function isJson(value: Bytes): boolean {
+  try {
+    return /^\s*[{[]/.test(value) && Boolean(JSON.parse(value));
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the formats that fit, the best first. */
+export function formatsOf(value: Bytes): [Format, ...Format[]] {
+  if (hasEnvelope(value)) return ["fields", "text", "hex"];
+  if (isJson(value)) return ["json", "text", "hex"];
+  const pieces = toPieces(head(value, SAMPLE_BYTES), "block");
+  const raw = pieces.flatMap(({ text, isEscape }) => (isEscape && text.match(/\\x/g)) || []).length;
+  return raw > Math.min(value.length, SAMPLE_BYTES) / 8 ? ["hex", "text"] : ["text", "hex"];
+}
+
+/** Changes only white space. Parsing would round large numbers, and drop a repeated name. */
+function indent(json: Bytes): Bytes {
+  const parts: Bytes[] = [];
+  let depth = 0;
+  const line = () => `\n${"  ".repeat(Math.min(depth, INDENTS_MAX))}`;
+  const tokens = /[{[]\s*[}\]]|[{}[\],:"]|[^\s{}[\],:"]+/g;
+  for (let match = tokens.exec(json); match; match = tokens.exec(json)) {
+    const [token] = match;
+    if (token === '"') {
+      let end = tokens.lastIndex;
+      while (end < json.length && json[end] !== '"') end += json[end] === "\\" ? 2 : 1;
+      tokens.lastIndex = end + 1;
+      parts.push(json.slice(match.index, end + 1));
+    } else if (token === "{" || token === "[") {
+      depth++;
+      parts.push(token + line());
+    } else if (token === "}" || token === "]") {
+      depth--;
+      parts.push(line() + token);
+    } else parts.push(token === "," ? `,${line()}` : token === ":" ? ": " : token.replace(/\s/g, ""));
+  }
+  return parts.join("");
+}
+
+function dump(value: Bytes): Bytes {
+  const lines: Bytes[] = [];
+  for (let at = 0; at < value.length; at += 16) {
+    const row = value.slice(at, at + 16);
+    const digits = Array.from(row, (byte) => byte.charCodeAt(0).toString(16).padStart(2, "0")).join(" ");
+    lines.push(`${at.toString(16).padStart(6, "0")}  ${digits.padEnd(47)}  ${row.replace(/[^ -~]/g, ".")}`);
+  }
+  return lines.join("\n");
+}
+
+/** The format must be one of formatsOf(value). */
+export function render(value: Bytes, format: Format): Bytes {
+  if (format === "fields") return outline(value);
+  if (format === "json") return indent(value);
+  return format === "hex" ? dump(value) : value;
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: MIT
+// The sizes of folders and keys. A member reads all keys below the prefix for them, so these calls can take long.
+
+import { api } from "../api";
+import type { UsageEntry, UsageReport } from "../api/insight";
+import { amount } from "../api/messages";
+import type { Bytes } from "./bytes";
+
+export const PAGE_ENTRIES = 50;
+/** A member cuts longer names. */
+export const NAME_BYTES_MAX = 512;
+const SCAN_TIMEOUT_MS = 600_000;
+
+export interface Entry {
+  name: Bytes;
+  /** 0 for a key. */
+  depth: number;
+  isCut: boolean;
+  keys: number;
+  live: number;
+  history: number;
+  revisions: number;
+}
+
+export function entryOf(entry: UsageEntry = {}): Entry {
+  return {
+    name: atob(entry.name ?? ""),
+    depth: entry.depth ?? 0,
+    isCut: entry.is_cut ?? false,
+    keys: amount(entry.keys),
+    live: amount(entry.live_bytes),
+    history: amount(entry.history_bytes),
+    revisions: amount(entry.revisions),
+  };
+}
+
+export function readUsage(prefix: Bytes, more: object, signal: AbortSignal): Promise<UsageReport> {
+  return api.read("/v3/insight/usage", { prefix: btoa(prefix), ...more }, { signal, timeoutMs: SCAN_TIMEOUT_MS });
+}
+
+export interface Level {
+  entries: Entry[];
+  /** The start of the next page. */
+  next?: Bytes;
+}
+
+/** Returns one page of a folder, without what has only a history. */
+export async function readLevel(prefix: Bytes, from: Bytes, signal: AbortSignal): Promise<Level> {
+  const found = new Map<Bytes, Entry>();
+  let start: string | undefined = btoa(from);
+  for (let limit = PAGE_ENTRIES + 1; start !== undefined && found.size <= PAGE_ENTRIES; limit = 1000) {
+    const report = await readUsage(prefix, { lists: true, limit, start }, signal);
+    for (const entry of (report.entries ?? []).map(entryOf)) if (entry.keys > 0) found.set(entry.name, entry);
+    start = report.next;
+  }
+  const entries = [...found.values()];
+  return { entries: entries.slice(0, PAGE_ENTRIES), next: entries[PAGE_ENTRIES]?.name };
+}
+
+/** Returns the folders that contain a prefix, the outermost first. As for the members, a leading slash ends none. */
+export function foldersOf(prefix: Bytes): Bytes[] {
+  return [...prefix.slice(0, NAME_BYTES_MAX).matchAll(/.[^/]*\//gs)].map(({ 0: name, index }) =>
+    prefix.slice(0, index + name.length),
+  );
+}

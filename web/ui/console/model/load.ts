@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: MIT
+// Adds the members' reports of load. Each covers a time of its own, so rates are added, not amounts.
+
+import type { LoadReport, LoadRow, LoadTable } from "../api/insight";
+import { amount } from "../api/messages";
+
+/** Each is per second. */
+export interface Rates {
+  calls: number;
+  received: number;
+  sent: number;
+  ms: number;
+}
+
+export type Labels = Pick<LoadRow, "client" | "user" | "method" | "prefix">;
+
+/** The share is the largest of the row's parts of all calls, bytes and time. */
+export type Load = Labels & Rates & { id: string; share: number };
+
+const NO_RATES: Rates = { calls: 0, received: 0, sent: 0, ms: 0 };
+const hostOf = (client?: string) => client?.replace(/:\d+$/, "");
+
+function add(sum: Rates, row: LoadRow, { covered_ms }: LoadReport): Rates {
+  const seconds = Math.max(1, amount(covered_ms) / 1000);
+  return {
+    calls: sum.calls + amount(row.calls) / seconds,
+    received: sum.received + amount(row.received_bytes) / seconds,
+    sent: sum.sent + amount(row.sent_bytes) / seconds,
+    ms: sum.ms + amount(row.ms) / seconds,
+  };
+}
+
+export const totalLoad = (reports: readonly LoadReport[]): Rates =>
+  reports.reduce((sum, report) => add(sum, report.total ?? {}, report), NO_RATES);
+
+/** Returns the largest share first. A client keeps its port while all its calls came from one. */
+export function mergeLoad(reports: readonly LoadReport[], table: LoadTable): Load[] {
+  const rows = new Map<string, Labels & Rates>();
+  for (const report of reports) {
+    for (const row of report[table] ?? []) {
+      const { client, user, method, prefix } = row;
+      const id = JSON.stringify([table === "connections" ? client : hostOf(client), user, method, prefix]);
+      const known = rows.get(id);
+      const shown = known && known.client !== client ? hostOf(client) : client;
+      rows.set(id, { client: shown, user, method, prefix, ...add(known ?? NO_RATES, row, report) });
+    }
+  }
+  const total = totalLoad(reports);
+  const part = (some: number, all: number) => (all > 0 ? Math.min(1, some / all) : 0);
+  return [...rows]
+    .map(([id, row]) => ({
+      ...row,
+      id,
+      share: Math.max(
+        part(row.calls, total.calls),
+        part(row.received + row.sent, total.received + total.sent),
+        part(row.ms, total.ms),
+      ),
+    }))
+    .sort((a, b) => b.share - a.share);
+}
