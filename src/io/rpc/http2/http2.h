@@ -68,6 +68,7 @@ struct http2_stream {
     bool in_parts;   /* the request is handed on piece by piece, see http2_take_parts() */
     bool paused;     /* its pieces are not wanted now */
     bool begun;      /* the answer is given piece by piece, and has begun */
+    bool is_bulk;    /* the answer gives way to small ones */
     bool idle;       /* nghttp2 waits for more of the answer */
     bool wants_room; /* to be offered when half of what is unsent is gone */
 };
@@ -92,6 +93,8 @@ struct http2_handler {
     int (*request)(struct http2_stream *stream);
     /* The server has ended the stream itself, and it takes no answer any more. May be NULL. */
     void (*refused)(struct http2_stream *stream);
+    /* The stream is about to be gone without an answer, and still has its request and its peer. May be NULL. */
+    void (*abandoned)(struct http2_stream *stream);
     /* The stream is gone, answered or not, or was not claimed. It lives on while it is referenced. */
     void (*closed)(struct http2_stream *stream);
 };
