@@ -252,11 +252,11 @@ static inline bool method_moves_with_store(const struct method *method)
     UNARY("/decree.v1.Register/Set", register_set_call, .need = RIGHTS_KEYS,                       \
         .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
     UNARY("/decree.v1.Register/Get", register_get_call, .need = RIGHTS_KEYS,                       \
-        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
+        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY, .json = {"register/get"})              \
     UNARY("/decree.v1.Register/CompareAndSet", register_compare_and_set_call,                      \
         .need = RIGHTS_KEYS, .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                   \
     UNARY("/decree.v1.Register/History", register_history_call, .need = RIGHTS_KEYS,               \
-        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
+        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY, .json = {"register/history"})          \
     UNARY("/decree.v1.Register/Compact", register_compact_call, .need = RIGHTS_KEYS,               \
         .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
     UNARY("/decree.v1.Register/Delete", register_delete_call, .need = RIGHTS_KEYS,                 \

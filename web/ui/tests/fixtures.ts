@@ -23,9 +23,12 @@ type WorkerFixtures = {
   labUrl: string;
 };
 
+/** The console tests idle disks with a lease that never exists. */
+const DISK_PROBE = /status of 404.*lease\/revoke/;
+
 export const test = base.extend<TestFixtures, WorkerFixtures>({
   // biome-ignore lint/correctness/noEmptyPattern: Playwright reads a fixture's needs from this pattern.
-  expectedErrors: ({}, use) => use([]),
+  expectedErrors: ({}, use) => use([DISK_PROBE]),
 
   context: async ({ context, expectedErrors }, use) => {
     const errors: string[] = [];

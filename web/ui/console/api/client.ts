@@ -122,8 +122,14 @@ export class Client {
   async logIn(user: string, password: string): Promise<void> {
     const request = { name: user, password };
     if (this.isLeaderless) return this.logInAlone(user, request);
-    const { token } = await this.write<{ token: string }>("/v3/auth/authenticate", request);
-    this.session.begin({ user, token });
+    try {
+      const { token } = await this.write<{ token: string }>("/v3/auth/authenticate", request);
+      this.session.begin({ user, token });
+    } catch (error) {
+      // The member may have noticed only meanwhile that its leader is gone.
+      if (asApiError(error).kind !== "unknown" || !this.isLeaderless) throw error;
+      await this.logInAlone(user, request);
+    }
   }
 
   /** Only a user learns the addresses of the other members, so these get the password in a second round. */

@@ -2,7 +2,6 @@
 // Above each page: how many more failures the cluster survives, and its health in a sentence.
 
 import { api } from "../api";
-import { pageOf } from "../insight/findings";
 import { say as sayInsight } from "../insight/say";
 import { PlainText } from "../keys/bytes-view";
 import { monitor } from "../live";
@@ -23,7 +22,7 @@ export function HealthBanner() {
   const isFull = ["health.NOSPACE", "health.quota"].includes(health.word);
   const hasAdvice = view && tone !== "good" && health.word !== "health.findings" && page.value !== "members";
   const sick = tone === "warn" && view?.members.find(({ condition }) => condition !== "ready");
-  const finding = health.word === "health.findings" && page.value !== "" ? grave[0] : undefined;
+  const finding = view && page.value !== "" ? grave[0] : undefined;
   return (
     <div class={`card health tone-${tone}`}>
       <ToneSign tone={tone} />
@@ -32,13 +31,13 @@ export function HealthBanner() {
           {margin && <strong>{say(margin.word, margin.parts)} </strong>}
           {say(health.word, health.parts)}
         </p>
-        {finding && (
-          <p>
+        {finding && health.word === "health.findings" && (
+          <p class="health-finding">
             <PlainText text={finding.text} />
           </p>
         )}
       </div>
-      {finding && pageOf(finding) !== page.value && <a href="#/">{sayInsight("findings")}</a>}
+      {finding && <a href="#/">{sayInsight("findings")}</a>}
       {isFull && page.value !== "space" && <a href="#/space">{sayInsight("more.space")}</a>}
       {hasAdvice && <a href={sick ? `#/members?id=${sick.id}` : "#/members"}>{say("advice.title")}</a>}
     </div>
@@ -55,8 +54,8 @@ export function PublicBanner() {
       <ToneSign tone={tone} />
       <div>
         <p role="status" aria-label={say("health")}>
-          <strong>{best.quorum.text} </strong>
-          {say(hasQuorum(best) ? "login.public" : "login.alone")}
+          <strong>{hasQuorum(best) ? best.quorum.text : say("margin.unknown")} </strong>
+          {hasQuorum(best) ? say("login.public") : say("login.alone", { reason: best.quorum.text })}
         </p>
       </div>
     </div>

@@ -42,7 +42,7 @@ function silenceOf({ row }: Member): string[] {
   const seen = best?.members?.find(({ id }) => id === row.id);
   const ageMs = best && seen && !seen.is_heard ? ageAt(best, seen.since_at_ms) : 0;
   if (ageMs < 1000 || row.state === "unstarted") return [];
-  return [say("why.since", { time: moment(Date.now() - ageMs), span: span(ageMs / 1000) })];
+  return [say("why.since", { time: moment(amount(seen?.since_at_ms)), span: span(ageMs / 1000) })];
 }
 
 function Vitals({ id }: Member) {

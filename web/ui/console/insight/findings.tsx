@@ -2,6 +2,7 @@
 // What the members find wrong, in their own sentences, each with a link to the page that shows more.
 
 import { api } from "../api";
+import { amount } from "../api/messages";
 import { ToneSign } from "../cluster/parts";
 import { moment, span } from "../format";
 import { PlainText } from "../keys/bytes-view";
@@ -15,7 +16,7 @@ import "./insight.css";
 const IDLE_MS = 15_000;
 const PROBES = 4;
 
-export function pageOf({ kind }: AgedFinding): "load" | "space" | "events" {
+function pageOf({ kind }: AgedFinding): "load" | "space" | "events" {
   if (["heavy_client", "slow_requests", "watcher_lags"].includes(kind)) return "load";
   return ["key_grows", "prefix_grows", "quota_near", "alarm", "memory_full"].includes(kind) ? "space" : "events";
 }
@@ -38,7 +39,7 @@ export function Findings() {
               </p>
               <p class="muted">
                 {finding.ageMs >= 1000 &&
-                  `${say("since", { time: moment(Date.now() - finding.ageMs), span: span(finding.ageMs / 1000) })} `}
+                  `${say("since", { time: moment(amount(finding.since_at_ms)), span: span(finding.ageMs / 1000) })} `}
                 {finding.advice?.split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}
               </p>
             </div>

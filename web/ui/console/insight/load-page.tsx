@@ -160,9 +160,9 @@ function figures(): Column<Load>[] {
     {
       title: say("column.share"),
       number: ({ share }) => share,
-      cell: ({ share }) => (
+      cell: ({ share, of }) => (
         <>
-          {say("percent", { number: count(100 * share) })}
+          {say(`share.${of}`, { number: count(100 * share) })}
           <Bar part={share} />
         </>
       ),

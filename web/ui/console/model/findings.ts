@@ -38,8 +38,13 @@ export function mergeFindings(diagnoses: readonly Diagnosis[]): AgedFinding[] {
     for (const finding of diagnosis.findings ?? []) {
       if (finding.kind === "peer_lost" && works && !hasQuorum(diagnosis)) continue;
       const known = merged.get(finding.key);
-      const ageMs = Math.max(known?.ageMs ?? 0, ageAt(diagnosis, finding.since_at_ms));
-      merged.set(finding.key, { ...(known && gravityOf(known) >= gravityOf(finding) ? known : finding), ageMs });
+      const own = { ...finding, ageMs: ageAt(diagnosis, finding.since_at_ms) };
+      const { ageMs, since_at_ms } = known && known.ageMs >= own.ageMs ? known : own;
+      merged.set(finding.key, {
+        ...(known && gravityOf(known) >= gravityOf(finding) ? known : finding),
+        ageMs,
+        since_at_ms,
+      });
     }
   }
   // Slow requests follow from most other troubles.

@@ -14,8 +14,8 @@ export interface Rates {
 
 export type Labels = Pick<LoadRow, "client" | "user" | "method" | "prefix">;
 
-/** The share is the largest of the row's parts of all calls, bytes and time. */
-export type Load = Labels & Rates & { id: string; share: number };
+/** The share is the largest of the row's parts of all calls, bytes and time; `of` tells which. */
+export type Load = Labels & Rates & { id: string; share: number; of: "calls" | "bytes" | "time" };
 
 const NO_RATES: Rates = { calls: 0, received: 0, sent: 0, ms: 0 };
 const hostOf = (client?: string) => client?.replace(/:\d+$/, "");
@@ -48,14 +48,11 @@ export function mergeLoad(reports: readonly LoadReport[], table: LoadTable): Loa
   const total = totalLoad(reports);
   const part = (some: number, all: number) => (all > 0 ? Math.min(1, some / all) : 0);
   return [...rows]
-    .map(([id, row]) => ({
-      ...row,
-      id,
-      share: Math.max(
-        part(row.calls, total.calls),
-        part(row.received + row.sent, total.received + total.sent),
-        part(row.ms, total.ms),
-      ),
-    }))
+    .map(([id, row]): Load => {
+      const calls = part(row.calls, total.calls);
+      const bytes = part(row.received + row.sent, total.received + total.sent);
+      const share = Math.max(calls, bytes, part(row.ms, total.ms));
+      return { ...row, id, share, of: share === calls ? "calls" : share === bytes ? "bytes" : "time" };
+    })
     .sort((a, b) => b.share - a.share);
 }

@@ -113,6 +113,27 @@ test("a login lasts until no member takes its token", async () => {
   expect([client.session.needsLogin.value, home.calls]).toEqual([true, 1]);
 });
 
+test("without a leader, each member gets its own token, and a refusal for keys ends no login", async () => {
+  const { client, home, other } = await connect(succeed);
+  const seen: string[] = [];
+  for (const [index, member] of [home, other].entries()) {
+    member.hasLeader = 0;
+    member.answer = (response) => {
+      const { url, headers } = response.req;
+      if (url === "/v3/kv/range") return forgetToken(response);
+      if (url === "/v3/insight/load") seen[index] = headers.authorization ?? "";
+      response.end(JSON.stringify({ token: `token${index}`, members: [{ client_urls: [other.url] }] }));
+    };
+  }
+  client.session.end();
+  client.setUrls([]);
+  await client.probe(client.home);
+  await client.logIn("root", "secret");
+  await expect(client.read("/v3/kv/range", {})).rejects.toMatchObject({ kind: "alone" });
+  await client.survey("/v3/insight/load", {});
+  expect(seen).toEqual(["token0", "token1"]);
+});
+
 test("a stream joins split lines, and leaves a member that has lost its leader", async () => {
   let open: ServerResponse | undefined;
   const { client, home } = await connect((response) => {

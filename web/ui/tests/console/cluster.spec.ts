@@ -5,10 +5,13 @@
 import { request as forward } from "node:http";
 import type { Page } from "@playwright/test";
 import { expect, expectAccessible, expectNoSidewaysScroll, test } from "../fixtures";
+import { numbered, put } from "../keys/steps";
 import { arePagesEmbedded, builtPage } from "../support/places";
 import { fileAnswer } from "../support/static-server";
 import { listen, shell, startLoad } from "./scenes";
 
+/** On a busy machine, the members may have found a stall or a slow disk. */
+const HEALTHY = /3 of 3 voters work.* members keep up/;
 const card = (page: Page, name: string) => page.getByRole("article", { name });
 const worksWithout = (name: string) => new RegExp(`${name} does not answer(\\.|.*taken over)`);
 
@@ -27,21 +30,28 @@ test("under load, the leader that served the page dies, returns, and the cluster
   const stopLoad = startLoad(cluster);
   const first = await cluster.leader();
   await page.goto(first.consoleUrl);
-  await expectHealth(page, /healthy: n\d leads/);
+  await expectHealth(page, /^The cluster survives 1 more failure.*n\d leads/);
   await expect(page.getByRole("figure", { name: "Slots per second" })).toContainText(/decided[1-9]/);
   await expect(page.getByRole("region", { name: "Latency" }).getByRole("img")).toHaveCount(4);
 
   await first.kill();
   await expectHealth(page, worksWithout(first.name));
+  await expectHealth(page, /^One more failure stops the cluster: 2 of 3/);
+  await expect(card(page, first.name)).toContainText("It has been missed since");
   const second = await cluster.leader();
   const events = page.getByRole("region", { name: "Recent events" });
   await expect(events).toContainText(`${first.name} does not answer`);
   await expect(card(page, first.name)).toContainText("These figures are old");
   await first.start();
   await expectAccessible(page);
-  await expect(events).toContainText(`${first.name} has restarted`);
-  await expectHealth(page, "healthy");
+  await expect(events).toContainText("Its last run ended without a stop");
+  await expectHealth(page, HEALTHY);
   stopLoad();
+
+  await page.getByRole("link", { name: "Events", exact: true }).press("Enter");
+  await expect(page.getByRole("region", { name: "Leaders" })).toContainText(`${first.name} leads`);
+  await expect(page.getByRole("figure", { name: "Size of the store" }).getByRole("img")).toBeVisible();
+  await page.goBack();
 
   const frozen = cluster.members.filter((member) => member !== first);
   for (const member of frozen) member.signal("SIGSTOP");
@@ -50,6 +60,8 @@ test("under load, the leader that served the page dies, returns, and the cluster
   await page.getByRole("button", { name: `${second.name}:` }).press("Enter");
   await expect(card(page, second.name)).toBeFocused();
   await expectHealth(page, `There is no quorum: ${first.name} can count on only 1 of 3 voters`);
+  await expect(card(page, first.name)).toContainText("No quorum");
+  await shell(await page.getByText("decree snapshot save").innerText(), cluster.folder);
   await expect(card(page, second.name)).toContainText("Its process is frozen");
   await expectNoSidewaysScroll(page);
   await expectAccessible(page);
@@ -83,7 +95,7 @@ test("behind a proxy's path, members that CORS hides are healthy, and a hidden t
     );
   await page.clock.install();
   await page.goto(`${proxy.url}/ops/db/console/`);
-  await expectHealth(page, "all 3 members keep up");
+  await expectHealth(page, HEALTHY);
   await expect(card(page, "n2")).toContainText("The cluster hears n2, but this browser cannot read its figures");
   await expect(card(page, "n1")).toContainText("free of");
 
@@ -104,13 +116,13 @@ test("behind a proxy's path, members that CORS hides are healthy, and a hidden t
     expect(polls).toBe(0);
   }).toPass({ timeout: 45_000 });
   await setHidden(false);
-  await expectHealth(page, "all 3 members keep up");
+  await expectHealth(page, HEALTHY);
   expect(polls).toBeGreaterThan(0);
   await page.close();
   proxy.close();
 });
 
-test("authentication comes on, and a login outlives its member but not its password", async ({
+test("authentication comes on; a login outlives its member but not its password, and needs no quorum", async ({
   page,
   startCluster,
   expectedErrors,
@@ -121,7 +133,7 @@ test("authentication comes on, and a login outlives its member but not its passw
   await cluster.decree("user", "add", "root:secret");
   await cluster.decree("user", "add", `${user}:open`);
   await page.goto(`${cluster.member(1).consoleUrl}#/members`);
-  await expectHealth(page, "healthy");
+  await expectHealth(page, HEALTHY);
   await cluster.decree("auth", "enable");
   await expect(page.getByText("Authentication has just been switched on")).toBeVisible();
   await expect(page.locator("body")).not.toContainText(/n1|Members/);
@@ -153,4 +165,52 @@ test("authentication comes on, and a login outlives its member but not its passw
   await page.getByRole("button", { name: "Log out" }).click();
   await expect(page.getByText("This cluster has authentication on")).toBeVisible();
   expect(await page.evaluate(() => sessionStorage.length)).toBe(0);
+
+  await cluster.member(2).kill();
+  await expectHealth(page, "has no quorum: it reaches 1 of 3 voters");
+  await expect(page.locator("body")).not.toContainText(/\bn3\b/);
+  await expect(async () => {
+    await page.getByLabel("User").fill("root");
+    await page.getByLabel("Password").fill("secret");
+    await page.keyboard.press("Enter");
+    await expect(card(page, "n3")).toContainText("No quorum", { timeout: 15_000 });
+  }).toPass(); // the survivor may still believe in its leader
+  await expect(page.getByText("Save what n3 has")).toBeVisible();
+  await page.getByRole("link", { name: "Keys", exact: true }).press("Enter");
+  await expect(page.getByRole("alert")).toContainText("--stale-logins");
+  await page.getByRole("link", { name: "Events", exact: true }).press("Enter");
+  await expect(page.getByRole("region", { name: "Events" })).toContainText("n3 has no quorum");
+  await cluster.member(2).start();
+  await expect(page.getByRole("button", { name: "Log in again" })).toBeVisible();
+});
+
+test("a greedy client, a key that grows and a full store are named", async ({ page, startCluster }) => {
+  const member = (await startCluster(1, ["--quota-backend-bytes=2000000"])).member(1);
+  await put(member, numbered("<b>all/", 100), "x".repeat(6000));
+  await page.goto(member.consoleUrl);
+  const findings = page.getByRole("region", { name: "Findings" });
+  for (let round = 1; round <= 12; round++) {
+    await member.post("/v3/kv/range", { key: btoa("<b>all/"), range_end: btoa("<b>all0") });
+    await put(member, "queue/\xe2\x80\xae", "x".repeat(1000 * round));
+  }
+  await expect(findings).toContainText(/The client 127\..*KV\/Range on "<b>all\/"/);
+  await expect(findings).toContainText(/The key "queue\/\\[^"]*" grows/);
+  await expectHealth(page, "have found trouble");
+  await findings.getByRole("link", { name: "Who loads the cluster" }).first().press("Enter");
+  await page.getByLabel("Time covered").selectOption("60");
+  await expect(page.getByRole("region", { name: "Who does what" })).toContainText("KV/Range<b>all/");
+  await expectAccessible(page);
+
+  await expect(async () => {
+    for (let round = 0; round < 20; round++) await put(member, "logs/big", "x".repeat(200_000));
+  }).rejects.toThrow("space exceeded");
+  await page.setViewportSize({ width: 320, height: 568 });
+  await expectNoSidewaysScroll(page);
+  await page.getByRole("link", { name: "What fills the store" }).press("Enter");
+  const folders = page.getByRole("region", { name: "Largest folders" }).getByRole("link");
+  await expect(folders).toHaveText(["logs/", "<b>all/", /^queue\/$/]);
+  await expect(page.getByText("decree alarm disarm")).toBeVisible();
+  await expectNoSidewaysScroll(page);
+  await page.getByRole("region", { name: "Largest keys" }).getByRole("link").first().press("Enter");
+  await expect(page.getByRole("heading", { name: "logs/big" })).toBeFocused();
 });

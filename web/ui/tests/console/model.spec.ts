@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: MIT
 // The console's conclusions from figures, for cases that real members do not produce on request.
 
+import type { Diagnosis, Finding, MemberEvent } from "../../console/api/insight";
 import type { MemberReport, MembersReport } from "../../console/api/messages";
 import { Metrics } from "../../console/api/metrics";
-import { clusterAdvice, memberAdvice } from "../../console/model/advice";
+import { clusterAdvice, memberAdvice, routineAdvice } from "../../console/model/advice";
+import { leadersOf, mergeEvents } from "../../console/model/chronicle";
 import { argumentFor, quote } from "../../console/model/commands";
 import { eventsBetween } from "../../console/model/events";
-import { healthOf, reasonsOf } from "../../console/model/health";
+import { mergeFindings } from "../../console/model/findings";
+import { healthOf, marginOf, reasonsOf } from "../../console/model/health";
 import { extendHistory, type History, WHOLE_CLUSTER } from "../../console/model/history";
+import { mergeLoad } from "../../console/model/load";
 import { latency } from "../../console/model/measures";
 import { nextReading } from "../../console/model/reading";
 import { type ClusterView, type Contact, viewOf } from "../../console/model/view";
@@ -133,6 +137,71 @@ test("flexible quorums count, and a member under repair does not", () => {
     see(answering(1, "ready ready repairing unreachable unreachable", { report })).quorum.isLost;
   const sizes = { prepare_quorum: 4, vote_quorum: 2 };
   expect([isLost({}), isLost(sizes), isLost({ ...sizes, leader_id: undefined })]).toEqual([true, false, true]);
+});
+
+test("the margin counts the voters that work, and without one nobody is told to stop the leader", () => {
+  const outcome = (states: string, more?: Parameters<typeof answering>[2]) => {
+    const view = see(answering(1, states, more));
+    return `${marginOf(view).word} ${routineAdvice(view).at(-1)?.id}`;
+  };
+  expect(outcome("ready ready ready ready ready")).toBe("margin.several handOver");
+  expect(outcome("ready ready ready ready unreachable")).toBe("margin.one handOver");
+  expect(outcome("ready ready unreachable")).toBe("margin.none fragile");
+  expect(outcome("ready ready ready", { now: { decree_replies_held: 3 } })).toBe("margin.none fragile");
+  expect(outcome("ready ready ready", { report: { prepare_quorum: 3, vote_quorum: 1 } })).toBe("margin.none fragile");
+  expect(outcome("ready unreachable unreachable")).toBe("margin.stopped diagnose");
+});
+
+test("findings are joined by key, and a member that is cut off blames nobody", () => {
+  const finding = (kind: string, severity: Finding["severity"], since_at_ms?: string) => ({
+    kind,
+    key: kind,
+    severity,
+    text: "",
+    since_at_ms,
+  });
+  const diagnosis = (running: number, now_at_ms: string, ...findings: Finding[]) =>
+    ({ quorum: { running, needed: 2 }, now_at_ms, findings }) as Diagnosis;
+  const lone = diagnosis(1, "9000", finding("peer_lost", "warning"), finding("link", "warning", "8000"));
+  const other = diagnosis(2, "5000", finding("note", "notice"), finding("link", "notice", "2000"));
+  expect(mergeFindings([other, lone]).map(({ kind, severity, ageMs }) => `${kind} ${severity} ${ageMs}`)).toEqual([
+    "link warning 3000",
+    "note notice 0",
+  ]);
+  expect(mergeFindings([lone])).toHaveLength(2);
+});
+
+test("members' rates are added, and a client that sends much comes before one that calls often", () => {
+  const report = (covered_ms: string, port: number) => ({
+    covered_ms,
+    total: { calls: "100", sent_bytes: "1000" },
+    clients: [
+      { client: "a:1", calls: "80" },
+      { client: `[::1]:${port}`, calls: "20", sent_bytes: "1000" },
+    ],
+  });
+  expect(mergeLoad([report("10000", 1), report("5000", 2)], "clients")).toMatchObject([
+    { client: "[::1]", calls: 6, sent: 300, share: 1 },
+    { client: "a:1", calls: 24, share: 0.8 },
+  ]);
+});
+
+test("an event that several members remember is one, and a late report is no election", () => {
+  const leads = (text: string, at: number): MemberEvent => ({
+    kind: "leader_changed",
+    level: "info",
+    text,
+    first_at_ms: `${at}`,
+    last_at_ms: `${at}`,
+  });
+  const events = mergeEvents(
+    new Map([
+      ["1", { events: [leads("a", 1000), leads("b", 20_000)] }],
+      ["2", { events: [leads("a", 1100), leads("b", 90_000)] }],
+    ]),
+  );
+  expect(events.map(({ text, witnesses }) => text + witnesses.length)).toEqual(["b1", "b1", "a2"]);
+  expect(leadersOf(events).map(({ at }) => at)).toEqual([20_000, 1100]);
 });
 
 const SYMPTOMS: [Figures, string, string][] = [

@@ -77,6 +77,7 @@ test("everyday commands, a lost disk and a lost majority", async () => {
 
   await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
   await expectHealth("health.noQuorum");
+  await follow("rescue");
   expect(await follow("recover")).toContain("Usage: decree recover");
 });
 

@@ -4,7 +4,7 @@
 import { expect, test } from "../fixtures";
 import { numbered, press, put, rows, shownValue } from "./steps";
 
-test("search, history and rights", async ({ page, startCluster, expectedErrors }) => {
+test("folders, search, history, registers and rights", async ({ page, startCluster, expectedErrors }) => {
   expectedErrors.push(/status of 40[03]/);
   const cluster = await startCluster(1);
   const member = cluster.member(1);
@@ -13,8 +13,13 @@ test("search, history and rights", async ({ page, startCluster, expectedErrors }
   for (const step of "a-bc-defg-") await (step === "-" ? cluster.decree("del", "k") : put(member, "k", step));
   await put(member, "app/0029", "x".repeat(300_000));
 
-  const listing = page.waitForResponse("**/v3/kv/range");
   await page.goto(`${member.consoleUrl}#/keys`);
+  await expect(rows(page, "Stored keys")).toHaveText(["app4 B", "app/30 keys293 KiB", "app05 B"]);
+  await rows(page, "Stored keys").getByRole("link", { name: "app/" }).press("Enter");
+  await expect(rows(page, "Stored keys").first()).toHaveText("00009 B");
+  await page.getByRole("link", { name: "All keys" }).press("Enter");
+  const listing = page.waitForResponse("**/v3/kv/range");
+  await press(page, "Without folders");
   expect((await listing).request().postDataJSON()).toMatchObject({ keys_only: true, limit: 26 });
   await page.getByRole("searchbox").fill("app/");
   await expect(rows(page, "Stored keys")).toHaveText(keys.slice(0, 25));
@@ -51,12 +56,29 @@ test("search, history and rights", async ({ page, startCluster, expectedErrors }
   await expect(history).toHaveText(["a", "deleted", "g", "f"]);
   await expect(page.getByText("Compaction has discarded the earlier history")).toBeVisible();
 
+  for (const hosts of ['["a"]', '["a","<b>"]']) {
+    await put(member, "json", `{"hosts":${hosts}}`);
+    await cluster.decree("register", "set", "hosts", hosts);
+  }
+  await page.goto(`${member.consoleUrl}#/keys?key=json`);
+  await press(page, "Compare with the version before");
+  await expect(page.getByRole("region", { name: "Changes from" }).locator("ins")).toHaveText(['"a",', '"<b>"']);
+  await press(page, "Hex");
+  await expect(shownValue(page)).toContainText("000000 7b 22 68");
+  await page.getByRole("link", { name: "Registers" }).press("Enter");
+  await page.getByLabel("Name of a register").pressSequentially("hosts\n");
+  await expect(rows(page, "History")).toHaveText(['["a","<b>"]version 1', '["a"]version 0']);
+
   const rights = ["role add few", "role grant-permission few read app/0003 app/0005", "user grant-role reader few"];
   for (const line of ["user add root:secret", "user add reader:secret", ...rights, "auth enable"])
     await cluster.decree(...line.split(" "));
   await page.getByLabel("User").fill("reader");
   await page.getByLabel("Password").fill("secret");
   await press(page, "Log in");
+  await page.getByRole("link", { name: "Users" }).press("Enter");
+  await rows(page, "Users").getByRole("link", { name: "reader" }).press("Enter");
+  await expect(rows(page, "Rights")).toHaveText([/app\/0005read$/]);
+  await page.getByRole("link", { name: "Keys", exact: true }).press("Enter");
   await page.getByRole("link", { name: "Keys from app/0003" }).press("Enter");
   await expect(rows(page, "Stored keys")).toHaveText(keys.slice(3, 5));
 });

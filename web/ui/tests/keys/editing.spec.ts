@@ -16,10 +16,12 @@ test("odd bytes are text, and an edit keeps them and the lease, in a small windo
   await put(member, key, value, LEASE);
   await page.setViewportSize({ width: 320, height: 568 });
   await page.goto(`${member.consoleUrl}#/leases`);
-  await page.getByRole("link", { name: /7fffffffffffffff 1 h 5\d min left/ }).press("Enter");
+  await page.getByRole("link", { name: /7fffffffffffffff 1 h 5\d min left <img/ }).press("Enter");
   await rows(page, "Attached keys").getByRole("link").press("Enter");
   await expect(page.getByRole("heading", { name: MARKUP })).toBeFocused();
   await expect(page.getByRole("heading", { name: MARKUP }).locator("mark")).toHaveText("\\u{202e}\\xff\\n");
+  await expect(shownValue(page)).toContainText("000000 ef bb bf 3c");
+  await press(page, "Text");
   await expect(shownValue(page)).toContainText(`\\u{feff}${MARKUP}\\r`);
   await expect(rows(page, "History")).toContainText([MARKUP]);
   await expect(page.locator(".keys-page :is(img, b)")).toHaveCount(0);
@@ -59,7 +61,7 @@ test("no write replaces a value that the user has not seen", async ({ page, star
   await expect(other).toHaveText("Oslo");
   await field(page, "Key").fill("town");
   await press(page, "Save");
-  await expect(rows(page, "Stored keys")).toHaveText(["city", "town"]);
+  await expect(rows(page, "Stored keys")).toHaveText([/^city/, /^town/]);
   expect(await stored(member, "town")).toEqual({ value: "C:\\new\n" });
 
   await press(page, "Edit");
