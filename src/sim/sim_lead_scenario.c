@@ -23,7 +23,7 @@ static void script_await_leader(struct sim_run *run, unsigned set, unsigned lead
     while (!run->world.stopped && run->world.now_ns < until_ns &&
            sim_cluster_leader(&run->cluster, set) != leader)
         sim_run_for(run, run->options.heartbeat);
-    sim_run_expect(run, sim_cluster_leader(&run->cluster, set) == leader, expected);
+    sim_run_expect(run, sim_cluster_leader(&run->cluster, set) == leader, "%s", expected);
 }
 
 /* The first roster takes a ballot of its own. */
@@ -40,7 +40,7 @@ static void script_expect_calm(struct sim_run *run, unsigned elections, const ch
     uint64_t adopted = run->cluster.ballots.adopted;
 
     sim_run_for(run, elections * run->options.election);
-    sim_run_expect(run, run->cluster.ballots.adopted == adopted, expected);
+    sim_run_expect(run, run->cluster.ballots.adopted == adopted, "%s", expected);
 }
 
 static void script_isolate(struct sim_run *run, unsigned id, unsigned elections)

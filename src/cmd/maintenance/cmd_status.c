@@ -2,6 +2,7 @@
 /* cmd_status.c -- decree status and decree endpoint status: each endpoint asked for itself. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "command_line.h"
 #include "commands.h"
@@ -17,8 +18,10 @@
 
 static const char doc[] =
     "Prints the state of each endpoint: version of its API, size of its store, whether it leads, ballot round, end of "
-    "its log, problems, name, and release of decree. Members that are down get a row too. Standard error has what "
-    "`decree diagnose` would warn of. With -w or --json, there are no names, and no rows for members that are down.\v"
+    "its log, and problems. Endpoints that do not answer are named on standard error.\n"
+    "\n"
+    "On a terminal, or with --names, `decree status` adds each name and release, and rows for members that are down. "
+    "Standard error then has what `decree diagnose` would warn of.\v"
     "Examples:\n"
     "  decree status\n"
     "  decree status --cluster\n"
@@ -283,16 +286,35 @@ static const struct each_endpoint_view etcdctl_view = {
     .print_json = status_print_etcdctl_json,
 };
 
+struct status_arguments {
+    struct each_endpoint_settings each; /* first: see command_line_default() */
+    bool names;
+};
+
+static const struct argp_option status_options[] = {
+    {"names", FIELD_KEY(status_arguments, names), 0, 0,
+     "Print the table for people, also into a pipe", 1},
+    {0},
+};
+
+static error_t status_parse_option(int key, char *argument, struct argp_state *state)
+{
+    return command_line_default(status_options, key, argument, state);
+}
+
 static int status_run(const char *command, bool native, int argc, char **argv)
 {
-    static const struct argp argp = {.doc = doc, .children = each_endpoint_options};
-    struct each_endpoint_settings settings = {.client.native = native};
+    static const struct argp argp = {
+        status_options, status_parse_option, NULL, doc, each_endpoint_options, NULL, NULL};
+    struct status_arguments arguments = {.each.client.native = native};
+    const struct client_settings *client = &arguments.each.client;
 
-    command_line_parse(&argp, command, argc, argv, &settings);
-    if (native && settings.client.native && settings.client.format == OUTPUT_DEFAULT)
-        return status_show(&settings);
-    return each_endpoint_show(&settings, settings.client.native ? &native_view : &etcdctl_view,
-                              NULL);
+    command_line_parse(&argp, command, argc, argv, &arguments);
+    /* Programs count the rows and columns that 0.2.0 prints. */
+    if (client->format == OUTPUT_DEFAULT &&
+        (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
+        return status_show(&arguments.each);
+    return each_endpoint_show(&arguments.each, client->native ? &native_view : &etcdctl_view, NULL);
 }
 
 int cmd_status(int argc, char **argv)
