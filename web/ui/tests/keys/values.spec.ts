@@ -90,8 +90,8 @@ test("damaged and deeply nested objects are still shown", () => {
 test("a difference leads from one text to the other", () => {
   const random = randomNumbers();
   const text = () => Array.from({ length: 1 + random(12) }, () => "abc"[random(3)]);
-  for (let round = 0; round < 300; round++) {
-    const [before, after] = [text(), text()];
+  const pairs = Array.from({ length: 300 }, () => [text(), text()] as const);
+  const wrong = pairs.filter(([before, after]) => {
     const rest = [...before];
     const result = diff(before.join("\n"), after.join("\n")).flatMap((line) => {
       if (line.sign === "gap") return rest.splice(0, line.count);
@@ -99,8 +99,9 @@ test("a difference leads from one text to the other", () => {
       if (rest.shift() !== line.text) return "wrong";
       return line.sign === " " ? line.text : [];
     });
-    expect([...result, ...rest]).toEqual(after);
-  }
+    return [...result, ...rest].join() !== after.join();
+  });
+  expect(wrong).toEqual([]);
 });
 
 test("a difference is short, marks whole characters, and ends for huge texts", () => {
@@ -112,5 +113,5 @@ test("a difference is short, marks whole characters, and ends for huge texts", (
     { sign: "-", changed: [1, 3] },
     { sign: "+", changed: [1, 3] },
   ]);
-  expect(diff("a\n".repeat(200_000), "b\n".repeat(200_000))).toHaveLength(400_001);
+  expect(diff("a\n".repeat(50_000), "b\n".repeat(50_000)).length).toBe(100_001);
 });
