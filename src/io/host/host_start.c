@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "host_inside.h"
+#include "loader.h"
 #include "roster_fetch.h"
 #include "spill_heap.h"
 
@@ -150,10 +151,28 @@ static int host_salvage(void *context, const struct decree_record *record)
     return error;
 }
 
+/* A user's machine in memory might take the position of one on disk for a whole state. Returns NULL if all is well. */
+static const char *explain_other_kind(const struct host_options *options, bool is_local)
+{
+    if (options->members.wording != REFUSAL_IN_LIBRARY || options->is_offline ||
+        options->exchange.local_begin != NULL || is_local == (options->disk_machine != NULL))
+        return NULL;
+    return is_local
+               ? "it belongs to a state machine on disk, and this node has one in memory. The "
+                 "state is in that machine's files; open the node with it, or use another data "
+                 "directory"
+               : "it belongs to a state machine in memory, and this node has one on disk; open "
+                 "the node with the former machine, or use another data directory";
+}
+
 static int host_load(void *context, const uint8_t *data, size_t size, uint64_t bytes)
 {
     struct host_start *start = context;
 
+    if (start->done == 0)
+        start->other_kind = explain_other_kind(&start->options, loader_peek_mark(data, size));
+    if (start->other_kind != NULL)
+        return DECREE_IDENTITY;
     start->done += size;
     report_progress(start, start->done * 100 / bytes, "% of the checkpoint");
     return engine_load(start->host->engine, data, size);
@@ -244,6 +263,11 @@ static void describe_start(struct host *host, struct host_start *start)
         .can_load = options->machine.load_begin != NULL || options->disk_machine != NULL,
         .disk = &host->common.disk,
         .engine = &host->engine};
+    if (options->carrier != NULL) /* a large record gets a segment of its own size */
+        start->run.files = (struct disk_journal_options){
+            .fs = host->fs,
+            .segment_bytes = options->carrier->first_segment_bytes,
+            .value_bytes_max = 1};
 }
 
 static void log_plan(const struct host *host, const struct start_plan *plan)
@@ -259,6 +283,22 @@ static void log_plan(const struct host *host, const struct start_plan *plan)
                  host->name);
 }
 
+static int start_carried(struct host *host, const struct journal_thread_options *journal,
+                         char *error_text)
+{
+    struct host_common *common = &host->common;
+    struct host_carried carried = {host->engine, host->self, common->disk, journal};
+    int error;
+
+    if (host->is_recovering)
+        return sentence_fail(error_text, DECREE_IO, "the recovery of %s is incomplete; repeat it",
+                             host->data_dir);
+    error = common->carrier->start(common->carrier, &carried, &common->journal, &common->transport);
+    if (error == 0)
+        common->disk = NULL;
+    return sentence_explain(error_text, error);
+}
+
 static int start_journal(struct host *host, const struct host_start *start, char *error_text)
 {
     const struct host_options *options = &start->options;
@@ -272,11 +312,25 @@ static int start_journal(struct host *host, const struct host_start *start, char
         .has_no_threads = options->writes_on_loop,
     };
 
+    if (options->carrier != NULL)
+        return start_carried(host, &thread, error_text);
     if (host->common.disk == NULL)
         return sentence_explain(error_text, host_open_volatile_journal(host));
     if (!options->cached_writes)
         disk_journal_write_directly(host->common.disk);
     return host_common_start_journal(&host->common, &thread, error_text);
+}
+
+static int refuse_folder(const struct host *host, struct host_start *start, char *error_text)
+{
+    struct start_refusal *refusal = &start->run.plan.refusal;
+
+    if (start->other_kind != NULL) {
+        refusal->cause = DECREE_IDENTITY;
+        refusal->detail = start->other_kind;
+        (void)start_refuse(refusal, REFUSAL_CHECKPOINT_UNUSABLE);
+    }
+    return start_refusal_write(refusal, host->members.wording, error_text);
 }
 
 int host_start_parts(struct host *host, struct host_start *start, char *error_text)
@@ -302,6 +356,6 @@ int host_start_parts(struct host *host, struct host_start *start, char *error_te
     if (error != 0)
         return error;
     if (start_read(&start->run) != 0)
-        return start_refusal_write(refusal, host->members.wording, error_text);
+        return refuse_folder(host, start, error_text);
     return start_journal(host, start, error_text);
 }

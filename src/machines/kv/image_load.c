@@ -18,6 +18,8 @@ struct image_loader {
     struct kv *kv; /* NULL until the rest is complete, and after the end */
     struct image_records records;
     struct image_index index;
+    struct image_files files;
+    bool is_list;
     enum snapshot_error error;
     const char *reason;
 
@@ -55,6 +57,7 @@ void image_loader_free(struct image_loader *loader)
     snapshot_loader_free(loader->rest);
     kv_free(loader->kv);
     free(loader->contents);
+    free(loader->files.all);
     free(loader);
 }
 
@@ -99,9 +102,26 @@ static enum snapshot_error end_rest(struct image_loader *loader)
         return fail(loader, SNAPSHOT_DAMAGED, snapshot_loader_reason(loader->rest, &offset));
     if (loader->kv->store.record_count > 0)
         return fail(loader, SNAPSHOT_DAMAGED, "there are records where none belong");
-    loader->records.kv = loader->index.kv = loader->kv;
+    if (loader->is_list &&
+        (loader->kv->store.folder == NULL || loader->kv->store.folder->is_started))
+        return fail(loader, SNAPSHOT_FOREIGN, "it only names the files of another data directory");
+    loader->records.kv = loader->index.kv = loader->files.kv = loader->kv;
     loader->index.records = &loader->records;
     return SNAPSHOT_OK;
+}
+
+static const char *check_list_end(const struct image_loader *loader)
+{
+    struct kv *kv = loader->kv;
+    int64_t trimmed;
+
+    if (loader->size != IMAGE_END_BYTES ||
+        image_get_u64(loader->contents) != kv->store.record_count)
+        return "the list has more or less than its end says";
+    trimmed = (int64_t)image_get_u64(loader->contents + 8);
+    if (trimmed < kv->trimmed)
+        kv->trimmed = trimmed;
+    return NULL;
 }
 
 static const char *check_end(const struct image_loader *loader)
@@ -139,14 +159,20 @@ static enum snapshot_error take_contents(struct image_loader *loader)
                      ? image_index_add(&loader->index, loader->contents, loader->size)
                      : "the index begins before the last slab is complete";
         break;
+    case IMAGE_LIST:
+        reason = image_files_add(&loader->files, loader->contents, loader->size);
+        break;
     case IMAGE_END:
-        reason = check_end(loader);
+        reason = loader->is_list ? check_list_end(loader) : check_end(loader);
         loader->at_end = true;
         break;
     }
     if (reason == NULL)
         return SNAPSHOT_OK;
-    return fail(loader, loader->records.no_memory ? SNAPSHOT_NO_MEMORY : SNAPSHOT_DAMAGED, reason);
+    return fail(loader,
+                loader->records.no_memory || loader->files.no_memory ? SNAPSHOT_NO_MEMORY
+                                                                     : SNAPSHOT_DAMAGED,
+                reason);
 }
 
 /* ---- heads ---- */
@@ -155,7 +181,8 @@ static enum snapshot_error read_header(struct image_loader *loader)
 {
     if (memcmp(loader->head, IMAGE_MAGIC, sizeof(IMAGE_MAGIC) - 1) != 0)
         return fail(loader, SNAPSHOT_FOREIGN, "this is no image of decree");
-    if (image_get_u32(loader->head + 8) != IMAGE_VERSION &&
+    loader->is_list = image_get_u32(loader->head + 8) == IMAGE_VERSION_LIST;
+    if (!loader->is_list && image_get_u32(loader->head + 8) != IMAGE_VERSION &&
         image_get_u32(loader->head + 8) != IMAGE_VERSION_WITH_MIGRATION)
         return fail(loader, SNAPSHOT_VERSION, "it was written by a later version of decree");
     loader->checksum = checksum(loader->head, IMAGE_HEADER_SUMMED, 0);
@@ -172,6 +199,8 @@ static bool can_follow(const struct image_loader *loader, unsigned kind)
 {
     if (kind == IMAGE_MIGRATION)
         return loader->kind == IMAGE_REST;
+    if (loader->is_list && kind != IMAGE_REST)
+        return loader->kind != 0 && (kind == IMAGE_LIST || kind == IMAGE_END);
     if (loader->kind == IMAGE_MIGRATION)
         return kind > IMAGE_REST && kind <= IMAGE_END;
     if (kind < IMAGE_REST || kind > IMAGE_END || (loader->kind == 0 && kind != IMAGE_REST))
@@ -284,7 +313,10 @@ enum snapshot_error image_loader_finish(struct image_loader *loader, struct kv *
     if (!loader->at_end)
         return fail(loader, SNAPSHOT_CUT_OFF, "it ends here, and should go on");
     assert(loader->kv != NULL);
-    loader->kv->swept = loader->kv->store.slab_count;
+    if (loader->is_list)
+        image_files_finish(&loader->files);
+    else
+        loader->kv->swept = loader->kv->store.slab_count;
     *ret_kv = loader->kv;
     loader->kv = NULL;
     return SNAPSHOT_OK;

@@ -50,6 +50,7 @@
 #include "journal.h"
 #include "machine.h"
 #include "machine_exchange.h"
+#include "pages.h"
 #include "transport.h"
 
 struct engine;
@@ -83,7 +84,8 @@ struct engine_config {
     struct machine_exchange exchange;
     struct engine_disk disk; /* in place of the machine; see engine_machine.h */
     struct engine_hooks hooks;
-    uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
+    uint64_t vote_bytes_max;   /* see log_core_has_room(); 0: no bound */
+    const struct pages *pages; /* for the large tables; borrowed; NULL: the C library */
 };
 
 struct engine_counters {

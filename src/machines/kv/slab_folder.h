@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: MIT */
+/* slab_folder.h -- the slab files of a member, for all its stores: which of them exist, and when their space is freed.
+ *
+ *     a store writes a file --> a list names it --> its last slab leaves --> a later list is durable --> it is deleted
+ *                                      \--> the list is durable --> the values that it calls dead become holes
+ *
+ * A list is the checkpoint of a store with files (image.h). Lists are numbered as they begin. A start loads the list that
+ * was durable last, or a later one: a list can have its name although its writer has seen an error. So nothing may be freed
+ * that one of these needs:
+ *
+ *  - A file is deleted when no slab is in it, and the last list that has named it is older than the durable one.
+ *  - A hole is planned while a list is written, from records that are dead in it, and made when that list is durable. No
+ *    record comes back to life, so later lists do not need it either.
+ *  - A start deletes the files of earlier runs that the loaded list does not name. Each run numbers its files from a
+ *    random number on, so that no name has two meanings.
+ *
+ * One thread calls all functions.
+ */
+#ifndef DECREE_KV_SLAB_FOLDER_H
+#define DECREE_KV_SLAB_FOLDER_H
+
+#include "linked_list.h"
+#include "slab_job.h"
+
+struct store;
+
+struct slab_limits { /* in bytes */
+    uint64_t
+        held; /* slabs move to files at a checkpoint, or when they take more memory than this */
+    uint64_t most; /* with more, the store waits for the disk; 0: it never waits */
+    uint64_t file; /* of records in a file, about */
+    uint64_t
+        small; /* the checkpoint of a store without files has up to so many records in itself */
+    uint64_t slack; /* less unused space is not worth a checkpoint, or a costly rewrite */
+    uint32_t block; /* of the file system */
+};
+
+struct filed_slab { /* a slab in a file */
+    struct slab_table table;
+    struct slab_file *file;
+    struct list_link link; /* of the file's slabs */
+    uint32_t number;       /* in the store */
+    enum slab_damage damage;
+    struct revision first, last; /* of the table's records */
+    uint64_t live_bytes;         /* in the file */
+    uint64_t dead[];             /* a bit for each record */
+};
+
+struct slab_file {
+    struct list_link link;
+    struct list_link slabs;
+    const struct store *store; /* that has these slabs; NULL: none are left */
+    uint64_t number, size, values_at;
+    const uint8_t *mapped;
+    uint64_t disk_bytes, live_bytes;
+    uint64_t unpunched_bytes; /* of dead values that may free blocks */
+    uint64_t listed;          /* by this list last; 0: by none */
+    uint32_t list_index;      /* there */
+    uint32_t readers;         /* jobs */
+    uint32_t damaged_slabs;
+    bool is_flawed;        /* its slabs should move to another file */
+    struct slab_job *plan; /* of holes; NULL: there is none */
+    bool is_plan_due;
+};
+
+struct slab_folder {
+    struct slab_disk disk;
+    struct slab_limits limits;
+    struct list_link files;
+    uint64_t first_number, next_number;
+    uint64_t lists,
+        durable;         /* the numbers of the last list that has begun, and of the durable one */
+    bool has_whole_list; /* the last one is complete, and may become durable */
+    bool has_lists;      /* the last checkpoint was local: a list, or a small image */
+    bool wants_list;     /* files have taken the place of others, or of a large image */
+    bool wanted_in_list; /* likewise before a list began, which is not durable yet */
+    bool is_started;     /* no list is loaded any more: a peer's would name files of its own */
+    bool must_sweep;     /* set by the owner of a data directory, until it is done */
+    bool is_resting;     /* after a failed write: only a checkpoint tries again */
+    bool has_failed;     /* the last write */
+    bool lacks_holes;    /* the file system cannot punch them */
+    bool has_work;       /* for the next turn */
+    uint64_t freeable_bytes; /* by the next checkpoint, as of the last turn */
+    uint64_t live_bytes;     /* likewise */
+    struct slab_job *removal, *punches[SLAB_PUNCHES_MAX]; /* its own jobs; NULL: none */
+    struct slab_job *sweep;
+    uint32_t jobs;          /* under way, beside those of scrubs */
+    uint64_t spoiled_reads; /* see kv_mend.h */
+};
+
+/* ---- for the owner ---- */
+
+/* The folder must not move. seed must differ from run to run. */
+void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
+                      const struct slab_limits *limits, uint64_t seed);
+
+/* After all stores are freed. Waits for the disk, and deletes the files that no list has named. */
+void slab_folder_release(struct slab_folder *folder);
+
+/* The member has loaded its checkpoint, if it has one. */
+void slab_folder_start(struct slab_folder *folder);
+
+/* The checkpoint that was saved last is durable; or that of a peer. */
+void slab_folder_on_durable(struct slab_folder *folder);
+
+/* Returns true if a checkpoint would free much space, or shorten the next start. */
+bool slab_folder_wants_list(const struct slab_folder *folder);
+
+/* Returns true while kv_tidy() should be called every few milliseconds. */
+static inline bool slab_folder_is_busy(const struct slab_folder *folder)
+{
+    return folder->jobs > 0 || folder->has_work;
+}
+
+/* ---- for stores ---- */
+
+/* Takes the result of its jobs, and begins the next. Bytes borrowed from files without slabs are invalid afterwards. */
+void slab_folder_turn(struct slab_folder *folder);
+
+/* Deletes what earlier runs have left, once. Only after the list of the start is loaded, or if there is none. */
+void slab_folder_sweep(struct slab_folder *folder);
+
+void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind kind,
+                        const struct filed_slab *slab);
+void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, int error);
+
+/* Both return NULL when out of memory. The first takes the file of a job that has written it. The second maps a file that the
+ * loaded list names, whatever has become of it. */
+struct slab_file *slab_folder_add(struct slab_folder *folder, const struct slab_job *job);
+struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
+                                    uint64_t values_at);
+
+/* Returns the file after this one, or the first; NULL: there is none. */
+struct slab_file *slab_folder_next(const struct slab_folder *folder, const struct slab_file *file);
+
+/* Returns the number of the list. */
+uint64_t slab_folder_begin_list(struct slab_folder *folder);
+
+/* While the list's store is pinned, after all its slabs are named. Plans some holes. Returns true if there is more to do. */
+bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store);
+
+/* ---- jobs; the functions that return a pointer return NULL when out of memory ---- */
+
+struct slab_job *slab_folder_new_job(struct slab_folder *folder, enum slab_job_kind kind);
+
+/* Adds an empty source; or one for a slab in a file, which then stays until the job is freed. */
+struct slab_source *slab_job_add(struct slab_job *job, struct slab_file *file);
+struct slab_source *slab_job_add_filed(struct slab_job *job, const struct filed_slab *slab);
+
+void slab_folder_start_job(struct slab_folder *folder, struct slab_job *job);
+
+/* Returns true once. With wait set, always. */
+bool slab_folder_end_job(struct slab_folder *folder, struct slab_job *job, bool wait);
+void slab_folder_free_job(struct slab_folder *folder, struct slab_job *job); /* NULL is fine */
+
+#endif
