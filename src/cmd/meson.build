@@ -30,6 +30,8 @@ cmd_sources = cmd_sim_sources + files(
   'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
   'maintenance/cmd_defrag.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_status.c',
   'maintenance/etcdutl.c', 'maintenance/file_store.c', 'maintenance/snapshot_convert.c',
+  'maintenance/backup_build.c', 'maintenance/backup_folder.c', 'maintenance/backup_follow.c', 'maintenance/backup_full.c',
+  'maintenance/backup_reports.c', 'maintenance/backup_text.c', 'maintenance/cmd_backup.c',
   'maintenance/snapshot_series.c', 'maintenance/snapshot_target.c',
   'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
@@ -52,7 +54,7 @@ cmd_sources = cmd_sim_sources + files(
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
   'watch/cmd_watch.c',
 )
-cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep,
+cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep,
   meson.get_compiler('c').find_library('m', required: false)]
 
 # All but main() and the pages is a library, so that the tests can have it too.

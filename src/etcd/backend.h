@@ -55,6 +55,9 @@ struct backend {
     /* Called for each command that was applied without an error, with its size. May be NULL. */
     void (*on_command)(void *context, size_t size, const struct kv_result *result);
     void *command_context;
+    /* Likewise for each command about leases or users, for the streams of backups. May be NULL. */
+    void (*on_side_command)(void *context, const struct command *command);
+    void *side_context;
     /* How often another store, with a later revision, has taken the place of the store. Services that
      * keep revisions or leases between turns compare it. */
     uint64_t store_changes;
