@@ -21,7 +21,7 @@ export function HealthBanner() {
   const tone = margin?.tone === "bad" ? "bad" : health.tone;
   const isFull = ["health.NOSPACE", "health.quota"].includes(health.word);
   const hasAdvice = view && tone !== "good" && health.word !== "health.findings" && page.value !== "members";
-  const sick = tone === "warn" && view?.members.find(({ condition }) => condition !== "ready");
+  const sick = health.tone === "warn" && view?.members.find(({ condition }) => condition !== "ready");
   const finding = view && page.value !== "" ? grave[0] : undefined;
   return (
     <div class={`card health tone-${tone}`}>
