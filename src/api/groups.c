@@ -349,7 +349,7 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
     assert(options != NULL);
     if (error != 0)
         return report(error, sentence, ret_error_text);
-    plan = calloc(1, sizeof(*plan));
+    plan = pages_take(pages_system(), sizeof(*plan));
     if (plan != NULL)
         plan->options = *options;
     error = plan == NULL ? DECREE_NOMEM
@@ -358,7 +358,7 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
         error = node_open_in_group(ret_node, group, &plan->options, extras, ret_error_text);
     else
         hosted_group_close(group);
-    free(plan);
+    pages_give(pages_system(), plan, sizeof(*plan));
     return error;
 }
 

@@ -391,7 +391,7 @@ static int choose_disk_and_network(struct decree_node *node)
     return node_files_open(&node->files, extras->storage, node->sentence);
 }
 
-/* The machine gets a thread if the journal has some. */
+/* The machine gets a thread if the journal has some. Groups share theirs. */
 static int choose_disk_machine(struct decree_node *node)
 {
     struct host_options *host = &node->options;
@@ -403,7 +403,9 @@ static int choose_disk_machine(struct decree_node *node)
         return DECREE_INVALID;
     host->disk_machine = &node->disk_machine;
     host->machine.context = node->disk_machine.context;
-    error = host->writes_on_loop ? 0 : machine_threads_open(&host->machine_threads, 1);
+    error = host->writes_on_loop || node->group != NULL
+                ? 0
+                : machine_threads_open(&host->machine_threads, 1);
     return error == 0 ? 0
                       : sentence_fail(node->sentence, error, "cannot start the machine's thread");
 }
@@ -466,7 +468,8 @@ static struct decree_node *node_new(const struct decree_node_options *options,
 
 static void node_free(struct decree_node *node)
 {
-    machine_threads_close(node->options.machine_threads);
+    if (node->group == NULL)
+        machine_threads_close(node->options.machine_threads);
     node_files_close(node->files);
     node_watch_release(&node->watch);
     node_members_release(&node->members);
@@ -614,14 +617,16 @@ int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group
     if (error == 0 && (node->extras.listen != NULL || node->extras.storage != NULL))
         error = sentence_fail(node->sentence, DECREE_INVALID,
                               "a group has neither listen nor storage of its own");
-    if (error == 0)
-        error = read_options(node, options);
-    if (error == 0)
-        error = choose_disk_and_network(node);
     if (error == 0) {
         node->group = group;
-        error = open_in_group(node);
+        error = read_options(node, options);
     }
+    if (error == 0)
+        error = choose_disk_and_network(node);
+    if (error == 0)
+        error = choose_disk_machine(node);
+    if (error == 0)
+        error = open_in_group(node);
     if (error == 0) {
         *ret_node = node;
         return 0;

@@ -316,7 +316,7 @@ bool group_begin_turn(struct group *group, uint64_t now_ns)
     bool is_stirred, has_namesake;
     decree_lsn durable;
 
-    if (!engine_rise(group->engine))
+    if (group->sleep.is_asleep && !engine_rise(group->engine))
         return false;
     sharing_lock(group->sharing);
     group->has_news = tenant_take(&group->tenant, &group->mail) || group->has_news;

@@ -104,6 +104,29 @@ void register_outbox_release(struct register_outbox *outbox)
     free(outbox->answer_values);
 }
 
+static void message_queue_rest(struct message_queue *queue)
+{
+    if (queue->count > 0)
+        return;
+    free(queue->items);
+    *queue = (struct message_queue){.items = NULL};
+}
+
+void register_outbox_rest(struct register_outbox *outbox)
+{
+    register_outbox_begin(outbox);
+    message_queue_rest(&outbox->to_acceptor);
+    message_queue_rest(&outbox->held);
+    message_queue_rest(&outbox->to_proposer);
+    if (outbox->message_count > 0)
+        return;
+    free(outbox->messages);
+    free(outbox->names);
+    outbox->messages = NULL;
+    outbox->names = NULL;
+    outbox->message_room = outbox->name_room = 0;
+}
+
 bool register_outbox_reserve_versions(struct register_outbox *outbox, uint32_t count)
 {
     uint32_t messages = outbox->message_count + UNIT_MESSAGES + count * outbox->members.count;

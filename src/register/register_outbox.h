@@ -62,6 +62,9 @@ struct register_outbox {
 
 void register_outbox_release(struct register_outbox *outbox);
 
+/* Frees the room for messages, as far as it is empty. The next unit of work reserves it again. */
+void register_outbox_rest(struct register_outbox *outbox);
+
 /* Before a step: drops what the last take handed out. */
 void register_outbox_begin(struct register_outbox *outbox);
 

@@ -13,6 +13,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
+#include <decree/disk.h>
 #include <decree/groups.h>
 
 #include "free_port.h"
@@ -27,7 +28,8 @@
 struct shard {
     struct decree_node *node;
     _Atomic uint64_t count;
-    uv_sem_t *gate; /* apply waits for it */
+    struct decree_position position; /* of a machine on disk; this struct stands for its files */
+    uv_sem_t *gate;                  /* apply waits for it */
 };
 
 static char root[40], cluster[128];
@@ -206,6 +208,101 @@ static void test_a_group_that_is_made_again_is_empty(void **state)
     assert_int_equal(read_count(&as[2]), 1);
 }
 
+static int stored_open(void *context, struct decree_position *ret_position)
+{
+    *ret_position = ((struct shard *)context)->position;
+    return 0;
+}
+
+static int stored_apply(void *context, struct decree_entry *entries, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        (void)apply(context, 0, NULL, 0);
+    ((struct shard *)context)->position = entries[count - 1].position;
+    return 0;
+}
+
+/* NOLINTBEGIN(readability-non-const-parameter): no journal is cut here, so nobody needs a state */
+static int stored_save_begin(void *context, uint64_t *ret_bytes)
+{
+    (void)context, (void)ret_bytes;
+    return DECREE_IO;
+}
+
+static int stored_save_next(void *context, uint8_t *data, size_t size, size_t *ret_size)
+{
+    (void)context, (void)data, (void)size, (void)ret_size;
+    return DECREE_IO;
+}
+/* NOLINTEND(readability-non-const-parameter) */
+
+static void stored_save_end(void *context)
+{
+    (void)context;
+}
+
+static int stored_load_begin(void *context)
+{
+    (void)context;
+    return DECREE_IO;
+}
+
+static int stored_load_next(void *context, const uint8_t *data, size_t size)
+{
+    (void)context, (void)data, (void)size;
+    return DECREE_IO;
+}
+
+static int stored_load_end(void *context, const struct decree_position *position)
+{
+    (void)context, (void)position;
+    return DECREE_IO;
+}
+
+static void open_stored(int at, struct shard *shard, const char *name)
+{
+    struct decree_disk_machine machine = {.struct_size = sizeof(machine),
+                                          .context = shard,
+                                          .open = stored_open,
+                                          .apply = stored_apply,
+                                          .save_begin = stored_save_begin,
+                                          .save_next = stored_save_next,
+                                          .save_end = stored_save_end,
+                                          .load_begin = stored_load_begin,
+                                          .load_next = stored_load_next,
+                                          .load_end = stored_load_end};
+    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
+    struct decree_node_options options = {.cluster = NULL};
+
+    assert_int_equal(decree_group_open(&shard->node, processes[at], name, &options, &extras, NULL),
+                     0);
+}
+
+static void test_machines_on_disk_share_threads_and_sleep(void **state)
+{
+    uv_sem_t gate;
+
+    (void)state;
+    assert_int_equal(uv_sem_init(&gate, 0), 0);
+    bs[0].gate = &gate;
+    for (int i = 0; i < PROCESSES; i++) {
+        open_stored(i, &as[i], "a");
+        open_stored(i, &bs[i], "b");
+    }
+    propose(&bs[1]);
+    WAIT_UNTIL(bs[0].count == 1);
+    propose(&as[0]);
+    uv_sem_post(&gate);
+    WAIT_UNTIL(awake(0) + awake(1) + awake(2) == 0);
+    close_process(0);
+    bs[0].gate = NULL;
+    uv_sem_destroy(&gate);
+    propose(&as[1]);
+    open_process(0);
+    open_stored(0, &as[0], "a");
+    assert_int_equal(read_count(&as[0]), 2);
+}
+
 static void test_a_sleeping_group_replaces_its_leader(void **state)
 {
     int leader = 0;
@@ -326,6 +423,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_groups_are_apart_and_survive_a_restart),
         TEST(test_a_group_that_is_made_again_is_empty),
+        TEST(test_machines_on_disk_share_threads_and_sleep),
         TEST(test_a_sleeping_group_replaces_its_leader),
         TEST(test_a_blocked_machine_holds_up_no_other_group),
         TEST(test_a_group_has_its_own_members),

@@ -401,6 +401,7 @@ static void host_release(struct groups_host *host)
 {
     if (host->journal != NULL)
         host->sharing.journal->ops->close(host->sharing.journal);
+    machine_threads_close(host->machine_threads);
     sharing_release(&host->sharing);
     peer_certificates_release(&host->certificates);
     waker_release(&host->waker);

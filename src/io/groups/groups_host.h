@@ -10,6 +10,7 @@
 #include "crew.h"
 #include "group_folders.h"
 #include "journal_thread.h"
+#include "machine_threads.h"
 #include "peer_certificates.h"
 #include "peer_network.h"
 #include "sharing.h"
@@ -47,7 +48,8 @@ struct groups_host {
     struct hash_table names; /* of struct listed_group */
     struct list_link groups; /* the same, and removed ones whose journal has not left yet */
     uint32_t running;
-    uint64_t syncs, journal_bytes; /* of the shared journal, as of the last heartbeat */
+    struct machine_threads *machine_threads; /* NULL until a group has a machine on disk */
+    uint64_t syncs, journal_bytes;           /* of the shared journal, as of the last heartbeat */
 
     /* The lead's. */
     uv_loop_t loop;

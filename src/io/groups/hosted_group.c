@@ -15,6 +15,7 @@
 
 #define ASK_AGAIN_NS UINT64_C(100000000)
 #define ASK_TIMES 40u
+#define MACHINE_THREADS_MAX 32u
 #define LOG_SLOTS 32768u       /* must be the same at all members, and never change */
 #define LOG_BYTES (512u << 10) /* of decided commands that stay in memory for peers */
 
@@ -460,10 +461,25 @@ static int group_prepare(struct hosted_group *group, const struct host_options *
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
+static int host_share_machine_threads(struct groups_host *host, struct host_options *options,
+                                      char *sentence)
+{
+    int error = 0;
+
+    if (options->disk_machine == NULL)
+        return 0;
+    crew_lock(&host->crew);
+    if (host->machine_threads == NULL)
+        error = machine_threads_open(&host->machine_threads, MACHINE_THREADS_MAX);
+    options->machine_threads = host->machine_threads;
+    crew_unlock(&host->crew);
+    return error == 0 ? 0 : sentence_fail(sentence, error, "cannot start the machine's thread");
+}
+
 int hosted_group_open(struct hosted_group *group, struct host_options *options,
                       struct host **ret_host, char *sentence)
 {
-    struct admission *admission = calloc(1, sizeof(*admission));
+    struct admission *admission = pages_take(pages_system(), sizeof(*admission));
     bool exists = true;
     int error;
 
@@ -479,10 +495,12 @@ int hosted_group_open(struct hosted_group *group, struct host_options *options,
     options->members.admission = &admission->latest;
     group->group.logger = options->logger;
     group->group.takes_any_life = options->members.id != 0;
-    error = group_prepare(group, options, admission, &exists, sentence);
+    error = host_share_machine_threads(group->shared, options, sentence);
+    if (error == 0)
+        error = group_prepare(group, options, admission, &exists, sentence);
     if (error == 0)
         error = host_open(&group->host, NULL, options, sentence);
-    free(admission);
+    pages_give(pages_system(), admission, sizeof(*admission));
     if (error != 0 && !exists)
         group_folder_drop_unused(&group->shared->folders, group->name);
     if (error == 0)

@@ -13,7 +13,7 @@
 #include "codec_fields.h"
 #include "value_block.h"
 
-#define PVALUES_FIRST 256u
+#define PVALUES_FIRST 16u
 #define SIZE_NONE UINT32_MAX /* no value */
 #define BORROW_SHARE \
     4u /* values stay in a chunk if they fill at least one part of it, of so many */

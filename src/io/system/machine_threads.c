@@ -14,7 +14,8 @@ struct machine_threads {
     pthread_cond_t has_work, has_done;
     struct list_link lanes; /* whose jobs wait */
     bool stops;
-    uint32_t count;
+    uint32_t count, count_max;
+    uint32_t jobs; /* that wait or run */
     pthread_t all[];
 };
 
@@ -35,12 +36,24 @@ static void *machine_thread_run(void *argument)
         pthread_mutex_unlock(&threads->lock);
         lane->job->run(lane->job);
         pthread_mutex_lock(&threads->lock);
+        threads->jobs--;
         atomic_store_explicit(&lane->is_done, true, memory_order_release);
         lane->wake(lane->context);
         pthread_cond_broadcast(&threads->has_done);
     }
     pthread_mutex_unlock(&threads->lock);
     return NULL;
+}
+
+/* Returns false if it cannot. */
+static bool threads_add(struct machine_threads *threads)
+{
+    if (threads->count == threads->count_max ||
+        thread_start(&threads->all[threads->count], "decree-machine", machine_thread_run,
+                     threads) != 0)
+        return false;
+    threads->count++;
+    return true;
 }
 
 static void lane_start(void *context, struct runner_job *job)
@@ -52,6 +65,8 @@ static void lane_start(void *context, struct runner_job *job)
     atomic_store(&lane->is_done, false);
     lane->job = job;
     list_append(&lane->threads->lanes, &lane->link);
+    if (++lane->threads->jobs > lane->threads->count)
+        (void)threads_add(lane->threads);
     pthread_mutex_unlock(&lane->threads->lock);
     pthread_cond_signal(&lane->threads->has_work);
 }
@@ -68,6 +83,7 @@ static void lane_wait(void *context)
     pthread_mutex_lock(&lane->threads->lock);
     if (!list_alone(&lane->link)) {
         list_remove(&lane->link);
+        lane->threads->jobs--;
         atomic_store(&lane->is_done, true);
     }
     while (!atomic_load(&lane->is_done))
@@ -84,9 +100,9 @@ struct machine_runner machine_lane_init(struct machine_lane *lane, struct machin
     return (struct machine_runner){lane, lane_start, lane_is_done, lane_wait};
 }
 
-int machine_threads_open(struct machine_threads **ret_threads, uint32_t count)
+int machine_threads_open(struct machine_threads **ret_threads, uint32_t count_max)
 {
-    struct machine_threads *threads = calloc(1, sizeof(*threads) + count * sizeof(pthread_t));
+    struct machine_threads *threads = calloc(1, sizeof(*threads) + count_max * sizeof(pthread_t));
 
     if (threads == NULL)
         return DECREE_NOMEM;
@@ -94,12 +110,10 @@ int machine_threads_open(struct machine_threads **ret_threads, uint32_t count)
     pthread_cond_init(&threads->has_work, NULL);
     pthread_cond_init(&threads->has_done, NULL);
     list_init(&threads->lanes);
-    for (; threads->count < count; threads->count++) {
-        if (thread_start(&threads->all[threads->count], "decree-machine", machine_thread_run,
-                         threads) != 0) {
-            machine_threads_close(threads);
-            return DECREE_IO;
-        }
+    threads->count_max = count_max;
+    if (!threads_add(threads)) {
+        machine_threads_close(threads);
+        return DECREE_IO;
     }
     *ret_threads = threads;
     return 0;

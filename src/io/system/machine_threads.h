@@ -27,8 +27,8 @@ struct machine_lane { /* of one engine */
     void *context;
 };
 
-/* Errors: NOMEM; IO: a thread cannot be started. */
-int machine_threads_open(struct machine_threads **ret_threads, uint32_t count);
+/* Starts one thread; the others start when a job finds none idle. Errors: NOMEM; IO: it cannot be started. */
+int machine_threads_open(struct machine_threads **ret_threads, uint32_t count_max);
 
 /* After the engines of all lanes are closed. NULL is allowed. */
 void machine_threads_close(struct machine_threads *threads);

@@ -253,6 +253,8 @@ void register_core_rest(struct register_core *registers)
 {
     if (registers->waiters_open > 0 || registers->calls_open > 0)
         return;
+    if (registers->core != NULL)
+        register_outbox_rest(&registers->core->outbox);
     pages_give(registers->pages, registers->waiters,
                registers->waiters_max * sizeof(*registers->waiters));
     pages_give(registers->pages, registers->calls, CALLS_MAX * sizeof(*registers->calls));
@@ -260,6 +262,11 @@ void register_core_rest(struct register_core *registers)
     registers->calls = NULL;
     registers->waiters_used = 0;
     registers->waiters_free = NO_PLACE;
+}
+
+bool register_core_rise(struct register_core *registers)
+{
+    return registers->core == NULL || register_outbox_reserve(&registers->core->outbox);
 }
 
 void register_core_close(struct register_core *registers)
@@ -273,6 +280,7 @@ void register_core_close(struct register_core *registers)
         if (registers->calls[i].done != NULL)
             registers->calls[i].done(registers->calls[i].argument, DECREE_LOST, NULL);
     decree_registers_close(registers->core);
+    registers->core = NULL;
     registers->waiters_open = registers->calls_open = 0;
     register_core_rest(registers);
     *registers = (struct register_core){

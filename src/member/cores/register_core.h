@@ -45,6 +45,7 @@ void register_core_close(struct register_core *registers);
 
 /* Frees table and ring, unless a request is open. */
 void register_core_rest(struct register_core *registers);
+bool register_core_rise(struct register_core *registers); /* returns false without memory */
 
 /* Restores the record that the map has counted last. Errors: CORRUPT, NOMEM. */
 int register_core_restore(struct register_core *registers, struct decree_value *value);

@@ -12,9 +12,15 @@ uint64_t engine_activity(const struct engine *engine)
            engine->lsns.foreign;
 }
 
+static bool applier_is_idle(const struct applier *applier)
+{
+    return applier == NULL || (!applier->is_running && applier->count == 0 &&
+                               applier->stream.state == STREAM_NONE && applier_is_whole(applier));
+}
+
 bool engine_is_idle(const struct engine *engine)
 {
-    return engine->applier == NULL && engine_open_count(engine) == 0 &&
+    return applier_is_idle(engine->applier) && engine_open_count(engine) == 0 &&
            engine->steward.requests == NULL && engine->view.persisted == engine->lsns.appended &&
            !engine->view.is_writing && engine->saver.saving.state == SAVER_NONE &&
            !engine->saver.is_needed && engine->transfer.from == 0 &&
@@ -108,7 +114,7 @@ void engine_rest(struct engine *engine)
 
 bool engine_rise(struct engine *engine)
 {
-    return paxos_rise(engine->log.paxos);
+    return paxos_rise(engine->log.paxos) && register_core_rise(&engine->registers);
 }
 
 void engine_trim(struct engine *engine)
