@@ -14,6 +14,7 @@
 #include "node_inside.h"
 #include "sized.h"
 #include "start.h"
+#include "system_pages.h"
 
 #define TOKEN_BYTES_MAX 200u
 #define CLUSTER_TEXT_BYTES ((size_t)DECREE_MEMBERS_MAX * CLUSTER_ENTRY_BYTES)

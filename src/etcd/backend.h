@@ -52,13 +52,20 @@ struct backend {
     /* Called for each auth command that was applied without an error. May be NULL. */
     void (*on_auth_command)(void *context, const struct command *command);
     void *auth_context;
+    /* Called for each command that was applied without an error, with its size. May be NULL. */
+    void (*on_command)(void *context, size_t size, const struct kv_result *result);
+    void *command_context;
+    /* Likewise for each command about leases or users, for the streams of backups. May be NULL. */
+    void (*on_side_command)(void *context, const struct command *command);
+    void *side_context;
     /* How often another store, with a later revision, has taken the place of the store. Services that
      * keep revisions or leases between turns compare it. */
     uint64_t store_changes;
     uint64_t leases_granted, leases_revoked, leases_expired; /* expired ones are revoked too */
     const struct annex_source
         *annex; /* the state beside the store, for snapshots; NULL: there is none */
-    struct member_memory *memory; /* NULL: there is no budget of memory */
+    const uint64_t *spoiled_reads; /* see kv_mend.h; NULL: the store has no files */
+    struct member_memory *memory;  /* NULL: there is no budget of memory */
     /* Reads the node's metrics. Returns false if there is no node now. NULL: there is never one. */
     bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);
 };
@@ -148,7 +155,7 @@ struct backend_ops {
 };
 
 /* To be called by adapters after each command: counts what it did to leases, and calls
- * on_lease_event or on_auth_command. */
+ * on_command, and on_lease_event or on_auth_command. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result);
 

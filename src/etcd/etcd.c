@@ -8,6 +8,8 @@
 #include "auth_state.h"
 #include "auto_compactor.h"
 #include "grpc_counters.h"
+#include "insight.h"
+#include "kv_mend.h"
 #include "lessor.h"
 #include "lock_contender.h"
 #include "members_service.h"
@@ -114,6 +116,35 @@ static bool finds_leader(struct grpc_call *call)
     return status.expects_leader;
 }
 
+/* The others tell nothing of keys. */
+static bool shows_keys(const struct grpc_call *call)
+{
+    static const char *const others[] = {"/etcdserverpb.Cluster/",
+                                         "/etcdserverpb.Auth/",
+                                         "/etcdserverpb.Maintenance/Status",
+                                         "/etcdserverpb.Maintenance/Alarm",
+                                         "/etcdserverpb.Maintenance/MoveLeader",
+                                         "/decree.v1.Members/",
+                                         "/grpc."};
+
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+        if (strncmp(call_method(call)->path, others[i], strlen(others[i])) == 0)
+            return false;
+    return true;
+}
+
+/* Some reader has got a damaged value since the call began (kv_mend.h), so its next message may have that. */
+static void spoil(struct grpc_call *call)
+{
+    if (!shows_keys(call) || strstr(call_method(call)->path, ".Lease/") != NULL ||
+        strstr(call_method(call)->path, ".Lock/") != NULL)
+        return;
+    if (call->is_once_only)
+        grpc_fail_unknown(call, "a file of this member is damaged");
+    else
+        etcd_fail(call, ETCD_DAMAGED);
+}
+
 /* Every call passes here before its handler. */
 static bool admit(struct grpc_call *call)
 {
@@ -127,6 +158,10 @@ static bool admit(struct grpc_call *call)
         return false;
     if (call->requires_leader && !finds_leader(call)) {
         etcd_fail(call, ETCD_NO_LEADER);
+        return false;
+    }
+    if (!kv_is_complete(call_kv(call)) && shows_keys(call)) {
+        etcd_fail(call, ETCD_DAMAGED);
         return false;
     }
     if (relay->is_active && relay_takes(relay, call))
@@ -208,6 +243,8 @@ static int make_calls(struct etcd *etcd)
         .services = method_services,
         .routes = ROUTES,
         .admit = admit,
+        .spoils = etcd->options.backend->spoiled_reads,
+        .spoil = spoil,
         .dismiss = call_dismiss,
         .message_bytes_max = (uint32_t)(etcd->options.settings.request_bytes_max +
                                         MESSAGE_OVERHEAD_BYTES),
@@ -234,6 +271,11 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
         error = make_calls(etcd);
     if (error == 0)
         error = relay_init(&etcd->relay, &etcd->services, etcd->calls, &options->relay);
+    if (error == 0 && options->insight.read_node != NULL) {
+        etcd->services.insight = insight_new(&etcd->services, etcd->calls, &options->insight,
+                                             options->logger);
+        error = etcd->services.insight == NULL ? DECREE_NOMEM : 0;
+    }
     if (error != 0) {
         tasks_stop(&etcd->tasks);
         etcd_free(etcd);
@@ -348,6 +390,7 @@ void etcd_free(struct etcd *etcd)
     assert(etcd_has_stopped(etcd));
     assert(list_alone(&etcd->contenders.all) && etcd->snapshots.count == 0);
     grpc_server_free(etcd->calls);
+    insight_free(etcd->services.insight);
     watch_hub_free(etcd->services.watch_hub);
     lessor_free(etcd->services.lessor);
     auth_state_release(&etcd->auth);

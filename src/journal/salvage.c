@@ -5,7 +5,7 @@
  *
  *  1. The empty file "salvaging" is made. Recovery refuses a directory that has it.
  *  2. The segments are set aside, oldest first, and then the end mark.
- *  3. Checkpoints are set aside until the latest one is whole.
+ *  3. Checkpoints are set aside until the latest one is whole. If none is left, so are the store's files that they name.
  *  4. A new journal is made, which begins with the first lsn that the checkpoint needs.
  *  5. "salvaging" is deleted.
  *
@@ -44,11 +44,31 @@ static int ignore_contents(void *context, const uint8_t *data, size_t size, uint
     return 0;
 }
 
+static int note_slab_file(void *context, const char *name)
+{
+    if (fs_slabs_number(name) != 0)
+        memcpy(context, name, strlen(name) + 1);
+    return 0;
+}
+
+/* They may be the last copy of the values, and the store would delete them. */
+static int set_slab_files_aside(const struct directory *directory)
+{
+    for (;;) {
+        char name[FS_NAME_MAX] = "";
+        int result = directory_list(directory, note_slab_file, name);
+
+        if (result != 0 || name[0] == '\0' || (result = aside_add(directory, name)) != 0)
+            return result;
+    }
+}
+
 /* Leaves journal->needed_lsn as the remaining checkpoint needs it. */
 static int set_checkpoints_aside(struct disk_journal *journal, const struct directory *directory,
                                  bool all)
 {
     char name[FS_NAME_MAX];
+    bool has_moved = false;
     uint64_t bytes;
     int result;
 
@@ -57,6 +77,7 @@ static int set_checkpoints_aside(struct disk_journal *journal, const struct dire
             checkpoint_name(name, journal->checkpoint);
             if ((result = aside_add(directory, name)) != 0)
                 return result;
+            has_moved = true;
         }
         journal->needed_lsn = 1;
         result = disk_journal_load_checkpoint(journal, ignore_contents, NULL, &bytes,
@@ -66,7 +87,7 @@ static int set_checkpoints_aside(struct disk_journal *journal, const struct dire
             result = DECREE_CORRUPT;
         }
     } while (result == DECREE_CORRUPT);
-    return result;
+    return result == 0 && has_moved && bytes == 0 ? set_slab_files_aside(directory) : result;
 }
 
 /* Only a frame can say at which lsn a journal begins, and a frame needs a record. */

@@ -2,18 +2,26 @@
 /* host_store.c -- see host_store.h. */
 #include "host_store.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sysexits.h>
+#include <unistd.h>
 
+#include "arithmetic.h"
 #include "host_metrics.h"
+#include "kv_mend.h"
 #include "random_seed.h"
 #include "snapshot_file.h"
 
-#define SLABS_IN_MEMORY 16u /* of 1 MiB at most */
-#define WRITING_CHECK_MS 1u
-#define RETRY_FILES_NS UINT64_C(5000000000)
+#define MIB (UINT64_C(1) << 20)
+#define HELD_BYTES_MAX \
+    (96 * MIB) /* more than a restart usually replays, so that it writes nothing */
+#define SLAB_BYTES_MAX (512 * MIB)
+#define FILE_BYTES_MAX (64 * MIB)
+#define SMALL_BYTES (4 * MIB)
+#define SLACK_BYTES (32 * MIB)
 #define MS_NS UINT64_C(1000000)
 
 /* ---- memory and files ---- */
@@ -37,69 +45,46 @@ static void *resize_in_store(void *context, void *block, size_t size)
     return spill_heap_resize(memory->stores, block, size);
 }
 
-static void fill_options(struct member_memory *memory, struct slab_files *files,
-                         struct kv_slab_file_port *ret_files, struct kv_options *ret_options)
+struct kv_options host_store_options(struct host_store *store)
 {
-    *ret_files = (struct kv_slab_file_port){
-        .context = files,
-        .slabs_in_memory = SLABS_IN_MEMORY,
-        .write = slab_files_write,
-        .finish = slab_files_finish,
-        .unmap = slab_files_unmap,
-        .prefetch = slab_files_prefetch,
-        .bytes_max = memory->budget.slabs,
-        .bytes_held = slab_files_held,
-        .prepare = slab_files_prepare,
-        .discard = slab_files_discard,
-    };
-    *ret_options = (struct kv_options){
-        .context = memory,
-        .resize = resize_in_store,
-        .out_of_memory = out_of_memory,
-        .slab_files = ret_files,
-        .seed = random_seed(),
-    };
+    return (struct kv_options){.context = store->backend.base.memory,
+                               .resize = resize_in_store,
+                               .out_of_memory = out_of_memory,
+                               .folder = &store->folder,
+                               .seed = random_seed()};
 }
 
-void host_store_options(struct host_store *store, struct kv_slab_file_port *ret_files,
-                        struct kv_options *ret_options)
+static struct kv_options options_of_store(void *context)
 {
-    fill_options(store->backend.base.memory, store->backend.stores.files, ret_files, ret_options);
+    return host_store_options(context);
 }
 
-static int open_files(void *context, struct kv_slab_file_port *ret_files,
-                      struct kv_options *ret_options)
+/* Nothing else needs the memory of a scratch store, so its slabs move late. */
+static struct slab_limits store_limits(const struct memory_budget *budget, enum host_store_use use)
 {
-    const struct host_store *store = context;
-    struct member_memory *memory = store->backend.base.memory;
-    const struct slab_files_limits limits = {memory->budget.cached, memory->budget.recalled};
-    struct slab_files *files;
-    int error = slab_files_open(&files, store->data_dir, limits, memory->logger);
+    uint64_t most = use == HOST_STORE_SERVES ? min_u64(budget->slabs, SLAB_BYTES_MAX)
+                                             : budget->slabs;
 
-    if (error == 0)
-        fill_options(memory, files, ret_files, ret_options);
-    return error;
+    return (struct slab_limits){.held = use == HOST_STORE_SERVES ? min_u64(most / 2, HELD_BYTES_MAX)
+                                                                 : most - most / 4,
+                                .most = most,
+                                .file = min_u64(most / 3, FILE_BYTES_MAX),
+                                .small = SMALL_BYTES,
+                                .slack = SLACK_BYTES,
+                                .block = SLAB_FILES_BLOCK_BYTES};
 }
 
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
 {
     struct kv_stores *stores = &store->backend.stores;
     struct member_memory *memory = store->backend.base.memory;
-    bool was_burst = store->burst.goes_on;
     bool is_burst = burst_goes_on(&store->burst, stores->applied_bytes, now_ns);
     struct kv_stats stats;
 
-    slab_files_hold(stores->files, is_burst ? memory->budget.held : 0);
+    slab_files_set_calm(store->files, !is_burst);
     kv_stats(stores->kv, &stats);
     member_memory_follow(memory, &stats);
-    if (memory->is_full && now_ns - store->retried_ns > RETRY_FILES_NS) {
-        store->retried_ns = now_ns;
-        kv_retry_files(stores->kv);
-        return 0;
-    }
-    if (slab_files_is_writing(stores->files) && kv_moves_slabs(stores->kv))
-        return WRITING_CHECK_MS;
-    return is_burst ? BURST_CHECK_NS / MS_NS : was_burst ? 0 : TASKS_NEVER;
+    return is_burst ? BURST_CHECK_NS / MS_NS : TASKS_NEVER;
 }
 
 /* ---- commands ---- */
@@ -134,7 +119,8 @@ static void apply_in_replay(struct kv_backend *backend, const uint8_t *data, uin
     const struct member_memory *memory = backend->base.memory;
 
     if (spill_heap_memory_bytes(memory->stores) > memory->budget.slabs)
-        while (!kv_is_tidy(backend->stores.kv) && kv_tidy(backend->stores.kv)) {}
+        while (!kv_is_tidy(backend->stores.kv) &&
+               (kv_tidy(backend->stores.kv) || kv_waits(backend->stores.kv))) {}
     kv_apply(backend->stores.kv, data, size, &backend->result);
 }
 
@@ -214,30 +200,74 @@ void host_store_attach(struct host_store *store, struct host *host, struct etcd 
 
 /* ---- opening ---- */
 
-int host_store_init(struct host_store *store, const char *data_dir, struct member_memory *memory)
+int host_store_init(struct host_store *store, const char *data_dir, struct member_memory *memory,
+                    enum host_store_use use)
 {
-    const struct kv_store_port port = {store, open_files, slab_files_is_empty, slab_files_close};
+    const struct kv_store_port port = {store, options_of_store, &store->folder};
+    const struct slab_files_options files = {data_dir, memory->logger, memory->budget.cached,
+                                             use == HOST_STORE_IS_SCRATCH};
+    const struct slab_limits limits = store_limits(&memory->budget, use);
+    struct slab_disk disk;
     int error;
 
     *store = (struct host_store){.data_dir = data_dir};
+    error = slab_files_open(&store->files, &files, &disk);
+    if (error != 0)
+        return error;
+    slab_folder_init(&store->folder, &disk, &limits, random_seed());
+    store->folder.must_sweep = use == HOST_STORE_SERVES;
     error = kv_backend_init(&store->backend, &port, memory);
     store->backend.base.metrics = node_metrics;
     store->backend.apply = apply_in_replay;
     return error;
 }
 
+void host_store_release(struct host_store *store)
+{
+    if (store->files == NULL)
+        return;
+    slab_files_cancel(store->files);
+    kv_backend_release(&store->backend);
+    slab_folder_release(&store->folder);
+    slab_files_close(store->files);
+    store->files = NULL;
+}
+
+/* The journal takes the lock only later, but the first new file deletes those of earlier runs. */
 int host_store_load_base(struct host_store *store, char *error_text)
 {
     struct kv_stores *stores = &store->backend.stores;
-    struct kv_slab_file_port files;
-    struct kv_options options;
-    int error;
+    const struct kv_options options = host_store_options(store);
+    int lock, error = slab_files_lock(store->files, &lock);
 
-    host_store_options(store, &files, &options);
+    if (error == EWOULDBLOCK)
+        return sentence_fail(error_text, DECREE_LOCKED, "%.500s is in use by another process",
+                             store->data_dir);
+    if (error != 0)
+        return sentence_fail(error_text, DECREE_IO, "cannot lock %.500s: %s", store->data_dir,
+                             strerror(error));
     kv_free(stores->kv);
     stores->kv = NULL;
     error = snapshot_base_load(store->data_dir, &options, stores->logger, &stores->kv, error_text);
-    if (error == 0)
-        kv_begin_cluster(stores->kv, 0);
-    return error;
+    close(lock);
+    if (error != 0)
+        return error;
+    kv_begin_cluster(stores->kv, 0);
+    store->folder.wants_list = store->folder.next_number != store->folder.first_number;
+    return 0;
+}
+
+int host_store_check(const struct host_store *store, char *error_text)
+{
+    char path[SLAB_FILES_PATH_BYTES];
+    struct kv_damage damage;
+
+    if (kv_is_complete(store->backend.stores.kv) || host_roster(store->host)->count > 1 ||
+        !kv_damage_next(store->backend.stores.kv, 0, &damage))
+        return 0;
+    slab_files_path(store->files, damage.file, path);
+    return sentence_fail(error_text, DECREE_CORRUPT,
+                         "%.400s is damaged or missing, and no other member has its keys; put back "
+                         "a copy of this file, or restore a snapshot",
+                         path);
 }

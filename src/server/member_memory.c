@@ -159,7 +159,7 @@ void member_memory_follow(struct member_memory *memory, const struct kv_stats *s
 {
     const struct memory_budget *budget = &memory->budget;
     uint64_t slab_bytes_max = budget->slabs + budget->slabs / 2;
-    uint64_t mapped_bytes = stats->file_bytes + spill_heap_file_bytes(memory->stores);
+    uint64_t mapped_bytes = stats->mapped_bytes + spill_heap_file_bytes(memory->stores);
     bool was_full = memory->is_full, was_in_danger = memory->is_in_danger;
 
     assert(stats->slab_bytes <= stats->memory_bytes);

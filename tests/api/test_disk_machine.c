@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* test_disk_machine.c -- nodes with a machine on disk: slow, failing, and with files that are not the right ones. */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <setjmp.h>
@@ -17,6 +18,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
+#include <decree/groups.h>
 #include <decree/member.h>
 
 #include "ledger.h"
@@ -304,6 +306,84 @@ static void files_of_another_history_are_refused(void **state)
     assert_int_equal(places[0].applied, 0);
 }
 
+/* It takes any bytes for a state. */
+static void *apply_nothing(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    (void)slot, (void)data, (void)size;
+    return context;
+}
+
+static int save_a_word(void *context, void **ret_data, size_t *ret_size)
+{
+    (void)context;
+    *ret_data = strdup("word");
+    *ret_size = 4;
+    return 0;
+}
+
+static int load_anything(void *context, const void *data, size_t size)
+{
+    (void)context, (void)data, (void)size;
+    return 0;
+}
+
+DECREE_MACHINE(trusting_machine, apply_nothing, save_a_word, load_anything)
+
+static int open_in_memory(int at)
+{
+    struct decree_node_options options = {.data_dir = places[at].data_dir,
+                                          .machine = trusting_machine(&places[at].ledger.count),
+                                          .journal_bytes = 1u << 20};
+
+    return decree_node_open(&places[at].node, &options, &why);
+}
+
+static void the_checkpoint_of_another_kind_of_machine_is_refused(void **state)
+{
+    (void)state;
+    open_node(0);
+    cut_journal(0);
+    close_node(0);
+    assert_int_equal(open_in_memory(0), DECREE_IDENTITY);
+    assert_non_null(strstr(why, "it belongs to a state machine on disk"));
+    open_node(0);
+    assert_int_equal(read_ledger(0).count, 5);
+    close_node(0);
+
+    run("rm", "-r", places[0].data_dir, places[0].file);
+    assert_int_equal(open_in_memory(0), 0);
+    cut_journal(0);
+    close_node(0);
+    expect_refusal(0, DECREE_IDENTITY, "it belongs to a state machine in memory");
+    assert_int_equal(open_in_memory(0), 0);
+}
+
+/* The node's lock had one of these descriptors, and the same inode. */
+static void a_child_keeps_the_programs_own_files(void **state)
+{
+    int files[32], status;
+    struct stat found;
+    char path[96];
+    pid_t child;
+
+    (void)state;
+    open_node(0);
+    close_node(0);
+    snprintf(path, sizeof(path), "%s/lock", places[0].data_dir);
+    for (int i = 0; i < 32; i++)
+        assert_true((files[i] = open(path, O_RDONLY)) >= 0);
+    if ((child = fork()) == 0) {
+        for (int i = 0; i < 32; i++)
+            if (fstat(files[i], &found) != 0 || !S_ISREG(found.st_mode))
+                _exit(1);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    for (int i = 0; i < 32; i++)
+        close(files[i]);
+}
+
 static void a_member_without_threads_applies_on_its_loop(void **state)
 {
     (void)state;
@@ -311,6 +391,31 @@ static void a_member_without_threads_applies_on_its_loop(void **state)
     assert_int_equal(decree_node_propose(places[0].node, "x", 1, count_done, NULL), 0);
     WAIT_UNTIL(decree_member_run(places[0].node) >= 0 && completed == 1);
     assert_true(pthread_equal(places[0].thread, pthread_self()));
+}
+
+static void a_group_may_have_a_machine_on_disk(void **state)
+{
+    struct decree_disk_machine machine = ledger_machine;
+    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
+    struct decree_node_options options = {.journal_bytes = 1u << 20};
+    struct decree_groups_options process = {.struct_size = sizeof(process),
+                                            .name = "n1",
+                                            .cluster = cluster,
+                                            .data_dir = places[0].data_dir,
+                                            .hub = hub};
+    struct decree_groups *groups;
+
+    (void)state;
+    machine.context = &places[0];
+    for (uint64_t start = 0; start < 2; start++) {
+        assert_int_equal(decree_groups_open(&groups, &process, NULL), 0);
+        if (decree_group_open(&places[0].node, groups, "g", &options, &extras, &why) != 0)
+            fail_msg("%s", why);
+        cut_journal(0);
+        assert_int_equal(read_ledger(0).count, 5 * (start + 1));
+        close_node(0);
+        decree_groups_close(groups);
+    }
 }
 
 /* ---- three members ---- */
@@ -371,8 +476,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_restart_brings_only_later_commands, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failure_ends_the_node_with_its_reason, set_up, tear_down),
         cmocka_unit_test_setup_teardown(files_of_another_history_are_refused, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_checkpoint_of_another_kind_of_machine_is_refused,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_child_keeps_the_programs_own_files, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_member_without_threads_applies_on_its_loop, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_group_may_have_a_machine_on_disk, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stuck_machine_holds_up_only_its_own_requests, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(lost_and_wrong_states_are_replaced, set_up, tear_down),

@@ -231,7 +231,7 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
 int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
               char *sentence)
 {
-    struct host_start *start = calloc(1, sizeof(*start));
+    struct host_start *start = pages_take(options->pages, sizeof(*start));
     int error;
 
     if (start == NULL)
@@ -241,6 +241,6 @@ int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options
     error = check_options(&start->options, sentence);
     if (error == 0)
         error = open_and_start(ret_host, loop, start, sentence);
-    free(start);
+    pages_give(options->pages, start, sizeof(*start));
     return error;
 }

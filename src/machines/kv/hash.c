@@ -67,7 +67,7 @@ static void find_place(const struct kv_hasher *hasher, struct index_cursor *ret_
     struct record record;
 
     if (hasher->begun) {
-        store_read(&hasher->kv->store, hasher->next, &record);
+        store_read_head(&hasher->kv->store, hasher->next, &record);
         key = record.key;
     }
     (void)index_seek(&hasher->kv->index, key, ret_cursor);

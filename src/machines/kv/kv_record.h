@@ -12,7 +12,7 @@
  *
  * The first put of a key costs 8 bytes beside key and value, for values of up to 16 KiB and up to
  * 268 million revisions. The key is near the front because most reads of a record are comparisons
- * in the index. Images contain these bytes, so a change to them needs a new version of the image.
+ * in the index. Images and slab files contain these bytes, so a change to them needs new versions of both.
  */
 #ifndef DECREE_KV_KV_RECORD_H
 #define DECREE_KV_KV_RECORD_H
@@ -49,6 +49,10 @@ uint8_t *kv_record_write(uint8_t *at, const struct record *record);
 /* Reads a record of bytes that may be anything. Returns its end, or NULL if it does not end before
  * `end`, or makes no sense. */
 const uint8_t *kv_record_check(const uint8_t *at, const uint8_t *end, struct record *ret_record);
+
+/* The same up to where the bytes of the value would begin. */
+const uint8_t *kv_record_check_head(const uint8_t *at, const uint8_t *end,
+                                    struct record *ret_record);
 
 /* ---- reading; needs no checks: kv_record_write() wrote the bytes, or kv_record_check() passed ---- */
 

@@ -33,7 +33,10 @@ static void show(struct kv_reader *reader, uint64_t position, struct slice *slic
     struct kv_pair pair;
     size_t size;
 
-    store_read(&reader->kv->store, position, &record);
+    if (reader->request.keys_only)
+        store_read_head(&reader->kv->store, position, &record);
+    else
+        (void)store_read(&reader->kv->store, position, &record);
     pair = kv_pair_of(&record);
     if (reader->request.keys_only)
         pair.value = (struct kv_bytes){NULL, 0};
@@ -200,7 +203,7 @@ struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place)
 {
     struct record record;
 
-    store_read(&kv->store, place, &record);
+    (void)store_read(&kv->store, place, &record);
     return kv_pair_of(&record);
 }
 

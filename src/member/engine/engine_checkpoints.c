@@ -4,8 +4,14 @@
 #include "engine_inside.h"
 
 #include "numbers.h"
+#include "register_members.h"
 
 /* ---- checkpoints ---- */
+
+uint64_t engine_registers_kept_bytes(const struct engine *engine)
+{
+    return engine->registers.core == NULL ? 0 : registers_kept_bytes(engine->registers.core);
+}
 
 /* A member that is down counts as it was last seen. */
 static bool engine_saves_locally(struct engine *engine)
@@ -38,6 +44,9 @@ static bool engine_wants_checkpoint(struct engine *engine)
             journal->ops->note_state_size(
                 journal, bytes == 0 ? 0 : bytes + engine_registers_kept_bytes(engine));
     }
+    if (engine->exchange.wants_checkpoint != NULL && !is_smaller)
+        is_smaller = engine->exchange.wants_checkpoint(engine->exchange.context) &&
+                     engine_saves_locally(engine);
     return journal->ops->wants_checkpoint(journal, is_smaller || saver->is_needed) &&
            (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
 }

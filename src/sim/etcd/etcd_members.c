@@ -5,10 +5,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "byte_order.h"
 #include "etcd_fakes.h"
 #include "kv_exchange.h"
 #include "random_range.h"
 #include "services.h"
+#include "sim_witness.h"
 
 #define MS SIM_MILLISECOND
 #define WALL_START_MS UINT64_C(1700000000000)
@@ -147,16 +149,15 @@ static int read_in_view(struct backend *backend, decree_done *done, void *argume
 
 /* ---- the ports of the backend ---- */
 
-static int port_open_store(void *context, struct kv_slab_file_port *ret_files,
-                           struct kv_options *ret_options)
+static struct kv_options port_store_options(void *context)
 {
     struct etcd_member *member = context;
+    struct kv_options options = {.folder = member->backend.stores.port.folder,
+                                 .seed = prng_next(&member->prng)};
 
-    *ret_files = (struct kv_slab_file_port){.context = NULL};
-    *ret_options = (struct kv_options){.seed = prng_next(&member->prng)};
     if (prng_below(&member->prng, 4) != 0)
-        ret_options->keys_per_step = (uint32_t)random_between(&member->prng, 1, 4);
-    return 0;
+        options.keys_per_step = (uint32_t)random_between(&member->prng, 1, 4);
+    return options;
 }
 
 /* Within a turn, the node itself asks for the next one. */
@@ -216,7 +217,8 @@ static void *member_apply(void *context, decree_slot slot, const uint8_t *data, 
     struct etcd_checks *checks = member_runs(member);
     void *result;
 
-    (void)sim_state_machine(member->node).apply(member->node, slot, data, size);
+    if (member->members->options->slab_rot == 0)
+        (void)sim_state_machine(member->node).apply(member->node, slot, data, size);
     assert(size > SIM_MACHINE_COMMAND_BYTES);
     data += SIM_MACHINE_COMMAND_BYTES;
     size -= SIM_MACHINE_COMMAND_BYTES;
@@ -230,7 +232,7 @@ static void *member_apply(void *context, decree_slot slot, const uint8_t *data, 
                       slot, model_now(&checks->model)->request);
     }
     result = store_of(member).apply(&member->backend, slot, data, size);
-    if (checks->verdict->failed)
+    if (checks->verdict->failed || result == EXCHANGE_HELD)
         return result;
     check_applied(checks, member->node->id, ++member->step, result);
     if (member->step % STEPS_PER_CHECK == 0)
@@ -253,23 +255,40 @@ static void states_free(struct both_states *states)
     free(states);
 }
 
-static void *member_save_begin(void *context)
+static void *member_begin_with(struct etcd_member *member, void *store)
 {
-    struct etcd_member *member = context;
     struct decree_machine own = sim_state_machine(member->node);
-    struct both_states *states = states_new(store_of(member).save_begin(&member->backend));
-    void *save = own.save_begin(own.context);
+    struct both_states *states;
     uint64_t size = 0;
     size_t part;
+    void *save;
 
+    if (store == NULL) /* it is incomplete */
+        return NULL;
+    states = states_new(store);
+    save = own.save_begin(own.context);
     byte_buffer_append(&states->own, &size, SIZE_BYTES);
     for (int more = 1; more == 1; byte_buffer_grew(&states->own, part))
         more = own.save_next(own.context, save, byte_buffer_reserve(&states->own, 1u << 14),
                              1u << 14, &part);
     own.save_end(own.context, save);
-    size = states->own.size;
+    size = little_endian(states->own.size);
     memcpy(states->own.data, &size, SIZE_BYTES);
     return states;
+}
+
+static void *member_save_begin(void *context)
+{
+    struct etcd_member *member = context;
+
+    return member_begin_with(member, store_of(member).save_begin(&member->backend));
+}
+
+static void *member_local_begin(void *context)
+{
+    struct etcd_member *member = context;
+
+    return member_begin_with(member, kv_backend_local_begin(&member->backend));
 }
 
 /* The image comes in small portions, so that commands are applied while it is written. */
@@ -320,8 +339,10 @@ static int member_load_next(void *context, void *load, const uint8_t *data, size
         uint64_t own_size = SIZE_BYTES;
         size_t part;
 
-        if (states->own.size >= SIZE_BYTES)
+        if (states->own.size >= SIZE_BYTES) {
             memcpy(&own_size, states->own.data, SIZE_BYTES);
+            own_size = little_endian(own_size);
+        }
         part = own_size - states->own.size < size ? own_size - states->own.size : size;
         if (part == 0)
             return store_of(member).load_next(&member->backend, states->store, data, size);
@@ -340,6 +361,7 @@ static int member_load_end(void *context, void *load, bool accept)
     struct both_states *states = load;
     int error = store_of(member).load_end(&member->backend, states->store, accept);
 
+    etcd_slabs_check(member);
     if (error == 0 && accept) {
         load = own.load_begin(own.context);
         if (states->own.size > SIZE_BYTES)
@@ -373,17 +395,24 @@ static struct etcd_member *member_of(struct sim_node *node)
     return &((struct etcd_members *)node->cluster->options->guest->context)->all[node->id];
 }
 
+/* A member whose commands wait may have decided more than the state has. */
 static int own_load_end(void *context, void *load, bool accept)
 {
     struct etcd_member *member = member_of(context);
     struct etcd_checks *checks = member->members->checks;
-    int error = sim_state_machine(context).load_end(context, load, accept);
+    struct sim_state *history = &member->node->history, before = *history;
+    int error;
 
-    if (error != 0 || !accept)
-        return error;
-    member->step = model_step_at(&checks->model, member->node->history.count);
+    if (!accept)
+        return sim_state_machine(context).load_end(context, load, false);
+    *history = (struct sim_state){.count = 0};
+    error = sim_state_machine(context).load_end(context, load, true);
+    member->step = model_step_at(&checks->model, history->count);
     check_store(checks, member->node->id, member->step, member->backend.stores.kv);
-    return 0;
+    while (history->count < before.count)
+        sim_witness_command(member->node, history->count + 1, &before.decisions[history->count]);
+    sim_state_release(&before);
+    return error;
 }
 
 /* Small portions let commands and faults come between them. */
@@ -416,7 +445,7 @@ static struct machine_exchange guest_exchange(void *context, struct sim_node *no
 
     member->joint = (struct joint_exchange){.store = kv_exchange_port(&member->backend),
                                             .other = sim_state_machine(node),
-                                            .local_begin = member_save_begin,
+                                            .local_begin = member_local_begin,
                                             .owner = member};
     member->joint.store.give_next = store_give_next;
     member->joint.store.take_switch = store_take_switch;
@@ -467,7 +496,7 @@ static void guest_start(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;
     struct etcd_member *member = &members->all[node->id];
-    const struct kv_store_port stores = {.context = member, .open = port_open_store};
+    struct kv_store_port stores = {.context = member, .options = port_store_options};
     struct etcd_options options;
     int error;
 
@@ -483,6 +512,7 @@ static void guest_start(void *context, struct sim_node *node)
     member->memory.budget.answers = member->memory.budget.spools = UINT32_MAX;
     member->memory.budget.whole_answer = small_or(member, 64, 4096, UINT32_MAX);
     member->memory.budget.whole_event = small_or(member, 4, 4096, UINT32_MAX);
+    stores.folder = etcd_slabs_open(member);
     error = kv_backend_init(&member->backend, &stores, &member->memory);
     assert(error == 0);
     member->own_ops = member->backend.base.ops;
@@ -541,7 +571,7 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
 {
     struct etcd_members *members = context;
     struct etcd_member *member = &members->all[node->id];
-    uint64_t now_ms = port_now_ms(member), next_ms;
+    uint64_t now_ms = port_now_ms(member), next_ms, job_ms;
 
     engine_status(node->engine, &member->status);
     if (member->backend.node.context == NULL)
@@ -561,12 +591,14 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     etcd_turn(member->etcd);
     if (etcd_has_stopped(member->etcd))
         world_at(node->cluster->world, member_now(member), member_exit, member, node->life, NULL);
+    job_ms = etcd_slabs_turn(member, now_ms);
     next_ms = etcd_next_ms(member->etcd);
     member->is_busy = next_ms <= now_ms;
     if (!member->is_busy)
         members->on_rest(members->context, node->id, kv_revision(member->backend.stores.kv));
     if (!list_alone(&member->jobs) && member->job_ms < next_ms)
         next_ms = member->job_ms;
+    next_ms = job_ms < next_ms ? job_ms : next_ms;
     if (next_ms <= now_ms && !members->are_healed)
         return port_now_ns(member) + random_magnitude(&member->prng, 1, member->turn_ns);
     return next_ms == TASKS_NEVER ? UINT64_MAX : next_ms * MS;
@@ -577,6 +609,7 @@ static void guest_halt(void *context, struct sim_node *node)
     struct etcd_member *member = &((struct etcd_members *)context)->all[node->id];
 
     member->is_halted = true;
+    etcd_slabs_halt(member);
     etcd_stop(member->etcd, ETCD_STOP_AT_ONCE);
     kv_backend_detach(&member->backend);
 }
@@ -591,6 +624,8 @@ static void guest_stop(void *context, struct sim_node *node)
     etcd_free(member->etcd);
     member->etcd = NULL;
     kv_backend_release(&member->backend);
+    if (member->members->options->slab_bytes != 0)
+        slab_folder_release(&member->folder);
 }
 
 void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,

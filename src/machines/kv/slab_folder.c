@@ -1,0 +1,404 @@
+/* SPDX-License-Identifier: MIT */
+/* slab_folder.c -- see slab_folder.h. */
+#include "slab_folder.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "arithmetic.h"
+#include "array.h"
+
+#define FREEABLE_PART 32u /* of the live bytes: so much is worth a checkpoint, or holes in a file */
+#define PLANNED_SLABS 1024u /* in one call */
+
+void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
+                      const struct slab_limits *limits, uint64_t seed)
+{
+    uint64_t first = (seed >> 1 & ~(SLAB_RUN_NUMBERS - 1)) + 1;
+
+    *folder = (struct slab_folder){.disk = *disk,
+                                   .limits = *limits,
+                                   .first_number = first,
+                                   .next_number = first,
+                                   .lists = 1,
+                                   .durable = 1};
+    list_init(&folder->files);
+}
+
+/* ---- jobs ---- */
+
+struct slab_job *slab_folder_new_job(struct slab_folder *folder, enum slab_job_kind kind)
+{
+    struct slab_job *job = calloc(1, sizeof(*job));
+
+    if (job == NULL)
+        return NULL;
+    job->kind = kind;
+    job->block_bytes = folder->limits.block;
+    if (kind == SLAB_JOB_WRITE)
+        job->number = folder->next_number++;
+    return job;
+}
+
+struct slab_source *slab_job_add(struct slab_job *job, struct slab_file *file)
+{
+    struct slab_source *source;
+
+    if (!ARRAY_RESERVE(job->sources, job->source_capacity, job->source_count + 1, 16))
+        return NULL;
+    source = &job->sources[job->source_count++];
+    *source = (struct slab_source){.file = file};
+    if (file != NULL) {
+        file->readers++;
+        source->file_number = file->number;
+        source->file_size = file->size;
+    }
+    return source;
+}
+
+struct slab_source *slab_job_add_filed(struct slab_job *job, const struct filed_slab *slab)
+{
+    size_t size = slab_bits_size(slab->table.count);
+    uint64_t *dead = malloc(size);
+    struct slab_source *source = dead != NULL ? slab_job_add(job, slab->file) : NULL;
+
+    if (source == NULL) {
+        free(dead);
+        return NULL;
+    }
+    source->number = slab->number;
+    source->table = slab->table;
+    source->dead = memcpy(dead, slab->dead, size);
+    return source;
+}
+
+void slab_folder_start_job(struct slab_folder *folder, struct slab_job *job)
+{
+    folder->jobs += job->kind != SLAB_JOB_CHECK;
+    folder->disk.start(folder->disk.context, job);
+}
+
+bool slab_folder_end_job(struct slab_folder *folder, struct slab_job *job, bool wait)
+{
+    if (!folder->disk.is_done(folder->disk.context, job, wait))
+        return false;
+    folder->jobs -= job->kind != SLAB_JOB_CHECK;
+    return true;
+}
+
+void slab_folder_free_job(struct slab_folder *folder, struct slab_job *job)
+{
+    if (job == NULL)
+        return;
+    for (size_t i = 0; i < job->source_count; i++) {
+        struct slab_file *file = job->sources[i].file;
+
+        if (file != NULL) {
+            file->readers--;
+            folder->has_work |= file->store == NULL || file->is_plan_due;
+        }
+        free(job->sources[i].dead);
+    }
+    free(job->sources);
+    free(job->kept);
+    free(job);
+}
+
+/* ---- files ---- */
+
+struct slab_file *slab_folder_next(const struct slab_folder *folder, const struct slab_file *file)
+{
+    struct list_link *link = file != NULL ? file->link.next : folder->files.next;
+
+    return link == &folder->files ? NULL : list_owner(link, struct slab_file, link);
+}
+
+struct slab_file *slab_folder_add(struct slab_folder *folder, const struct slab_job *job)
+{
+    struct slab_file *file = malloc(sizeof(*file));
+
+    if (file == NULL) {
+        folder->disk.unmap(folder->disk.context, job->mapped, job->size);
+        return NULL;
+    }
+    *file = (struct slab_file){.number = job->number,
+                               .size = job->size,
+                               .values_at = job->values_at,
+                               .mapped = job->mapped,
+                               .disk_bytes = job->disk_bytes};
+    list_init(&file->link);
+    list_init(&file->slabs);
+    list_append(&folder->files, &file->link);
+    folder->has_work = true;
+    return file;
+}
+
+void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind kind,
+                        const struct filed_slab *slab)
+{
+    const struct slab_event event = {.kind = kind,
+                                     .file = slab->file->number,
+                                     .first = slab->first.main,
+                                     .last = slab->last.main};
+
+    folder->disk.report(folder->disk.context, &event);
+}
+
+void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, int error)
+{
+    const struct slab_event event = {
+        .kind = SLAB_FILE_FLAWED, .file = file->number, .error = error};
+
+    if (!file->is_flawed)
+        folder->disk.report(folder->disk.context, &event);
+    file->is_flawed = true;
+}
+
+/* A lack of descriptors or memory is no damage. */
+struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
+                                    uint64_t values_at)
+{
+    const struct slab_disk *disk = &folder->disk;
+    struct slab_job found = {.number = number, .size = size, .values_at = values_at};
+    int opened = -1, error = disk->open(disk->context, number, false, &opened);
+    struct slab_file *file;
+
+    if (error == SLAB_NO_MEMORY)
+        return NULL;
+    if (error == 0)
+        error = disk->measure(disk->context, opened, &size, &found.disk_bytes);
+    found.mapped = disk->map(disk->context, opened, found.size);
+    if (opened >= 0)
+        disk->close(disk->context, opened);
+    if (found.mapped == NULL || (file = slab_folder_add(folder, &found)) == NULL)
+        return NULL;
+    file->listed = folder->lists;
+    if (error != 0 || size < found.size)
+        slab_folder_note_flaw(folder, file, error != 0 ? error : SLAB_SHORT);
+    else if (disk->prefetch != NULL)
+        disk->prefetch(disk->context, file->mapped, (size_t)values_at);
+    return file;
+}
+
+static void file_drop_plan(struct slab_folder *folder, struct slab_file *file)
+{
+    slab_folder_free_job(folder, file->plan);
+    file->plan = NULL;
+    file->is_plan_due = false;
+}
+
+/* A start may load its list twice. */
+static bool file_has_twin(const struct slab_folder *folder, const struct slab_file *file)
+{
+    for (const struct slab_file *at = NULL; (at = slab_folder_next(folder, at)) != NULL;)
+        if (at != file && at->number == file->number)
+            return true;
+    return false;
+}
+
+/* ---- chores ---- */
+
+static void folder_begin_removal(struct slab_folder *folder, struct slab_file *file)
+{
+    struct slab_job *job = slab_folder_new_job(folder, SLAB_JOB_REMOVE);
+
+    if (job == NULL)
+        return;
+    job->number = file_has_twin(folder, file) ? 0 : file->number;
+    job->mapped = file->mapped;
+    job->size = file->size;
+    list_remove(&file->link);
+    free(file);
+    folder->removal = job;
+    slab_folder_start_job(folder, job);
+}
+
+/* An earlier job may still take the records for alive, and read them. */
+static void folder_try_holes(struct slab_folder *folder, struct slab_file *file)
+{
+    size_t at = 0;
+
+    while (at < SLAB_PUNCHES_MAX && folder->punches[at] != NULL)
+        at++;
+    if (at == SLAB_PUNCHES_MAX || file->readers > file->plan->source_count)
+        return;
+    folder->punches[at] = file->plan;
+    file->plan->disk_bytes = file->disk_bytes;
+    file->plan = NULL;
+    file->is_plan_due = false;
+    slab_folder_start_job(folder, folder->punches[at]);
+}
+
+static void folder_end_chore(struct slab_folder *folder, struct slab_job **chore, bool wait)
+{
+    struct slab_job *job = *chore;
+
+    if (job == NULL || !slab_folder_end_job(folder, job, wait))
+        return;
+    if (job->kind == SLAB_JOB_PUNCH) {
+        job->sources[0].file->disk_bytes = job->disk_bytes;
+        folder->lacks_holes |= job->error == SLAB_NO_HOLES;
+    }
+    slab_folder_free_job(folder, job);
+    *chore = NULL;
+    folder->has_work = true;
+}
+
+static void folder_end_chores(struct slab_folder *folder, bool wait)
+{
+    folder_end_chore(folder, &folder->sweep, wait);
+    folder_end_chore(folder, &folder->removal, wait);
+    for (size_t i = 0; i < SLAB_PUNCHES_MAX; i++)
+        folder_end_chore(folder, &folder->punches[i], wait);
+}
+
+static bool file_wants_holes(const struct slab_folder *folder, const struct slab_file *file)
+{
+    return !folder->lacks_holes && file->plan == NULL && !file->is_flawed &&
+           file->unpunched_bytes > file->live_bytes / FREEABLE_PART;
+}
+
+static void folder_look_at_files(struct slab_folder *folder)
+{
+    struct slab_file *unneeded = NULL;
+
+    folder->freeable_bytes = folder->live_bytes = 0;
+    for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;) {
+        folder->live_bytes += file->live_bytes;
+        if (file->store == NULL)
+            file_drop_plan(folder, file);
+        if (file->store == NULL && file->listed >= folder->durable)
+            folder->freeable_bytes += file->disk_bytes;
+        else if (file->store == NULL && file->readers == 0)
+            unneeded = file;
+        else if (file->store != NULL && file_wants_holes(folder, file))
+            folder->freeable_bytes += file->unpunched_bytes;
+        if (file->is_plan_due)
+            folder_try_holes(folder, file);
+    }
+    folder->has_work = false;
+    if (folder->removal == NULL && unneeded != NULL)
+        folder_begin_removal(folder, unneeded);
+}
+
+void slab_folder_turn(struct slab_folder *folder)
+{
+    if (folder->jobs > 0)
+        folder_end_chores(folder, false);
+    if (folder->has_work)
+        folder_look_at_files(folder);
+}
+
+/* It is urgent, so that the next file finds the space. */
+void slab_folder_sweep(struct slab_folder *folder)
+{
+    struct slab_job *job = folder->must_sweep ? slab_folder_new_job(folder, SLAB_JOB_SWEEP) : NULL;
+    const struct slab_file *file = NULL;
+    size_t count = 1;
+
+    if (job == NULL)
+        return;
+    while ((file = slab_folder_next(folder, file)) != NULL)
+        count++;
+    job->kept = malloc(count * sizeof(job->kept[0]));
+    if (job->kept == NULL) {
+        slab_folder_free_job(folder, job);
+        return;
+    }
+    while ((file = slab_folder_next(folder, file)) != NULL)
+        job->kept[job->kept_count++] = file->number;
+    job->number = folder->first_number;
+    job->is_urgent = true;
+    folder->must_sweep = false;
+    folder->sweep = job;
+    slab_folder_start_job(folder, job);
+}
+
+void slab_folder_start(struct slab_folder *folder)
+{
+    folder->is_started = true;
+    slab_folder_sweep(folder);
+}
+
+void slab_folder_release(struct slab_folder *folder)
+{
+    const struct slab_disk *disk = &folder->disk;
+    struct slab_file *file;
+
+    folder_end_chores(folder, true);
+    while ((file = slab_folder_next(folder, NULL)) != NULL) {
+        file_drop_plan(folder, file);
+        assert(file->store == NULL && file->readers == 0);
+        disk->unmap(disk->context, file->mapped, file->size);
+        if (file->listed == 0)
+            disk->remove(disk->context, file->number);
+        list_remove(&file->link);
+        free(file);
+    }
+    assert(folder->jobs == 0);
+}
+
+/* ---- lists ---- */
+
+/* The plans of a list that has failed stay: their records are dead in this one too. */
+uint64_t slab_folder_begin_list(struct slab_folder *folder)
+{
+    folder->has_whole_list = false;
+    folder->wanted_in_list |= folder->wants_list;
+    folder->wants_list = false;
+    return ++folder->lists;
+}
+
+/* Returns the number of slabs. Without memory for the plan, the space stays in use until more records die. */
+static size_t folder_plan_holes(struct slab_folder *folder, struct slab_file *file)
+{
+    struct slab_job *job = slab_folder_new_job(folder, SLAB_JOB_PUNCH);
+
+    file->unpunched_bytes = 0;
+    if (job == NULL)
+        return 1;
+    job->number = file->number;
+    job->mapped = file->mapped;
+    job->size = file->size;
+    job->values_at = file->values_at;
+    for (struct list_link *link = file->slabs.next; link != &file->slabs; link = link->next) {
+        if (slab_job_add_filed(job, list_owner(link, struct filed_slab, link)) == NULL) {
+            slab_folder_free_job(folder, job);
+            return 1;
+        }
+    }
+    file->plan = job;
+    return job->source_count;
+}
+
+bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store)
+{
+    size_t slabs = 0;
+
+    for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;) {
+        if (slabs >= PLANNED_SLABS)
+            return true;
+        if (file->store == store && file_wants_holes(folder, file))
+            slabs += folder_plan_holes(folder, file);
+    }
+    return false;
+}
+
+/* Any other checkpoint than a list has all records in itself, and needs no file. */
+void slab_folder_on_durable(struct slab_folder *folder)
+{
+    folder->durable = folder->has_whole_list ? folder->lists : ++folder->lists;
+    folder->wants_list &= folder->has_whole_list;
+    folder->has_whole_list = folder->wanted_in_list = false;
+    folder->freeable_bytes = 0;
+    folder->has_work = true;
+    for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;)
+        file->is_plan_due = file->plan != NULL;
+}
+
+bool slab_folder_wants_list(const struct slab_folder *folder)
+{
+    return folder->wants_list || folder->wanted_in_list ||
+           folder->freeable_bytes >
+               max_u64(folder->limits.slack, folder->live_bytes / FREEABLE_PART);
+}
