@@ -3,9 +3,11 @@
 #include "soak_plan.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
-#include "prng.h"
+#include "checksum.h"
+#include "random_range.h"
 
 #define MAIN_KINDS (1u << SOAK_LOG | 1u << SOAK_REGISTERS | 1u << SOAK_ETCD)
 #define CHECKED_SEEDS 1000u
@@ -47,9 +49,9 @@ unsigned soak_kinds_parse(const char *text)
     }
 }
 
-static bool soak_has_wire(const struct sim_choice *choice)
+static bool soak_has_knob(const struct sim_choice *choice, const char *name)
 {
-    return choice->overrides.set[sim_knob_index("wire")];
+    return choice->overrides.set[sim_knob_index(name)];
 }
 
 bool soak_has_knobs(const struct sim_choice *choice)
@@ -69,7 +71,7 @@ unsigned soak_kinds_default(const struct sim_choice *choice)
     if (choice->registers)
         return 1u << SOAK_REGISTERS;
     /* A scenario expects the results of its own settings. */
-    return MAIN_KINDS | (soak_has_wire(choice) ? 0 : 1u << SOAK_WIRES) |
+    return MAIN_KINDS | (soak_has_knob(choice, "wire") ? 0 : 1u << SOAK_WIRES) |
            (soak_has_knobs(choice) ? 0 : 1u << SOAK_SCENARIOS);
 }
 
@@ -103,6 +105,41 @@ static void soak_draw_scenario(struct sim_choice *choice, struct prng *prng)
     choice->scenario = index == count ? sim_register_scenario()->name : sim_scenarios()[index].name;
 }
 
+/* A knob of the command line stays. */
+static void soak_add_knob(struct sim_choice *choice, const char *name, uint64_t number,
+                          const char *unit)
+{
+    char text[32];
+
+    (void)snprintf(text, sizeof(text), "%u%s", (unsigned)number, unit);
+    if (!soak_has_knob(choice, name))
+        (void)sim_override(&choice->overrides, sim_knob_index(name), text);
+}
+
+/* No seed draws these knobs, so that old seeds keep their runs. But a server has all of this by default. Rot switches
+ * other faults off, and streams need a roster, so both give way to knobs of the command line. */
+static void soak_draw_storage(struct sim_choice *choice)
+{
+    bool may_rot = !soak_has_knobs(choice);
+    struct prng prng;
+
+    prng_init(&prng, checksum("storage", 7, choice->seed));
+    if (prng_below(&prng, choice->etcd ? 3 : 2) == 0)
+        return;
+    soak_add_knob(choice, "spare-bytes", random_magnitude(&prng, 32, 512), "k");
+    if (soak_has_knob(choice, "roster") || soak_has_knob(choice, "members"))
+        return;
+    soak_add_knob(choice, "exchange", prng_below(&prng, 3) == 0 ? 80 : 100, "%");
+    soak_add_knob(choice, "checkpoint-bytes",
+                  random_magnitude(&prng, 4, 16) * (choice->etcd ? 1 : 4), "k");
+    if (!choice->etcd || prng_below(&prng, 4) == 0)
+        return;
+    soak_add_knob(choice, "slab-bytes", random_magnitude(&prng, 32, 256), "k");
+    soak_add_knob(choice, "value-bytes", 4, "k");
+    if (may_rot && prng_below(&prng, 3) == 0)
+        soak_add_knob(choice, "slab-rot", random_between(&prng, 20, 90), "%");
+}
+
 struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, unsigned kind)
 {
     struct sim_choice choice = plan->choice;
@@ -121,7 +158,7 @@ struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, 
         break;
     case SOAK_WIRES:
         choice.registers = prng_below(&prng, 2) == 0;
-        if (!soak_has_wire(&choice))
+        if (!soak_has_knob(&choice, "wire"))
             choice.overrides.values.wire = 1 + prng_below(&prng, SIM_WIRES - 1);
         choice.overrides.set[sim_knob_index("wire")] = true;
         break;
@@ -130,6 +167,8 @@ struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, 
             soak_draw_scenario(&choice, &prng);
         break;
     }
+    if (kind != SOAK_SCENARIOS && !choice.calm)
+        soak_draw_storage(&choice);
     return choice;
 }
 
