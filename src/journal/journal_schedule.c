@@ -543,6 +543,13 @@ static void done_permit(struct journal_schedule *schedule, const struct job *job
     wake_owner(schedule);
 }
 
+/* These heads (member/checkpoint/loader.h) are written only when no member has an earlier release. */
+static bool has_new_head(const struct decree_value *piece)
+{
+    return piece->size >= 4 &&
+           (memcmp(piece->data, "DSUM", 4) == 0 || memcmp(piece->data, "DLOC", 4) == 0);
+}
+
 /* A peer's state comes without a first_lsn, because it replaces no records of this node. */
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order)
 {
@@ -550,8 +557,10 @@ void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpo
     assert(order->cut.first_lsn <= schedule->synced); /* (5) */
     schedule->checkpoint.order = *order;
     schedule->checkpoint.type = order->piece != NULL ? JOB_PIECE : JOB_FINISH;
-    if (order->first)
+    if (order->first) {
         schedule->checkpoint.is_cancelled = false;
+        schedule->is_upgraded = has_new_head(order->piece);
+    }
     if (order->cut.first_lsn != 0)
         schedule->policy.rewritten_bytes = order->cut.again_bytes;
     else
@@ -623,7 +632,9 @@ void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes)
  * is faster than the journal grows, that is less. So it does not need another checkpoint afterwards. */
 static void give_tail(const struct journal_schedule *schedule, struct job *job)
 {
-    job->u.cut.spare_bytes = schedule->limits.spare_bytes;
+    bool may_reuse = schedule->is_upgraded || !schedule->limits.may_go_back;
+
+    job->u.cut.spare_bytes = may_reuse ? schedule->limits.spare_bytes : 0;
     job->u.cut.tail_bytes = schedule->limits.tail_bytes;
     if (is_sending(schedule, job->began_ns) && schedule->sending.bytes > job->u.cut.tail_bytes)
         job->u.cut.tail_bytes = schedule->sending.bytes;

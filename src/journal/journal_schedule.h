@@ -52,6 +52,7 @@ struct schedule_limits {       /* a simulation is short and small, so it has sma
     uint64_t spare_bytes;      /* more of them stay until they are reused; 0: none is reused */
     uint64_t fill_bytes;       /* of zeros in one step */
     uint32_t fetch_slots;      /* in one answer, at most */
+    bool may_go_back;          /* see journal_thread.h */
 };
 
 enum worker { WORKER_OWNER = 1, WORKER_WRITER, WORKER_SEGMENTS, WORKER_CHECKPOINTS, WORKERS_END };
@@ -216,6 +217,7 @@ struct journal_schedule {
     uint64_t kept_bytes;   /* of replaced segments, for peers that get a stream */
     bool wants_permit;
     bool may_have_spares;
+    bool is_upgraded; /* the last checkpoint that was begun is none for earlier releases */
     uint64_t members_ns, permit_ns, cut_ns; /* the earliest times of these jobs */
 
     /* Only the owner changes these fields and its job, so it reads them without a lock. */

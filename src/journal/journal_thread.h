@@ -40,6 +40,9 @@ struct journal_thread_options {
      * last one. */
     uint64_t checkpoint_bytes;
     bool has_no_threads; /* the owner does their work, with journal_thread_work() */
+    /* Until all members are upgraded, an earlier release must be able to open the directory. So no segment is reused
+     * until the owner writes a checkpoint that those releases cannot read either. */
+    bool may_go_back;
 };
 
 /* Starts the threads. disk is open and recovered, and belongs to the journal from here on; on

@@ -5,10 +5,12 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "journal_schedule.h"
+#include "value.h"
 
 #define MS UINT64_C(1000000)
 #define IDLE_NS (20 * MS)
@@ -197,6 +199,37 @@ static void test_a_write_on_a_full_disk_delays_no_cut(void **state)
     assert_true(news.has_trouble && news.trouble.code == 0);
 }
 
+/* Returns the spares that the cut keeps after a checkpoint with this beginning. */
+static uint64_t spares_after(const char *head)
+{
+    struct decree_value *piece = value_new(4);
+    uint64_t bytes;
+
+    memcpy(value_room(piece), head, 4);
+    schedule_checkpoint(&schedule, &(struct checkpoint_order){.piece = piece, .first = true});
+    (void)take(WORKER_CHECKPOINTS, JOB_PIECE);
+    done(WORKER_CHECKPOINTS);
+    (void)reported();
+    decree_value_unref(piece);
+    name_checkpoint()->outcome.is_complete = true;
+    done(WORKER_CHECKPOINTS);
+    (void)reported();
+    bytes = take(WORKER_WRITER, JOB_CUT)->u.cut.spare_bytes;
+    done(WORKER_WRITER);
+    return bytes;
+}
+
+static void test_no_segment_is_reused_while_a_member_may_go_back(void **state)
+{
+    (void)state;
+    schedule.limits.spare_bytes = TAIL_BYTES;
+    assert_int_equal(spares_after("\1\0\0\0"), TAIL_BYTES);
+    schedule.limits.may_go_back = true;
+    assert_int_equal(spares_after("\1\0\0\0"), 0);
+    assert_int_equal(spares_after("DSUM"), TAIL_BYTES);
+    assert_int_equal(spares_after("DLOC"), TAIL_BYTES);
+}
+
 static void test_a_failed_checkpoint_brings_no_cut(void **state)
 {
     (void)state;
@@ -258,6 +291,7 @@ int main(void)
         STORY(test_records_that_nobody_awaits_are_synced_after_the_idle_time),
         STORY(test_nothing_follows_a_failed_sync),
         STORY(test_a_write_on_a_full_disk_delays_no_cut),
+        STORY(test_no_segment_is_reused_while_a_member_may_go_back),
         STORY(test_a_failed_checkpoint_brings_no_cut),
         STORY(test_a_checkpoint_that_a_peer_reads_keeps_its_bytes_and_the_tail),
         STORY(test_the_writer_awaits_no_maker_that_has_ended),
