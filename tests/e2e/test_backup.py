@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_backup.py -- decree backup --follow against real members; restores are compared with the cluster's own hashes."""
 import datetime
+import glob
 import json
 import resource
 import shutil
@@ -10,6 +11,7 @@ import subprocess
 import pytest
 
 from nodes import DECREE, WITH_PARENT
+from test_checkpoint import SMALL_JOURNAL, value_of, write
 from test_lease import granted
 from test_snapshot import closing, decree, restored  # noqa: F401
 from wait import wait_until
@@ -187,3 +189,28 @@ def test_gaps_full_disks_other_histories_and_damage(make_cluster, follower, tmp_
     follower.start(node.endpoint, "--keep", "1s")
     follower.says("00000002.changes' and its snapshot")
     assert follower.hash("latest") == node.client.hash_kv(last).hash
+
+
+def test_a_refusal_and_a_damaged_value_are_named_as_such(make_cluster, follower):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = cluster.nodes[0]
+    at = ["--endpoints", node.endpoint]
+    follower.start(node.endpoint)
+    follower.reach(write(node, [7]))
+    for words in ("user add root:secret", "user grant-role root root", "auth enable"):
+        decree(*words.split(), *at)
+    wait_until(lambda: "user name is empty" in follower.log.read_text(), 30, "the follower names the refusal at once")
+    follower.kill()
+    decree("auth", "disable", "--user", "root:secret", *at)
+
+    # The member compares the follower's last change with its own copy of that.
+    write(node, range(8, 200), keys=200)
+    wait_until(lambda: "info checkpoint " in node.text_of_log(), SECONDS, "the checkpoint is complete")
+    node.kill()
+    with open(min(glob.glob(node.data + "/*.slabs")), "r+b") as file:
+        file.seek(file.read().index(value_of(7)) + 100)
+        file.write(b"/")
+    cluster.started()
+    follower.start(node.endpoint)
+    follower.says("a file of this member is damaged")
+    assert "another history" not in follower.log.read_text()

@@ -51,7 +51,7 @@ struct follower {
     int64_t first_revision;  /* that the chain can restore; 0: none yet */
     int64_t copy_ms;         /* the time of the newest moment that can be restored; 0: none */
     int64_t clock_offset_ms; /* at most the member's clock plus this is the steady clock here */
-    bool has_message, is_announced, has_ever_followed;
+    bool has_message, is_announced, has_ever_followed, has_told_refusal;
     int64_t full_at_ms, full_retry_ms, trim_at_ms, report_at_ms, complain_at_ms; /* steady */
 };
 
@@ -252,6 +252,7 @@ static void follower_report(struct follower *follower)
         return;
     follower->copy_ms = follower->whole.time_ms;
     follower->complain_at_ms = 0;
+    follower->has_told_refusal = false;
     if (follower->is_announced && steady_ms() < follower->report_at_ms)
         return;
     follower->is_announced = true;
@@ -320,6 +321,17 @@ static bool is_refusal(enum grpc_status code)
            code == GRPC_INVALID_ARGUMENT || code == GRPC_UNIMPLEMENTED;
 }
 
+/* A refusal needs the operator, so an earlier complaint must not hide it. */
+static void follower_complain_of_server(struct follower *follower, enum grpc_status code)
+{
+    if (is_refusal(code) && !follower->has_told_refusal) {
+        follower->has_told_refusal = true;
+        follower->complain_at_ms = 0;
+    }
+    follower_complain(follower, client_endpoint(follower->client),
+                      client_error_text(follower->client));
+}
+
 static enum grpc_status follower_stream(struct follower *follower)
 {
     Decree__V1__BackupRequest request = DECREE__V1__BACKUP_REQUEST__INIT;
@@ -370,8 +382,7 @@ static int follower_run(struct follower *follower)
         } else if (code == GRPC_CANCELLED && follower->file < 0 && follower->has_message) {
             continue; /* the next file begins */
         } else {
-            follower_complain(follower, client_endpoint(follower->client),
-                              client_error_text(follower->client));
+            follower_complain_of_server(follower, code);
         }
         follower_trim(follower);
         uv_sleep(failures > 0 && failures % servers == 0 ? RETRY_MS : NEXT_SERVER_MS);

@@ -11,6 +11,7 @@
 
 #include "backup.pb-c.h"
 #include "change_feed.h"
+#include "kv_mend.h"
 #include "migration.h"
 #include "rights.h"
 #include "services.h"
@@ -19,7 +20,7 @@
 #define CHECK_MS 1000u
 #define CHECK_AGE_MS_MAX 2000u /* an older read marks no message */
 #define READ_MS_MAX 5000u
-#define PIN_MS_MAX 120000u /* while a compaction waits */
+#define PIN_MS_MAX 120000u /* while a compaction or the repair of a slab waits */
 #define TURN_BYTES ((size_t)1 << 20)
 #define KEPT_BYTES ((size_t)256 << 10)
 
@@ -168,12 +169,18 @@ static void backup_work(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, work);
     enum feed_result result = FEED_MORE;
+    uint64_t spoiled;
     int error = 0;
 
     if (!backup_may_go_on(stream) || (stream->feed.kv == NULL && !stream->has_read))
         return;
+    spoiled = kv_spoiled_reads(call_kv(stream->call));
     if (stream->feed.kv == NULL)
         result = backup_open_feed(stream);
+    if (spoiled != kv_spoiled_reads(call_kv(stream->call))) { /* so the proof says nothing */
+        backup_end(stream, GRPC_UNAVAILABLE, etcd_error_text(ETCD_DAMAGED));
+        return;
+    }
     if (result == FEED_IDLE)
         result = FEED_MORE;
     for (size_t bytes = 0;
@@ -221,6 +228,7 @@ static void backup_check(struct task *task)
     struct backup_stream *stream = list_owner(task, struct backup_stream, check);
     struct backend *backend = stream->services->backend;
     uint64_t now_ms = tasks_now_ms(stream->services->tasks);
+    struct kv_damage damage;
 
     if (!backup_may_go_on(stream))
         return;
@@ -229,7 +237,7 @@ static void backup_check(struct task *task)
         return;
     }
     if (stream->feed.is_walking && now_ms - stream->unpinned_ms > PIN_MS_MAX &&
-        !kv_is_tidy(stream->feed.kv)) {
+        (!kv_is_tidy(stream->feed.kv) || kv_damage_next(stream->feed.kv, 0, &damage))) {
         backup_fail(stream, FEED_NO_ROOM);
         return;
     }
