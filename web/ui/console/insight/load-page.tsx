@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// Who loads the cluster: calls by client, user, method and prefix, the slowest requests, and watchers that lag.
+// The load: calls by client, user, method and prefix, the slowest requests, and watchers that lag.
 
 import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";

@@ -196,9 +196,9 @@ test("a greedy client, a key that grows and a full store are named", async ({ pa
   await expect(findings).toContainText(/The client 127\..*KV\/Range on "<b>all\/"/);
   await expect(findings).toContainText(/The key "queue\/\\[^"]*" grows/);
   await expectHealth(page, "have found trouble");
-  await findings.getByRole("link", { name: "Who loads the cluster" }).first().press("Enter");
+  await findings.getByRole("link", { name: "Load by client" }).first().press("Enter");
   await page.getByLabel("Time covered").selectOption("60");
-  await expect(page.getByRole("region", { name: "Who does what" })).toContainText("KV/Range<b>all/");
+  await expect(page.getByRole("region", { name: "Clients and their calls" })).toContainText("KV/Range<b>all/");
   await expectAccessible(page);
 
   await expect(async () => {
