@@ -50,8 +50,9 @@ struct side {
     size_t count;
     struct proposal missed[PROPOSALS_MAX]; /* in the log, but not here yet; done: its own */
     size_t missed_count;
-    bool deaf; /* the log does not come here */
-    bool held; /* what it proposes is on its way */
+    bool deaf;  /* the log does not come here */
+    bool held;  /* what it proposes is on its way */
+    bool waits; /* for a repair, with the commands that it has missed */
     bool closed;
     bool full; /* it takes no proposal */
     unsigned reads;
@@ -98,7 +99,8 @@ static const struct kv *get_kv(struct backend *backend)
 static void get_status(struct backend *backend, struct backend_status *ret_status)
 {
     *ret_status = (struct backend_status){.leader_id = side_of(backend)->believes,
-                                          .term = side_of(backend)->world->term};
+                                          .term = side_of(backend)->world->term,
+                                          .decided = side_of(backend)->waits};
 }
 
 static const struct backend_ops OPS = {
@@ -320,6 +322,26 @@ static int close_world(void **state)
         kv_free(world->sides[i].kv);
     }
     return 0;
+}
+
+static void test_a_leader_whose_commands_wait_renews_no_revoked_lease(void **state)
+{
+    const struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = LEASE};
+    struct outcome outcome = {.renewal = {.id = LEASE, .done = on_renewed, .late = on_late}};
+    struct world *world = *state;
+    struct side *leader = &world->sides[0];
+
+    grant(world, 10);
+    assert_int_equal(renew(world, 0), 10);
+    leader->deaf = leader->waits = true;
+    assert_int_equal(kv_offer(&world->sides[1].base, &revoke, on_applied, NULL), 0);
+    settle(world);
+    lessor_renew(leader->lessor, &outcome.renewal);
+    settle(world);
+    assert_false(outcome.done);
+    leader->waits = false;
+    hear(leader);
+    assert_true(outcome.done && outcome.seconds == 0);
 }
 
 static void test_a_lease_ends_when_its_time_is_up(void **state)
@@ -778,6 +800,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, open_world, close_world)
     const struct CMUnitTest tests[] = {
         TEST(a_lease_ends_when_its_time_is_up),
+        TEST(a_leader_whose_commands_wait_renews_no_revoked_lease),
         TEST(an_expiry_that_finds_no_room_waits),
         TEST(a_checkpoint_outlives_its_leader),
         TEST(a_checkpoint_of_an_earlier_leader_ends_nothing),

@@ -683,6 +683,27 @@ static void a_whole_state_replaces_what_cannot_be_mended_while_commands_come(voi
     assert_in_range(n5->takes, 1, 2);
 }
 
+static decree_node_id leader_of(const struct node *node)
+{
+    struct decree_status status;
+
+    engine_status(node->engine, &status);
+    return status.leader;
+}
+
+static void a_leader_whose_commands_wait_passes_the_lead_on(void **state)
+{
+    (void)state;
+    propose(1);
+    engine_campaign(n5->engine);
+    RUN_UNTIL(leader_of(&nodes[0]) == n5->standing.self);
+    n5->is_damaged = true;
+    propose(1);
+    run(SECOND_NS);
+    assert_int_equal(leader_of(&nodes[0]), n5->standing.self);
+    RUN_UNTIL(leader_of(&nodes[0]) != n5->standing.self);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start_all, stop_all)
@@ -701,6 +722,7 @@ int main(void)
             a_machine_that_is_further_keeps_its_state_and_its_slot, start_all, stop_all,
             &nodes[4].machine_slot),
         CASE(commands_wait_for_a_part),
+        CASE(a_leader_whose_commands_wait_passes_the_lead_on),
         CASE(a_whole_state_replaces_what_cannot_be_mended_while_commands_come),
     };
 

@@ -25,13 +25,14 @@
  *     BEGINS, ARMS, LEADS --> FOLLOWS   has_ended(): it leads no more, or has to begin again
  */
 
+/* While commands wait for a repair, the store may show a lease that is revoked, or lack one that is granted. */
 static bool is_leader(const struct lessor *lessor, uint64_t *ret_term)
 {
     struct backend_status status;
 
     lessor->backend->ops->status(lessor->backend, &status);
     *ret_term = status.term;
-    return status.leader_id == lessor->backend->member_id;
+    return status.leader_id == lessor->backend->member_id && status.applied >= status.decided;
 }
 
 /* Whether another member has begun to lead after this one did. Then it leads, though this member
@@ -252,7 +253,7 @@ static void expire_ended(struct lessor *lessor)
 
 /* ---- proofs ---- */
 
-/* The error is LOST: the member stops. */
+/* The error is LOST: the member stops, or its commands wait. The next turn sees both. */
 static void on_proof(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;

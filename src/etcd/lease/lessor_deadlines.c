@@ -111,7 +111,7 @@ static void on_checkpoint(void *argument, int error, decree_slot slot, void *res
     (void)result;
     assert(lessor->checkpoints_under_way > 0);
     lessor->checkpoints_under_way--;
-    if (error != 0) { /* the member stops */
+    if (error != 0) { /* the member stops, or its commands wait */
         lessor->checkpointing_all = false;
         lessor->checkpoint_count = 0;
     }

@@ -116,6 +116,18 @@ static uint64_t public_id(struct backend *backend, decree_node_id id)
     return member == NULL ? 0 : member->public_id;
 }
 
+/* To ask for the engine costs an iteration of the loop, so that ends when no command waits any more. */
+static void note_held(struct kv_backend *backend, struct backend_status *status)
+{
+    const struct engine *engine = backend_engine(&backend->base);
+
+    if (engine == NULL)
+        return;
+    backend->has_held = engine_machine_slot(engine) < engine_applied(engine);
+    if (backend->has_held)
+        status->applied = min_u64(status->applied, engine_machine_slot(engine));
+}
+
 static void get_status(struct backend *base, struct backend_status *ret_status)
 {
     struct kv_backend *backend = kv_backend_of(base);
@@ -137,6 +149,8 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
     ret_status->term = node->status->leader_ballot.round;
     ret_status->decided = node->status->decided;
     ret_status->applied = node->status->decided; /* a turn applies all that it decides */
+    if (backend->has_held)
+        note_held(backend, ret_status);
     if (node->describe != NULL)
         node->describe(node->context, ret_status);
 }
@@ -254,6 +268,7 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
     else
         backend->apply(backend, data, size);
     backend->mending.is_held = backend->result.error == KV_DAMAGED;
+    backend->has_held = backend->has_held || backend->mending.is_held;
     if (backend->mending.is_held && backend->can_hold)
         return EXCHANGE_HELD;
     if (backend->mending.is_held)

@@ -49,6 +49,7 @@ struct kv_backend {
     struct kv_stores stores;
     struct kv_mending mending;
     bool can_hold;           /* the engine has kv_exchange.h, so commands can wait for a repair */
+    bool has_held;           /* commands wait for a repair, or did lately */
     struct kv_result result; /* of the last command applied */
     struct kv_quota quota;
     struct kv_backend_rules rules;

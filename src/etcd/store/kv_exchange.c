@@ -146,7 +146,7 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
     struct delta_base base;
     struct writer writer;
 
-    backend->mending.wants_state = false;
+    backend->mending.state_asks -= backend->mending.state_asks > 0;
     if (taking == NULL || wants_all || !delta_base_of(backend->stores.kv, &base))
         return taking;
     taking->has_base = true;
@@ -185,7 +185,7 @@ static void *mend_begin(void *context, struct exchange_hint *hint)
 
 static bool lacks_state(void *context)
 {
-    return ((struct kv_backend *)context)->mending.wants_state;
+    return ((struct kv_backend *)context)->mending.state_asks > 0;
 }
 
 /* A whole checkpoint may have replaced the store, and with it the mender. */

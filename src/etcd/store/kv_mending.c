@@ -31,17 +31,19 @@ bool kv_mending_finish(struct kv_mending *mending, struct kv *kv)
     return true;
 }
 
-static void mending_give_up(struct kv_mending *mending, const struct kv *kv, const struct logger *logger)
+static void mending_give_up(struct kv_mending *mending, const struct kv *kv, uint32_t peer_count,
+                            const struct logger *logger)
 {
     const struct kv_damage *damage = &mending->damage;
 
-    mending->wants_state = mending->is_held || !kv_is_complete(kv);
+    mending->state_asks = mending->is_held || !kv_is_complete(kv) ? peer_count : 0;
     if (mending->failures == 0)
-        log_warn(logger, "slab_not_mended",
-                 "file=%016" PRIx64 ".slabs revisions=%" PRId64 "..%" PRId64
-                 " reason=\"no member that runs has a whole copy of these records; this member %s\"",
-                 damage->file, damage->range.first.main, damage->range.last.main,
-                 mending->wants_state ? "asks for a later state" : "asks again from time to time");
+        log_warn(
+            logger, "slab_not_mended",
+            "file=%016" PRIx64 ".slabs revisions=%" PRId64 "..%" PRId64
+            " reason=\"no member that runs has a whole copy of these records; this member %s\"",
+            damage->file, damage->range.first.main, damage->range.last.main,
+            mending->state_asks > 0 ? "asks for a later state" : "asks again from time to time");
     mending->rest = 1u << mending->failures;
     mending->failures += mending->failures < DOUBLINGS_MAX;
     mending->damage.slab++;
@@ -58,7 +60,7 @@ bool kv_mending_begin(struct kv_mending *mending, struct kv *kv, uint32_t peer_c
     if (mending->is_waiting && !kv_mending_finish(mending, kv) && mending->is_waiting)
         return false;
     if (mending->mender != NULL && mending->attempts >= peer_count) {
-        mending_give_up(mending, kv, logger);
+        mending_give_up(mending, kv, peer_count, logger);
         return false;
     }
     if (mending->mender != NULL)

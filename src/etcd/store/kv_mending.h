@@ -2,8 +2,8 @@
 /* kv_mending.h -- decides which damaged slab (kv_mend.h) a member asks its peers for, and when it gives up.
  *
  * The records of several peers are collected for one slab, until it is whole or each peer has had a turn. Then the next slab
- * follows, after a rest that doubles with each failure. If a failure leaves the member unable to apply commands, it asks for a
- * peer's state before it tries again.
+ * follows, after a rest that doubles with each failure. If a failure leaves the member unable to apply commands, it asks each
+ * peer for its state before it tries again, because some of them may be damaged too.
  */
 #ifndef DECREE_ETCD_KV_MENDING_H
 #define DECREE_ETCD_KV_MENDING_H
@@ -15,10 +15,11 @@ struct kv_mending {           /* all zero: nothing has been tried */
     struct kv_mender *mender; /* NULL: none */
     struct kv_damage damage;  /* its slab; or else the next is looked for from this one on */
     uint32_t attempts;
-    uint32_t failures, rest; /* slabs in a row that stay damaged; heartbeats until the next attempt */
-    bool is_waiting;         /* the mender may have all records, but readers pin the store */
-    bool is_held;            /* the last command has met the damage */
-    bool wants_state;
+    uint32_t failures,
+        rest;            /* slabs in a row that stay damaged; heartbeats until the next attempt */
+    bool is_waiting;     /* the mender may have all records, but readers pin the store */
+    bool is_held;        /* the last command has met the damage */
+    uint32_t state_asks; /* so many more peers are asked for their state */
 };
 
 /* Once in a heartbeat, or after a success. Returns true if the next peer should be asked for damage.range. */

@@ -379,7 +379,6 @@ void engine_turn_streams(struct engine *engine)
 
 /* ---- held commands; see holder.h ---- */
 
-/* A full holder takes no new command, so its member must not lead. */
 void engine_leave_lead(struct engine *engine)
 {
     struct decree_event event = {.type = DECREE_EVENT_HAND_OVER};
@@ -404,11 +403,24 @@ uint64_t engine_holder_wake_at(const struct engine *engine)
     return is_taking || engine->view.fate != ENGINE_FATE_NONE ? UINT64_MAX : engine->holder.next_ns;
 }
 
+/* A full holder takes no new command, so its member must not lead. Before that, a leader's machine may have duties, such as
+ * to end leases. But all members may be waiting, so they do not pass the lead on at once. */
+static bool engine_holds_too_long(struct engine *engine)
+{
+    struct holder *holder = &engine->holder;
+    uint64_t now_ns = engine->view.now_ns;
+    bool is_due = holder->leave_ns != 0 && now_ns >= holder->leave_ns;
+
+    if (is_due || holder->leave_ns == 0)
+        holder->leave_ns = now_ns + 2 * engine->view.election_ns;
+    return is_due || (holder->bytes > HOLDER_BYTES_MAX && now_ns >= engine->tick_ns);
+}
+
 void engine_turn_holder(struct engine *engine)
 {
     if (engine->holder.has_failed)
         engine_end(engine, (struct ending){.fate = ENGINE_FATE_FAILED});
-    if (engine->holder.bytes > HOLDER_BYTES_MAX && engine->view.now_ns >= engine->tick_ns)
+    if (engine->view.fate == ENGINE_FATE_NONE && engine_holds_too_long(engine))
         engine_leave_lead(engine);
     if (engine->view.now_ns < engine_holder_wake_at(engine))
         return;

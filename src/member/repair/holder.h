@@ -24,8 +24,9 @@ struct holder {
     struct held_command *commands;
     size_t first, end, room;
     uint64_t bytes;
-    uint64_t next_ns; /* of the next attempt */
-    bool has_failed;  /* a command is lost for lack of memory */
+    uint64_t next_ns;  /* of the next attempt */
+    uint64_t leave_ns; /* when a leader asks another member to lead; 0: not set */
+    bool has_failed;   /* a command is lost for lack of memory */
 };
 
 void holder_add(struct holder *holder, decree_slot slot, struct decree_value *value);
