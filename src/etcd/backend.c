@@ -80,11 +80,15 @@ void backend_report_leases(struct backend *backend, const uint8_t *data, size_t 
 {
     struct command command;
 
+    if (result->error == KV_OK && backend->on_command != NULL)
+        backend->on_command(backend->command_context, size, result);
     if (result->error != KV_OK || size < 2 || data[1] < COMMAND_LEASE_GRANT ||
         !command_decode(data, size, &command))
         return;
     if (command.op == COMMAND_AUTH && backend->on_auth_command != NULL)
         backend->on_auth_command(backend->auth_context, &command);
+    if (backend->on_side_command != NULL)
+        backend->on_side_command(backend->side_context, &command);
     count_lease(backend, command.op);
     if (backend->on_lease_event == NULL)
         return;

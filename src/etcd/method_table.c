@@ -2,8 +2,10 @@
 /* method_table.c -- see method_table.h. */
 #include "method_table.h"
 
+#include "backup.pb-c.h"
 #include "election.pb-c.h"
 #include "health.pb-c.h"
+#include "insight.pb-c.h"
 #include "lock.pb-c.h"
 #include "members.pb-c.h"
 #include "migration.pb-c.h"
@@ -22,7 +24,9 @@ const ProtobufCServiceDescriptor *const method_services[] = {
     &etcdserverpb__auth__descriptor,
     &v3lockpb__lock__descriptor,
     &v3electionpb__election__descriptor,
+    &decree__v1__backup__descriptor,
     &decree__v1__members__descriptor,
+    &decree__v1__insight__descriptor,
     &decree__v1__migration__descriptor,
     &decree__v1__register__descriptor,
     &paxoskv__paxos_kv__descriptor,

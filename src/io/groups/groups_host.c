@@ -348,7 +348,7 @@ static int host_open_journal(struct groups_host *host, char *sentence)
                                             .wake = host_wake,
                                             .wake_context = host,
                                             .is_flushed = true,
-                                            .wake_descriptor = host->waker.descriptor,
+                                            .wake_descriptor = host->waker.event.raised,
                                             .logger = options->logger,
                                             .checkpoint_bytes = CUT_BYTES};
     struct store_error failure = {.code = 0};
@@ -393,13 +393,15 @@ static struct sharing_limits host_limits(const struct groups_host_options *optio
                                            .tail_bytes = 4 * MIB,
                                            .fill_bytes = 32 * KIB,
                                            .fetch_slots = 4096},
-                                   .segment_bytes = 2 * MIB};
+                                   .segment_bytes = 2 * MIB,
+                                   .waking_places = 96};
 }
 
 static void host_release(struct groups_host *host)
 {
     if (host->journal != NULL)
         host->sharing.journal->ops->close(host->sharing.journal);
+    machine_threads_close(host->machine_threads);
     sharing_release(&host->sharing);
     peer_certificates_release(&host->certificates);
     waker_release(&host->waker);

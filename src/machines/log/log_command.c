@@ -60,8 +60,13 @@ bool log_command_decode(const uint8_t *data, size_t size, struct log_command *re
         origin > LOG_ORIGIN_MAX || count < 1 || count > DECREE_LOG_VALUES_MAX)
         return false;
     values = reader;
-    for (uint64_t i = 0; i < count; i++)
-        (void)read_bytes(&reader, read_varint(&reader));
+    for (uint64_t i = 0; i < count; i++) {
+        uint64_t value_size = read_varint(&reader);
+
+        if (value_size > reader_left(&reader)) /* before a size_t of 32 bits would shorten it */
+            return false;
+        (void)read_bytes(&reader, (size_t)value_size);
+    }
     *ret_command = (struct log_command){.origin = (decree_node_id)origin,
                                         .request_id = request_id,
                                         .value_count = (uint32_t)count,

@@ -26,6 +26,7 @@
 #include "machine_runner.h"
 #include "sim_run.h"
 #include "user_folder.h"
+#include "wipe.h"
 
 #define USER_PORTION_BYTES (128u << 10) /* the least room that node.h promises to save_next */
 #define USER_TEXT_BYTES 600u
@@ -206,7 +207,7 @@ static inline uint8_t *user_lend(const uint8_t *data, size_t size)
 
 static inline void user_take_back(uint8_t *copy, size_t size)
 {
-    explicit_bzero(copy, size);
+    wipe(copy, size);
     free(copy - 1);
 }
 

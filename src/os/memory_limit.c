@@ -17,6 +17,8 @@
 
 #include <uv.h>
 
+#define ADDRESSES_OF_32_BITS (UINT64_C(2) << 30) /* the kernel keeps 1 GiB of the 4, or 2 */
+
 struct limit_search {
     const char *root;
     char groups[2][PATH_MAX]; /* of version 2, and of version 1 */
@@ -177,7 +179,7 @@ static uint64_t limit_of_resource(bool is_address_space)
     struct rlimit limit;
     int result = is_address_space ? getrlimit(RLIMIT_AS, &limit) : getrlimit(RLIMIT_DATA, &limit);
 
-    return result != 0 || limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;
+    return result != 0 || limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : (uint64_t)limit.rlim_cur;
 }
 
 struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)
@@ -198,6 +200,10 @@ struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes)
     limit_of_mount(&search, "/sys/fs/cgroup/memory", "/", true);
     limit_lower(&search.limit, search.limit.data_bytes, MEMORY_RLIMIT_DATA);
     limit_lower(&search.limit, search.limit.address_bytes, MEMORY_RLIMIT_AS);
+    if (sizeof(void *) == 4 && search.limit.address_bytes > ADDRESSES_OF_32_BITS) {
+        search.limit.address_bytes = ADDRESSES_OF_32_BITS;
+        limit_lower(&search.limit, ADDRESSES_OF_32_BITS, MEMORY_32_BITS);
+    }
     return search.limit;
 }
 
@@ -218,6 +224,8 @@ const char *memory_source_name(enum memory_source source)
         return "rlimit_as";
     case MEMORY_OPTION:
         return "option";
+    case MEMORY_32_BITS:
+        return "32_bits";
     }
     return "unknown";
 }
