@@ -78,6 +78,8 @@ static inline void grpc_call_begin(struct grpc_call *call)
         call->wants_writable = false;
     call->waits = call->version = 0;
     call->path[0] = '\0';
+    if (call->server->options.spoils != NULL)
+        call->spoils = *call->server->options.spoils;
 }
 
 /* Counts the call with this status, and ends its deadline. */
