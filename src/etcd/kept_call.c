@@ -23,6 +23,8 @@ enum etcd_error etcd_error_of_backend(int error)
         return ETCD_NO_SPACE;
     if (error == BACKEND_MEMORY_FULL)
         return ETCD_MEMORY_FULL;
+    if (error == DECREE_CORRUPT)
+        return ETCD_DAMAGED;
     return ETCD_STOPPED;
 }
 

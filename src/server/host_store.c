@@ -266,8 +266,9 @@ int host_store_check(const struct host_store *store, char *error_text)
         !kv_damage_next(store->backend.stores.kv, 0, &damage))
         return 0;
     slab_files_path(store->files, damage.file, path);
-    return sentence_fail(error_text, DECREE_CORRUPT,
-                         "%.400s is damaged or missing, and no other member has its keys; put back "
-                         "a copy of this file, or restore a snapshot",
-                         path);
+    return sentence_fail(
+        error_text, DECREE_CORRUPT,
+        "%.400s is damaged, missing or unreadable, and no other member has its keys; "
+        "put back a copy of this file, or restore a snapshot",
+        path);
 }

@@ -12,6 +12,8 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
+
 #define MIB (UINT64_C(1) << 20)
 #define MESSAGE_BYTES_MIN (2 * MIB)
 #define MESSAGE_OVERHEAD_BYTES (MIB / 2)
@@ -22,6 +24,8 @@
 #define POOL_STACK_BYTES_FIXED (8 * MIB) /* from libuv 1.45 on, whatever RLIMIT_STACK says */
 #define LIBUV_1_45 0x012d00u
 #define LOW_LIMIT_BYTES (1024 * MIB)
+#define ADDRESS_BYTES_MAX \
+    (SIZE_MAX > UINT32_MAX ? UINT64_MAX : 3072 * MIB) /* the rest is the kernel's */
 
 /* ---- the process ---- */
 
@@ -93,12 +97,12 @@ int member_memory_init(struct member_memory *memory, const struct memory_limit *
     uint64_t message_bytes = request_bytes_max + MESSAGE_OVERHEAD_BYTES;
     const struct memory_supply supply = {
         .limit_bytes = limit->bytes,
-        .address_bytes = limit->address_bytes,
+        .address_bytes = min_u64(limit->address_bytes, ADDRESS_BYTES_MAX),
         .stack_bytes = memory_of_stacks(limit),
         .message_bytes = message_bytes > MESSAGE_BYTES_MIN ? message_bytes : MESSAGE_BYTES_MIN};
 
     *memory = (struct member_memory){
-        .limit = {limit->bytes, limit->address_bytes, memory_source_name(limit->source)},
+        .limit = {limit->bytes, supply.address_bytes, memory_source_name(limit->source)},
         .budget = memory_budget_divide(supply),
         .logger = logger};
     memory->stores = spill_heap_new(data_dir, memory->budget.heap, SPILL_TAKES_MEMORY);
@@ -130,9 +134,12 @@ void member_memory_log(const struct member_memory *memory)
     if (memory->budget.mapped != UINT64_MAX)
         log_warn(memory->logger, "address_space_limited",
                  "bytes=%" PRIu64 " store_bytes_max=%" PRIu64
-                 " reason=\"RLIMIT_AS also counts the values in mapped files\""
+                 " reason=\"%s also counts the values in mapped files\""
                  " hint=\"limit the memory with ulimit -d, a cgroup or --memory-limit\"",
-                 memory->limit.address_bytes, memory->budget.mapped);
+                 memory->limit.address_bytes, memory->budget.mapped,
+                 memory->limit.address_bytes == ADDRESS_BYTES_MAX
+                     ? "the address space of a 32-bit program"
+                     : "RLIMIT_AS");
 }
 
 static void memory_log_change(const struct member_memory *memory, uint64_t mapped_bytes)

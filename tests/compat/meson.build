@@ -28,4 +28,6 @@ test('compat-symbols', compat_python, suite: 'compat', timeout: 60, args: [files
 
 # A release and today's program in one cluster. To build a release takes minutes, so only `make slow` runs this.
 test('compat-upgrade', e2e_python, suite: 'slow', timeout: 1800, is_parallel: false, depends: decree_exe, env: e2e_environment,
-  args: [pytest, files('test_upgrade.py')])
+  args: [pytest, files('test_upgrade.py'), '-k', 'not without_room'])
+test('compat-upgrade-full-disk', e2e_python, suite: 'slow', timeout: 1800, is_parallel: false, depends: decree_exe, env: e2e_environment,
+  args: [files('../e2e/sandbox.py'), pytest, files('test_upgrade.py'), '-k', 'without_room'])

@@ -7,6 +7,7 @@ build folder.
 """
 import os
 import re
+import shutil
 import subprocess
 import sys
 import threading
@@ -260,3 +261,100 @@ def test_hashes_and_snapshots_across_releases(released, tmp_path):
         run(released, "snapshot", "restore", tmp_path / "converted", "--data", tmp_path / "back")
     finally:
         cluster.close()
+
+
+# ---- folders with more than a checkpoint has in itself ----
+
+def large_value(number):
+    return str(number).encode().ljust(1 << 20, b".")
+
+
+def large_folder(released, tmp_path, count):
+    """One stopped member, of which the release has written so many MiB."""
+    cluster = Cluster(tmp_path, 1)
+    node = cluster.nodes[0]
+    node.program = released
+    try:
+        cluster.started()
+        for number in range(count):
+            node.client.put(b"%03d" % number, large_value(number))
+        if "--journal-bytes" in subprocess.run([released, "serve", "--help"], capture_output=True, text=True).stdout:
+            wait_until(lambda: "info checkpoint " in node.text_of_log(), 60, "the release has written its checkpoint")
+            node.kill()
+            cluster.started()  # deletes the journal that the checkpoint has replaced
+    finally:
+        node.kill()
+    node.program = DECREE
+    cluster.arguments = ["--memory-limit", "256MiB"]  # so that the start writes several files
+    return cluster, node
+
+
+def assert_has(node, numbers):
+    assert node.client.range(b"0", b":", count_only=True).count == len(numbers)
+    for number in numbers:
+        assert node.client.range(b"%03d" % number).kvs[0].value == large_value(number)
+
+
+def bytes_of(node, ending=""):
+    try:
+        return sum(os.path.getsize(os.path.join(node.data, name)) for name in os.listdir(node.data) if name.endswith(ending))
+    except FileNotFoundError:
+        return bytes_of(node, ending)
+
+
+def has_migrated(node):
+    return "info checkpoint " in node.text_of_log().rpartition(" memory_limit ")[2]
+
+
+def test_a_large_folder_migrates_also_when_killed(released, tmp_path):
+    def slab_files():
+        return {name for name in os.listdir(node.data) if name.endswith(".slabs")}
+
+    cluster, node = large_folder(released, tmp_path, 70)
+    try:
+        for count in 1, 3, 6:
+            before = slab_files()
+            cluster.start()
+            wait_until(lambda: len(slab_files() - before) >= count or has_migrated(node), 60, "files are written")
+            node.kill()
+        cluster.started()
+        wait_until(lambda: bytes_of(node, ".slabs") > 0 and 0 < bytes_of(node, ".checkpoint") < 1 << 20, 60, "the folder has a list")
+        assert bytes_of(node, ".slabs") < 71 << 20, "no second copy of the data is left"
+        assert_has(node, range(70))
+        before = slab_files()
+        node.kill()
+        cluster.started()
+        assert_has(node, range(70))
+        assert before <= slab_files()
+    except BaseException:
+        cluster.print_logs()
+        raise
+    finally:
+        cluster.close()
+
+
+def test_a_folder_without_room_for_its_migration_serves_and_can_be_emptied(released, tmp_path):
+    cluster, node = large_folder(released, tmp_path, 70)
+    small = tmp_path / "small"
+    small.mkdir()
+    size = bytes_of(node) + (50 << 20)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", small], check=True)  # see sandbox.py
+    try:
+        node.data = shutil.move(node.data, small)
+        cluster.started()
+        wait_until(lambda: "no_shelf" in node.text_of_log(), 60, "the files do not fit")
+        assert_has(node, range(70))
+        assert shutil.disk_usage(small).free > 30 << 20, "the journal keeps its room"
+        node.client.delete(b"021", b":")
+        revision = node.client.delete(b"020").header.revision
+        node.client.call("/etcdserverpb.KV/Compact", messages.CompactionRequest(revision=revision), messages.CompactionResponse, 60)
+        wait_until(lambda: has_migrated(node), 60, "the rest fits")
+        node.kill()
+        cluster.started()
+        assert_has(node, range(20))
+    except BaseException:
+        cluster.print_logs()
+        raise
+    finally:
+        cluster.close()
+        subprocess.run(["umount", "-l", small], check=True)

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "kept_call.h"
+#include "kv_files.h"
 #include "memory_budget.h"
 #include "rights.h"
 #include "value.h"
@@ -50,6 +51,18 @@ static bool is_out_of_memory(struct backend *backend)
            kv_compacted(backend->ops->kv(backend)) < kv_revision(backend->ops->kv(backend));
 }
 
+/* In the journal, such a command would wait for a repair that nobody can give, also after each new start. */
+static bool would_stop_only_member(struct backend *backend, const struct command *command)
+{
+    const struct roster *roster;
+
+    if (backend->spoiled_reads == NULL)
+        return false;
+    roster = backend->ops->roster(backend);
+    return roster != NULL && roster->count == 1 &&
+           kv_files_spoil(backend->ops->kv(backend), command);
+}
+
 /* Takes the reference to value, which is NULL when out of memory. */
 static int offer_value(struct backend *backend, const struct command *command,
                        struct decree_value *value, decree_done *done, void *argument)
@@ -61,6 +74,8 @@ static int offer_value(struct backend *backend, const struct command *command,
         error = BACKEND_MEMORY_FULL;
     else if (grows && !backend->ops->room(backend, value->size))
         error = BACKEND_NO_SPACE;
+    else if (would_stop_only_member(backend, command))
+        error = DECREE_CORRUPT;
     else if (value != NULL)
         error = backend->ops->propose(backend, value, done, argument);
     decree_value_unref(value);

@@ -16,6 +16,7 @@
 #include "arithmetic.h"
 #include "image.h"
 #include "kv_digest.h"
+#include "kv_files.h"
 #include "kv_mend.h"
 #include "memory_budget.h"
 #include "migration.h"
@@ -406,7 +407,9 @@ void *kv_backend_local_begin(void *context)
     if (folder == NULL)
         return image_writer_new(kv);
     folder->has_lists = true;
-    return image_should_be_list(kv) ? image_writer_new_list(kv) : image_writer_new(kv);
+    if (!image_should_be_list(kv))
+        return image_writer_new(kv);
+    return kv_files_lag(kv) ? NULL : image_writer_new_list(kv);
 }
 
 void kv_backend_on_checkpoint(void *context)

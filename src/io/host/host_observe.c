@@ -100,6 +100,7 @@ void host_on_checkpoint_refused(void *context)
 
     log_warn(host->logger, "checkpoint_waits",
              "node=%s reason=\"the journal grows, because the state machine cannot save its state: "
+             "its files cannot be written, or "
              "other members may have commands that this release does not know\"",
              host->name);
 }

@@ -94,7 +94,8 @@ static int files_create(void *context, uint64_t number, uint64_t size, bool free
     const char *directory = files->options.directory;
     int file, error;
 
-    if (!frees_space && unnamed_file_room(directory) < 2 * UNNAMED_FILE_JOURNAL_BYTES + size)
+    /* A reservation that fails takes all space for a moment, perhaps just when the journal needs some. */
+    if (unnamed_file_room(directory) < size + (frees_space ? 0 : 2 * UNNAMED_FILE_JOURNAL_BYTES))
         return ENOSPC;
     file = files->options.are_unnamed ? unnamed_file_open(directory, (size_t)size)
                                       : open_numbered(files, number, O_RDWR | O_CREAT | O_EXCL);
@@ -110,10 +111,16 @@ static int files_create(void *context, uint64_t number, uint64_t size, bool free
     return 0;
 }
 
+/* A second name belongs to somebody's copy of the folder, whose checkpoint still needs the values. */
 static int files_open(void *context, uint64_t number, bool writes, int *ret_file)
 {
     int file = open_numbered(context, number, writes ? O_RDWR : O_RDONLY);
+    struct stat status;
 
+    if (writes && file >= 0 && fstat(file, &status) == 0 && status.st_nlink > 1) {
+        close(file);
+        return EMLINK;
+    }
     if (file >= 0)
         *ret_file = file;
     if (file == -EMFILE || file == -ENFILE || file == -ENOMEM)
@@ -304,7 +311,10 @@ static void report_damage(const struct slab_files *files, const struct slab_even
         "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
         " reason=\"%s have a wrong checksum, or cannot be read\" effect=\"%s\""
         " hint=\"peers repair it; without one, put back a copy of this file, or restore a snapshot\"",
-        path, event->first, event->last, event->kind == SLAB_VALUE_DAMAGED ? "values" : "keys",
+        path, event->first, event->last,
+        event->kind == SLAB_VALUE_DAMAGED   ? "values"
+        : event->kind == SLAB_TABLE_DAMAGED ? "keys"
+                                            : "records",
         effect);
 }
 
@@ -345,7 +355,9 @@ static void files_report(void *context, const struct slab_event *event)
     case SLAB_TABLE_NEEDED:
         report_damage(files, event, path, "the process ends");
         (void)fprintf(
-            stderr, "decree: %s is damaged; start the member again, so that its peers repair it\n",
+            stderr,
+            "decree: %s is damaged or missing; start the member again, so that other members repair it. "
+            "If there are none, put back a copy of this file, or restore a snapshot\n",
             path);
         _exit(EX_IOERR);
     case SLAB_MENDED:

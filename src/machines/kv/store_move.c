@@ -11,6 +11,7 @@
 #define SMALL_PART 8u       /* of the usual size: such a file is small ... */
 #define FILES_WANTED 4096u  /* ... and so is one with less than this part of all live bytes */
 #define SMALL_FILES_MAX 32u /* more are merged */
+#define TIGHT_FILES 16u     /* on a disk that is short of space, so many are written as one */
 #define WARM_PART 4u /* tables that are more of their file are too large to be read in advance */
 
 /* ---- the end of a job that writes ---- */
@@ -178,21 +179,24 @@ static bool store_find_unwritten(struct store *store, uint32_t end)
     return false;
 }
 
-/* A flush for a checkpoint frees the journal's space, and has time unless the memory is full too. */
+/* A flush for a checkpoint frees the journal's space, and has time unless the memory is full too. It may take the room that
+ * is left for the journal, but should do so only if all of it fits: deletions and a compaction need that room otherwise. */
 static void store_begin_flush(struct store *store, uint32_t end)
 {
     struct slab_folder *folder = store->folder;
     bool is_full = store->memory_bytes > folder->limits.held && !folder->is_resting;
     bool is_needed = store->next_to_write < store->needed_end;
     uint32_t closed = store->slab_count - (store->slab_count > store->gap_end);
+    bool is_tight = is_needed && folder->has_failed;
+    uint64_t bytes_max = folder->limits.file * (is_tight ? TIGHT_FILES : 1);
     struct slab_job *job;
 
     if (!is_full && !is_needed)
         return;
-    end = (uint32_t)min_u64(end, is_full ? closed : store->needed_end);
+    end = (uint32_t)min_u64(end, is_full && !is_tight ? closed : store->needed_end);
     if (!store_find_unwritten(store, end) || (job = store_new_write(store)) == NULL)
         return;
-    for (uint64_t bytes = 0; bytes < folder->limits.file && store_find_unwritten(store, end);) {
+    for (uint64_t bytes = 0; bytes < bytes_max && store_find_unwritten(store, end);) {
         struct slab *slab = &store->slabs[store->next_to_write];
 
         if (!flush_add(job, slab, store->next_to_write))

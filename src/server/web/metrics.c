@@ -14,6 +14,7 @@
 #include "auth_state.h"
 #include "etcd_version.h"
 #include "grpc_port.h"
+#include "kv_files.h"
 #include "member_memory.h"
 #include "metrics_inside.h"
 #include "metrics_text.h"
@@ -213,7 +214,7 @@ struct sample {
     struct watch_stats watches;
     struct http2_counters http2;
     struct grpc_method_counters writes, reads, renewals;
-    uint64_t bytes_received, bytes_sent;
+    uint64_t bytes_received, bytes_sent, slab_files_bytes;
     uint32_t http1_connections;
     int64_t revision, compacted;
     bool leads;
@@ -256,6 +257,8 @@ struct sample {
       "Total size of the store in bytes, with free space.")                                        \
     X(etcd_mvcc_db_total_size_in_use_in_bytes, gauge, sample->status.storage_in_use_bytes,         \
       "Total size of the store in bytes, without free space.")                                     \
+    X(decree_slab_files_bytes, gauge, sample->slab_files_bytes,                                    \
+      "Space that the store's slab files take on the disk.")                                       \
     X(etcd_mvcc_put_total, counter, sample->changes.puts,                                          \
       "Total number of puts applied by this member.")                                              \
     X(etcd_mvcc_delete_total, counter, sample->changes.deletes,                                    \
@@ -341,6 +344,7 @@ static void take_sample(struct web *web, struct sample *sample)
 
     backend->ops->status(backend, &sample->status);
     kv_stats(kv, &sample->store);
+    sample->slab_files_bytes = kv_files_disk_bytes(kv);
     sample->changes = *kv_counters(kv);
     watch_hub_stats(web->watch_hub, &sample->watches);
     grpc_counters(web->port, &sample->http2);

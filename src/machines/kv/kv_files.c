@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_files.c -- see kv_files.h. */
+#include "kv_files.h"
+
+#include "kv_inside.h"
+
+uint64_t kv_files_disk_bytes(const struct kv *kv)
+{
+    const struct slab_folder *folder = kv->store.folder;
+    const struct slab_file *file = NULL;
+    uint64_t bytes = 0;
+
+    while (folder != NULL && (file = slab_folder_next(folder, file)) != NULL)
+        bytes += file->disk_bytes;
+    return bytes;
+}
+
+/* Each list seals a slab, and has the registers appended to the journal again. So retries would fill memory and disk. */
+bool kv_files_lag(struct kv *kv)
+{
+    struct store *store = &kv->store;
+
+    if (store->folder == NULL || !store->folder->has_failed)
+        return false;
+    for (uint32_t i = 0; i < store->gap_end; i++) {
+        if (store->slabs[i].bytes != NULL && store->slabs[i].waste < store->slabs[i].used) {
+            store->needed_end = store->gap_end;
+            store->folder->has_work = true;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_damaged_value(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end)
+{
+    struct key_index *key_index;
+    struct record record;
+    struct span span;
+    uint64_t position;
+
+    if (!span_find(kv, key, range_end, &span))
+        return false;
+    for (; (key_index = span_at(kv, &span)) != NULL; index_next(&span.from))
+        if (kv_present_put(kv, *key_index, &position) && !store_read(&kv->store, position, &record))
+            return true;
+    return false;
+}
+
+bool kv_files_spoil(const struct kv *kv, const struct command *command)
+{
+    const struct command_txn *txn = &command->u.txn;
+
+    if (kv->store.mapped_bytes == 0)
+        return false;
+    if (command->op == COMMAND_PUT)
+        return command->u.put.ignore_value && kv_check_key(kv, &command->u.put) == KV_DAMAGED;
+    if (command->op != COMMAND_TXN)
+        return false;
+    for (size_t i = 0; i < txn->compare_count; i++)
+        if (txn->compares[i].target == COMPARE_VALUE &&
+            has_damaged_value(kv, txn->compares[i].key, txn->compares[i].range_end))
+            return true;
+    for (size_t i = 0; i < txn->success_count; i++)
+        if (kv_files_spoil(kv, &txn->success[i]))
+            return true;
+    for (size_t i = 0; i < txn->failure_count; i++)
+        if (kv_files_spoil(kv, &txn->failure[i]))
+            return true;
+    return false;
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_files.h -- what the owner of a store asks about its slab files. A store may have none. Only between commands. */
+#ifndef DECREE_KV_KV_FILES_H
+#define DECREE_KV_KV_FILES_H
+
+#include "command.h"
+#include "kv.h"
+
+/* The space on the disk, also of files that wait for their deletion, and of other stores in the folder. */
+uint64_t kv_files_disk_bytes(const struct kv *kv);
+
+/* Returns true if a new list would fail as the last one has, for lack of its files. The store then tries these again. */
+bool kv_files_lag(struct kv *kv);
+
+/* Returns true if the effect of the command, which is not encoded yet, may depend on a damaged value (kv_mend.h). */
+bool kv_files_spoil(const struct kv *kv, const struct command *command);
+
+#endif

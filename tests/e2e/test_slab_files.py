@@ -1,0 +1,166 @@
+# SPDX-License-Identifier: MIT
+"""test_slab_files.py -- data folders whose store is in slab files: copied, damaged, recovered, restored and taken over."""
+import os
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+import rpc
+from etcd_operator import join, metric, restore
+from nodes import DECREE
+from rpc import messages
+from test_checkpoint import MIB, compact, last_values, value_of, values, write
+from test_takeover import member, swap  # noqa: F401, a fixture
+from wait import wait_until
+
+KEYS = 100  # 6 MiB
+SMALL_JOURNAL = ["--journal-bytes", str(5 * MIB)]  # the first checkpoint is too large to have the values in itself
+LITTLE_MEMORY = ["--memory-limit", "64MiB"]  # a start cannot keep these values in memory
+ALL = last_values(KEYS, KEYS)
+
+
+def slab_files(folder):
+    return sorted(pathlib.Path(folder).rglob("*.slabs"))
+
+
+def slab_bytes(folder):
+    try:
+        return sum(path.stat().st_blocks * 512 for path in slab_files(folder))
+    except FileNotFoundError:
+        return slab_bytes(folder)
+
+
+def has_list(folder):
+    """Whether a checkpoint names slab files."""
+    return slab_files(folder) and any(pathlib.Path(folder).rglob("*.checkpoint"))
+
+
+def fill(cluster):
+    node = cluster.nodes[0]
+    write(node, range(KEYS), KEYS)
+    wait_until(lambda: has_list(node.data), 60, "the values are in a slab file")
+    return node
+
+
+def flip(folder, text):
+    with open(slab_files(folder)[0], "r+b") as file:
+        file.seek(file.read().index(text) + 1)
+        file.write(b"/")
+
+
+@pytest.mark.parametrize("way", ["recover", "force"])
+def test_a_survivor_begins_a_new_cluster(make_cluster, way):
+    cluster = make_cluster(2, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    for each in cluster.nodes:
+        each.kill()
+    if way == "recover":
+        subprocess.run([DECREE, "recover", "--data", node.data], check=True, capture_output=True)
+    node.start(cluster.spec, [*SMALL_JOURNAL, *(["--force-new-cluster"] if way == "force" else [])])
+    cluster.wait_for_leader()
+    assert values(node) == ALL
+    second = join(cluster, node, cluster.spare())
+    assert values(second, serializable=True) == ALL
+    for each in node, second:
+        each.kill()
+    for each in node, second:
+        each.serve()
+    cluster.wait_for_leader()
+    assert values(node) == values(second) == ALL
+
+
+def test_a_restored_store_moves_to_slab_files(make_cluster, tmp_path):
+    source = fill(make_cluster(1, SMALL_JOURNAL).started())
+    cluster = restore(make_cluster(1, LITTLE_MEMORY), source, tmp_path / "saved")
+    node = cluster.nodes[0]
+    node.kill()
+    cluster.started()
+    wait_until(lambda: has_list(node.data), 60, "the member has a checkpoint without any write")
+    for _ in range(2):
+        node.kill()
+        cluster.started()
+        assert values(node) == ALL
+    assert os.path.getsize(os.path.join(node.data, "base.snapshot")) == 32
+    assert values(join(cluster, node, cluster.spare()), serializable=True) == ALL
+
+
+def test_a_store_of_etcd_moves_to_slab_files(member):  # noqa: F811
+    one = member().as_etcd().serves()
+    write(one, range(KEYS), KEYS)
+    one.stop()
+    one.as_decree(*LITTLE_MEMORY).serves()
+    wait_until(lambda: has_list(one.data), 60, "the member has a checkpoint without any write")
+    for count in KEYS, KEYS + 1:
+        assert values(one) == last_values(count, KEYS)
+        write(one, [count], KEYS)
+        one.kill()
+        one.as_decree(*LITTLE_MEMORY).serves()
+    assert values(one) == last_values(KEYS + 2, KEYS)
+
+
+def test_a_copy_without_holes_gets_them_again_and_a_linked_one_stays_whole(make_cluster, tmp_path):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = cluster.nodes[0]
+    count = 0
+    while count < 60 or slab_bytes(node.data) < 60 * MIB:
+        node.client.put(b"%d" % count, bytes([count % 256]) * MIB)
+        count += 1
+    linked = tmp_path / "linked"
+    os.link(slab_files(node.data)[0], linked)
+    before = linked.read_bytes()
+    live = (count // 3 + 2) * MIB
+    for number in range(count):
+        if number % 3 != 0:
+            revision = node.client.delete(b"%d" % number).header.revision
+    compact(node, revision)
+    wait_until(lambda: slab_bytes(node.data) < live + len(before), 60, "the other files have holes")
+    wait_until(lambda: metric(node, "decree_slab_files_bytes") == slab_bytes(node.data), 60, "the metric shows the use of the disk")
+    assert node.terminate() == 0
+    assert linked.read_bytes() == before
+    subprocess.run(["cp", "-r", "--sparse=never", node.data, tmp_path / "copy"], check=True)
+    node.data = str(tmp_path / "copy")
+    assert slab_bytes(node.data) > live + 16 * MIB
+    cluster.started()
+    wait_until(lambda: slab_bytes(node.data) < live, 60, "the copy has holes")
+    for number in range(0, count, 3):
+        assert node.client.range(b"%d" % number).kvs[0].value == bytes([number % 256]) * MIB
+
+
+def test_a_damaged_value_does_not_stop_the_only_member(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.kill()
+    flip(node.data, value_of(7))
+    cluster.started()
+    keep = messages.PutRequest(key=b"k007", ignore_value=True)
+    for call in [lambda: swap(node.client, b"k007", value_of(7), b"new"), lambda: node.client.put(b"k007", b"", ignore_value=True),
+                 lambda: node.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=[messages.RequestOp(request_put=keep)]),
+                                          messages.TxnResponse, 20)]:
+        with pytest.raises(rpc.Failure, match="a file of this member is damaged"):
+            call()
+    assert swap(node.client, b"k008", value_of(8), value_of(8))
+    node.client.put(b"k007", value_of(7))
+    node.kill()
+    cluster.started()
+    assert values(node) == ALL
+
+
+@pytest.mark.parametrize("harm", ["key", "missing", "short", "compared"])
+def test_the_only_member_names_the_file_that_it_needs(make_cluster, harm):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    assert swap(node.client, b"k007", value_of(7), value_of(7))
+    node.kill()
+    path = slab_files(node.data)[0]
+    whole = path.read_bytes()
+    {"key": lambda: flip(node.data, b"k007"), "missing": path.unlink, "short": lambda: os.truncate(path, 100),
+     "compared": lambda: flip(node.data, value_of(7))}[harm]()
+    cluster.start()
+    assert node.wait() in (74, 78)
+    last_line = node.text_of_log().splitlines()[-1]
+    assert re.search(path.name + ".*put back a copy of this file, or restore a snapshot", last_line), last_line
+    path.write_bytes(whole)
+    cluster.started()
+    assert values(node) == ALL
