@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'folder', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'migrate', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
+cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'folder', 'insight', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'migrate', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
 # The tests and the mutants link these into a program of their own.
 cmd_sim_sources = files('sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c',
   'sim/soak.c', 'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c')
@@ -20,6 +20,8 @@ cmd_sources = cmd_sim_sources + files(
   'folder/folder_layout.c', 'folder/snapshot_annex.c', 'folder/takeover.c', 'folder/takeover_own.c',
   'folder/takeover_peers.c', 'folder/takeover_record.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c',
+  'insight/cmd_diagnose.c', 'insight/cmd_du.c', 'insight/cmd_events.c', 'insight/cmd_top.c', 'insight/load_view.c',
+  'insight/merged_findings.c', 'insight/screen.c', 'insight/survey.c',
   'lab/cmd_lab.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',
   'log/cmd_log.c', 'log/log_config.c', 'log/log_tls.c',
@@ -28,6 +30,8 @@ cmd_sources = cmd_sim_sources + files(
   'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
   'maintenance/cmd_defrag.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_status.c',
   'maintenance/etcdutl.c', 'maintenance/file_store.c', 'maintenance/snapshot_convert.c',
+  'maintenance/backup_build.c', 'maintenance/backup_folder.c', 'maintenance/backup_follow.c', 'maintenance/backup_full.c',
+  'maintenance/backup_reports.c', 'maintenance/backup_text.c', 'maintenance/cmd_backup.c',
   'maintenance/snapshot_series.c', 'maintenance/snapshot_target.c',
   'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
@@ -50,7 +54,7 @@ cmd_sources = cmd_sim_sources + files(
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
   'watch/cmd_watch.c',
 )
-cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep,
+cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep,
   meson.get_compiler('c').find_library('m', required: false)]
 
 # All but main() and the pages is a library, so that the tests can have it too.

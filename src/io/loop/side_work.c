@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <signal.h>
 
+#include "os.h"
+
 static void *side_work_run(void *argument)
 {
     struct side_work *work = argument;
@@ -42,7 +44,7 @@ void side_work_start(struct side_work *work, uv_loop_t *loop, void (*run)(struct
     work->done = done;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    work->has_thread = pthread_create(&work->thread, NULL, side_work_run, work) == 0;
+    work->has_thread = os_thread_start(&work->thread, "side_work", side_work_run, work) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (!work->has_thread)
         (void)side_work_run(work);

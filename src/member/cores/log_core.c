@@ -156,12 +156,13 @@ void log_core_complete(struct log_core *log, const struct decree_pvalue *decisio
                        void *result)
 {
     const struct decree_command *command = &decision->command;
-    struct waiter *place = &log->proposals[command->sequence & (log->proposals_max - 1)];
-    struct waiter waiter = *place;
+    struct waiter *place, waiter;
 
-    if (command->origin != log->view->self ||
+    if (log->proposals_open == 0 || command->origin != log->view->self ||
         (command->incarnation & ~DECREE_CONFIGURES) != log->view->incarnation)
         return;
+    place = &log->proposals[command->sequence & (log->proposals_max - 1)];
+    waiter = *place;
     if (waiter.done == NULL || waiter.sequence != command->sequence)
         return;
     place->done = NULL;
