@@ -107,6 +107,9 @@ void os_want_huge_pages(void *pages, size_t size);
 /* The usable size of a block from malloc(). */
 size_t os_block_bytes(void *block);
 
+/* Much memory from malloc() was freed, and is not needed soon. May take some milliseconds. */
+void os_trim_heap(void);
+
 /* ---- sockets ---- */
 
 /* Returns a socket of this type, or like socket() -1 with errno. */

@@ -215,6 +215,13 @@ void os_want_huge_pages(void *pages, size_t size)
     (void)madvise(pages, size, MADV_HUGEPAGE);
 }
 
+void os_trim_heap(void)
+{
+#ifdef __GLIBC__
+    (void)malloc_trim(0);
+#endif
+}
+
 size_t os_block_bytes(void *block)
 {
     return malloc_usable_size(block);

@@ -194,6 +194,8 @@ void os_want_huge_pages(void *pages, size_t size)
     (void)pages, (void)size;
 }
 
+void os_trim_heap(void) {}
+
 size_t os_block_bytes(void *block)
 {
 #ifdef __APPLE__

@@ -286,6 +286,7 @@ static void test_machines_on_disk_share_threads_and_sleep(void **state)
     assert_int_equal(uv_sem_init(&gate, 0), 0);
     bs[0].gate = &gate;
     for (int i = 0; i < PROCESSES; i++) {
+        as[i].count = bs[i].count = 0;
         open_stored(i, &as[i], "a");
         open_stored(i, &bs[i], "b");
     }

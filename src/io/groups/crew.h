@@ -71,7 +71,7 @@ void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t gri
 /* Errors: IO. Then the owner closes the centre itself, after crew_stop(). */
 int crew_start(struct crew *crew);
 
-/* All tasks have ended. The lead closes the centre. */
+/* The tasks of all groups have ended. The lead closes the centre. */
 void crew_stop(struct crew *crew);
 void crew_release(struct crew *crew);
 

@@ -10,6 +10,7 @@
 #include "group.h"
 #include "group_journal.h"
 #include "memory_hub.h"
+#include "os.h"
 #include "random_seed.h"
 #include "shared_replay.h"
 
@@ -17,7 +18,8 @@
 #define SECOND_NS (1000 * MS_NS)
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
-#define GRID_STEPS 8u /* in a heartbeat */
+#define GRID_STEPS 8u   /* in a heartbeat */
+#define TRIM_GROUPS 32u /* when so many have fallen asleep, and they were most */
 #define CUT_BYTES (16 * MIB)
 #define MEASURED_BYTES (256 * KIB) /* a link that may have more to do is asked */
 
@@ -166,12 +168,38 @@ static bool host_measure_links(struct groups_host *host)
 
 /* ---- the centre ---- */
 
+/* The buffers that groups free for their sleep lie between blocks that stay. The C library would keep them. */
+static uint64_t host_trim(struct crew_task *task, uint64_t now_ns)
+{
+    struct crew *crew = &list_owner(task, struct groups_host, trim)->crew;
+
+    (void)now_ns;
+    crew_unlock(crew);
+    os_trim_heap();
+    crew_lock(crew);
+    return UINT64_MAX;
+}
+
+static void host_trim_if_due(struct groups_host *host)
+{
+    uint32_t awake = atomic_load(&host->awake);
+
+    if (awake > host->most_awake)
+        host->most_awake = awake;
+    if (host->most_awake < awake + TRIM_GROUPS || awake > host->most_awake / 4 ||
+        host->sharing.is_closing)
+        return;
+    host->most_awake = awake;
+    crew_wake(&host->crew, &host->trim);
+}
+
 /* With the lock. */
 static void host_tick(struct groups_host *host, uint64_t now_ns)
 {
     struct journal_metrics metrics;
 
     shared_links_tick(&host->sharing.links, now_ns);
+    host_trim_if_due(host);
     crew_unlock(&host->crew);
     journal_thread_metrics(host->journal, &metrics);
     crew_lock(&host->crew);
@@ -447,6 +475,9 @@ int groups_host_open(struct groups_host *host, const struct groups_host_options 
         error = host_open_journal(host, sentence);
     if (error == 0)
         error = host_open_transport(host, sentence);
+    if (error == 0 && !crew_add(&host->crew.disks, &host->trim, host_trim))
+        error = sentence_explain(sentence, DECREE_NOMEM);
+    host->trim.is_running = false; /* it waits for its first wake */
     if (error == 0 && crew_start(&host->crew) != 0)
         error = sentence_fail(sentence, DECREE_IO, "cannot start a thread");
     if (error == 0)

@@ -48,6 +48,8 @@ struct groups_host {
     struct hash_table names; /* of struct listed_group */
     struct list_link groups; /* the same, and removed ones whose journal has not left yet */
     uint32_t running;
+    uint32_t most_awake;                     /* since the last trim ... */
+    struct crew_task trim;                   /* ... of the heap */
     struct machine_threads *machine_threads; /* NULL until a group has a machine on disk */
     uint64_t syncs, journal_bytes;           /* of the shared journal, as of the last heartbeat */
 
