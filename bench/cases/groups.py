@@ -24,8 +24,10 @@ def groups(bench: Bench) -> None:
     def idle() -> list[Figure]:
         values = run(bench, IDLE_GROUPS, 0, 3)
         return [Figure("memory of a process", values["megabytes"] * 1e6, "bytes"),
+                Figure("at its peak", values["peak_megabytes"] * 1e6, "bytes"),
                 Figure("its share of a core", values["core_percent"], "%"),
-                Figure("making them", values["opening_s"], "s")]
+                Figure("making them", values["opening_s"], "s"),
+                Figure("until all sleep", values["settling_s"], "s")]
     bench.compare(f"{IDLE_GROUPS} idle groups", {"decree": idle}, rounds=1)
     for outstanding in (100, 4000):
         bench.compare(f"groups, {outstanding} outstanding in all",

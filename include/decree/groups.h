@@ -22,7 +22,8 @@
  * 10 ms; then another thread continues without it.
  *
  * A group without requests falls asleep after an election timeout, and then costs no messages and no CPU
- * time. Its next request wakes it without an election, and so does the failure of a member's process.
+ * time. Its next request wakes it without an election, and so does the failure of a member's process. After such
+ * a failure, and after an open, groups without requests wake about 100 at a time.
  *
  * If the disk fails a sync, all groups end with DECREE_FATE_FAILED. Then close the groups, and open them
  * again.

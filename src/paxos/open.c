@@ -312,9 +312,11 @@ bool paxos_is_calm(const struct decree_paxos *paxos)
            paxos->reads.first == paxos->reads.end;
 }
 
+/* Votes for undecided slots must stay, because the next promise reports them. */
 void paxos_rest(struct decree_paxos *paxos)
 {
-    if (paxos->pages == NULL || paxos->outbox.held == NULL || !paxos_is_calm(paxos))
+    if (paxos->pages == NULL || paxos->outbox.held == NULL || !paxos_is_calm(paxos) ||
+        paxos->log.last != paxos->log.settled)
         return;
     outbox_release(&paxos->outbox);
     log_release(&paxos->log);
