@@ -10,6 +10,9 @@
 
 #include <decree/paxos.h>
 
+#include "core.h"
+#include "rest.h"
+
 static const decree_node_id members[] = {1, 2, 3, 4};
 
 static struct decree_config good(void)
@@ -262,6 +265,51 @@ static void test_a_configuration_is_checked_like_the_first_one(void **state)
     decree_paxos_close(paxos);
 }
 
+static void *take_zeros(size_t size)
+{
+    return calloc(1, size);
+}
+
+static void give_zeros(void *memory, size_t size)
+{
+    (void)size;
+    free(memory);
+}
+
+static void step_and_sync(struct decree_paxos *paxos, struct decree_event event)
+{
+    struct decree_effects effects;
+
+    event.now_ns = 1;
+    assert_int_equal(decree_paxos_step(paxos, &event), 0);
+    decree_paxos_take(paxos, &effects);
+    event = (struct decree_event){
+        .type = DECREE_EVENT_PERSISTED, .now_ns = 1, .u.persisted = paxos->outbox.appended};
+    assert_int_equal(decree_paxos_step(paxos, &event), 0);
+    decree_paxos_take(paxos, &effects);
+}
+
+static void test_a_rest_keeps_an_undecided_vote(void **state)
+{
+    static const struct pages pages = {take_zeros, give_zeros, NULL};
+    struct decree_record vote = {
+        .lsn = 1, .type = DECREE_RECORD_ACCEPT, .pvalue = {.ballot = {1, 2}, .slot = 1}};
+    struct decree_config config = good();
+    struct decree_paxos *paxos = NULL;
+
+    (void)state;
+    assert_int_equal(paxos_open_in(&paxos, &config, false, &pages), 0);
+    assert_int_equal(decree_paxos_step(paxos, &(struct decree_event){.type = DECREE_EVENT_RESTORE,
+                                                                     .u.restore = vote}),
+                     0);
+    step_and_sync(paxos, (struct decree_event){.type = DECREE_EVENT_START});
+    assert_true(paxos_is_calm(paxos));
+    paxos_rest(paxos);
+    assert_true(paxos_rise(paxos));
+    assert_true(log_has(&paxos->log, 1));
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -272,6 +320,7 @@ int main(void)
         cmocka_unit_test(test_each_allocation_fails_in_turn),
         cmocka_unit_test(test_nothing_is_allocated_after_open),
         cmocka_unit_test(test_misuse),
+        cmocka_unit_test(test_a_rest_keeps_an_undecided_vote),
         cmocka_unit_test(test_a_configuration_is_checked_like_the_first_one),
     };
 
