@@ -72,8 +72,8 @@ def test_the_functions_are_those_of_a_whole_build(build, name):
 
 
 def test_asserts_stay_in_every_layer(build):
-    # Plain channels have none.
-    layers = [path for path in build.glob("subprojects/decree/src/**/lib*.a") if path.name != "libtls.a"]
+    # Plain channels and the calls of the system have none.
+    layers = [path for path in build.glob("subprojects/decree/src/**/lib*.a") if path.name not in ("libtls.a", "libos.a")]
     assert layers and all("__assert_fail" in run("nm", path) for path in layers)
 
 

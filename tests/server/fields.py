@@ -30,7 +30,9 @@ def chunk(number, data):
 def wire_of(field):
     if field.type in (field.TYPE_BYTES, field.TYPE_STRING, field.TYPE_MESSAGE):
         return BYTES
-    assert field.type not in (field.TYPE_DOUBLE, field.TYPE_FLOAT, field.TYPE_FIXED64, field.TYPE_FIXED32,
+    if field.type == field.TYPE_FIXED64:
+        return FIXED64
+    assert field.type not in (field.TYPE_DOUBLE, field.TYPE_FLOAT, field.TYPE_FIXED32,
                               field.TYPE_SFIXED64, field.TYPE_SFIXED32, field.TYPE_GROUP), "teach fields.py this type"
     return VARINT
 
@@ -55,7 +57,7 @@ def good(field, depth):
         return varint(len(data)) + data
     if field.type in (field.TYPE_BYTES, field.TYPE_STRING):
         return b"\x01k" if field.name != "range_end" else b"\x00"
-    return b"\0"
+    return bytes(8) if field.type == field.TYPE_FIXED64 else b"\0"
 
 
 def whole(message, depth, but=None):
@@ -94,6 +96,9 @@ def bad_values(field):
             yield "packed", chunk(number, bytes(range(100)))
             yield "packed and cut", chunk(number, b"\1\xff")
             yield "packed lie", tag(number, BYTES) + varint(1000) + b"\1"
+    elif wire == FIXED64:
+        for data in (bytes(7), b"\1" + bytes(7), b"\xff" * 8):
+            yield f"bytes {data.hex()}", tag(number, FIXED64) + data
     else:
         for data in TEXTS:
             yield f"text {data[:8].hex()}.{len(data)}", chunk(number, data)

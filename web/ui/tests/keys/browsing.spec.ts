@@ -1,8 +1,25 @@
 // SPDX-License-Identifier: MIT
 // Searching, history, rights and live changes, with real members.
 
-import { expect, test } from "../fixtures";
+import type { Page } from "@playwright/test";
+import { type Cluster, expect, test } from "../fixtures";
 import { numbered, press, put, rows, shownValue } from "./steps";
+
+async function compareFormatsAndRegisters(page: Page, cluster: Cluster) {
+  const member = cluster.member(1);
+  for (const hosts of ['["a"]', '["a","<b>"]']) {
+    await put(member, "json", `{"hosts":${hosts}}`);
+    await cluster.decree("register", "set", "hosts", hosts);
+  }
+  await page.goto(`${member.consoleUrl}#/keys?key=json`);
+  await press(page, "Compare with the version before");
+  await expect(page.getByRole("region", { name: "Changes from" }).locator("ins")).toHaveText(['"a",', '"<b>"']);
+  await press(page, "Hex");
+  await expect(shownValue(page)).toContainText("000000 7b 22 68");
+  await page.getByRole("link", { name: "Registers" }).press("Enter");
+  await page.getByLabel("Name of a register").pressSequentially("hosts\n");
+  await expect(rows(page, "History")).toHaveText(['["a","<b>"]version 1', '["a"]version 0']);
+}
 
 test("folders, search, history, registers and rights", async ({ page, startCluster, expectedErrors }) => {
   expectedErrors.push(/status of 40[03]/);
@@ -56,18 +73,7 @@ test("folders, search, history, registers and rights", async ({ page, startClust
   await expect(history).toHaveText(["a", "deleted", "g", "f"]);
   await expect(page.getByText("Compaction has discarded the earlier history")).toBeVisible();
 
-  for (const hosts of ['["a"]', '["a","<b>"]']) {
-    await put(member, "json", `{"hosts":${hosts}}`);
-    await cluster.decree("register", "set", "hosts", hosts);
-  }
-  await page.goto(`${member.consoleUrl}#/keys?key=json`);
-  await press(page, "Compare with the version before");
-  await expect(page.getByRole("region", { name: "Changes from" }).locator("ins")).toHaveText(['"a",', '"<b>"']);
-  await press(page, "Hex");
-  await expect(shownValue(page)).toContainText("000000 7b 22 68");
-  await page.getByRole("link", { name: "Registers" }).press("Enter");
-  await page.getByLabel("Name of a register").pressSequentially("hosts\n");
-  await expect(rows(page, "History")).toHaveText(['["a","<b>"]version 1', '["a"]version 0']);
+  await compareFormatsAndRegisters(page, cluster);
 
   const rights = ["role add few", "role grant-permission few read app/0003 app/0005", "user grant-role reader few"];
   for (const line of ["user add root:secret", "user add reader:secret", ...rights, "auth enable"])
