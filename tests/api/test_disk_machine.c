@@ -411,8 +411,10 @@ static void a_group_may_have_a_machine_on_disk(void **state)
         assert_int_equal(decree_groups_open(&groups, &process, NULL), 0);
         if (decree_group_open(&places[0].node, groups, "g", &options, &extras, &why) != 0)
             fail_msg("%s", why);
+        for (int i = 0; i < 3; i++) /* a group writes its own journal when 2 MiB wait */
+            (void)propose(0, 300000);
         cut_journal(0);
-        assert_int_equal(read_ledger(0).count, 5 * (start + 1));
+        assert_int_equal(read_ledger(0).count, 8 * (start + 1));
         close_node(0);
         decree_groups_close(groups);
     }
