@@ -318,7 +318,7 @@ def test_a_large_folder_migrates_also_when_killed(released, tmp_path):
             wait_until(lambda: len(slab_files() - before) >= count or has_migrated(node), 60, "files are written")
             node.kill()
         cluster.started()
-        wait_until(lambda: bytes_of(node, ".slabs") > 0 and 0 < bytes_of(node, ".checkpoint") < 1 << 20, 60, "the folder has a list")
+        wait_until(lambda: bytes_of(node, ".slabs") > 0 and 0 < bytes_of(node, ".checkpoint") < 1 << 20, 60, "a list is written")
         assert bytes_of(node, ".slabs") < 71 << 20, "no second copy of the data is left"
         assert_has(node, range(70))
         before = slab_files()
@@ -347,7 +347,8 @@ def test_a_folder_without_room_for_its_migration_serves_and_can_be_emptied(relea
         assert shutil.disk_usage(small).free > 30 << 20, "the journal keeps its room"
         node.client.delete(b"021", b":")
         revision = node.client.delete(b"020").header.revision
-        node.client.call("/etcdserverpb.KV/Compact", messages.CompactionRequest(revision=revision), messages.CompactionResponse, 60)
+        node.client.call("/etcdserverpb.KV/Compact", messages.CompactionRequest(revision=revision),
+                         messages.CompactionResponse, 60)
         wait_until(lambda: has_migrated(node), 60, "the rest fits")
         node.kill()
         cluster.started()

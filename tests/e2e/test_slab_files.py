@@ -116,7 +116,7 @@ def test_a_copy_without_holes_gets_them_again_and_a_linked_one_stays_whole(make_
             revision = node.client.delete(b"%d" % number).header.revision
     compact(node, revision)
     wait_until(lambda: slab_bytes(node.data) < live + len(before), 60, "the other files have holes")
-    wait_until(lambda: metric(node, "decree_slab_files_bytes") == slab_bytes(node.data), 60, "the metric shows the use of the disk")
+    wait_until(lambda: metric(node, "decree_slab_files_bytes") == slab_bytes(node.data), 60, "the metric shows this space")
     assert node.terminate() == 0
     assert linked.read_bytes() == before
     subprocess.run(["cp", "-r", "--sparse=never", node.data, tmp_path / "copy"], check=True)
@@ -134,10 +134,10 @@ def test_a_damaged_value_does_not_stop_the_only_member(make_cluster):
     node.kill()
     flip(node.data, value_of(7))
     cluster.started()
-    keep = messages.PutRequest(key=b"k007", ignore_value=True)
-    for call in [lambda: swap(node.client, b"k007", value_of(7), b"new"), lambda: node.client.put(b"k007", b"", ignore_value=True),
-                 lambda: node.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=[messages.RequestOp(request_put=keep)]),
-                                          messages.TxnResponse, 20)]:
+    keep = messages.TxnRequest(success=[messages.RequestOp(request_put=messages.PutRequest(key=b"k007", ignore_value=True))])
+    for call in [lambda: swap(node.client, b"k007", value_of(7), b"new"),
+                 lambda: node.client.put(b"k007", b"", ignore_value=True),
+                 lambda: node.client.call("/etcdserverpb.KV/Txn", keep, messages.TxnResponse, 20)]:
         with pytest.raises(rpc.Failure, match="a file of this member is damaged"):
             call()
     assert swap(node.client, b"k008", value_of(8), value_of(8))
@@ -162,5 +162,15 @@ def test_the_only_member_names_the_file_that_it_needs(make_cluster, harm):
     last_line = node.text_of_log().splitlines()[-1]
     assert re.search(path.name + ".*put back a copy of this file, or restore a snapshot", last_line), last_line
     path.write_bytes(whole)
+    cluster.started()
+    assert values(node) == ALL
+
+
+def test_the_only_member_writes_a_file_again_that_somebody_has_deleted(make_cluster):
+    cluster = make_cluster(1, [*SMALL_JOURNAL, "--corrupt-check-time", "1s"]).started()
+    node = fill(cluster)
+    slab_files(node.data)[0].unlink()
+    wait_until(lambda: "info checkpoint " in node.text_of_log().partition("slab_file_flawed")[2], 60, "a list names a new file")
+    node.kill()
     cluster.started()
     assert values(node) == ALL

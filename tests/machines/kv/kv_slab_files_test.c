@@ -18,6 +18,7 @@
 #include "image.h"
 #include "image_format.h"
 #include "kv_digest.h"
+#include "kv_files.h"
 #include "kv_help.h"
 #include "kv_inside.h"
 #include "kv_mend.h"
@@ -403,6 +404,32 @@ static void slabs_stay_within_their_bound_and_in_memory_on_a_full_disk(void **st
     member_free(member);
 }
 
+static void a_failed_list_is_not_repeated_before_its_file_is_written(void **state)
+{
+    struct member *member = member_new(1, LIMITS);
+
+    (void)state;
+    for (unsigned i = 0; i < 100; i++)
+        put_number(member, i, 4000, 0);
+    assert_false(kv_files_lag(member->kv));
+    disk_faults(member->bed.disk)->full = true;
+    do {
+        save_some(member);
+        rest(member);
+    } while (member->writer != NULL);
+    assert_false(member->is_saved);
+    assert_true(kv_files_lag(member->kv));
+    rest(member);
+    disk_faults(member->bed.disk)->full = false;
+    assert_true(kv_files_lag(member->kv));
+    rest(member);
+    assert_false(kv_files_lag(member->kv));
+    assert_true(slab_folder_next(&member->bed.folder, NULL)->size > 400000); /* all, or nothing */
+    checkpoint(member);
+    assert_same(member);
+    member_free(member);
+}
+
 /* ---- damage ---- */
 
 /* One file, with small and large values, tombstones and dead records. */
@@ -574,6 +601,7 @@ int main(void)
         cmocka_unit_test(no_answer_depends_on_files_or_power_cuts),
         cmocka_unit_test(random_updates_are_written_little_more_than_once),
         cmocka_unit_test(slabs_stay_within_their_bound_and_in_memory_on_a_full_disk),
+        cmocka_unit_test(a_failed_list_is_not_repeated_before_its_file_is_written),
         cmocka_unit_test(each_flipped_bit_is_harmless_or_found_and_mended),
         cmocka_unit_test(a_command_waits_for_a_damaged_value_and_a_copy_fails),
         cmocka_unit_test(a_missing_file_leaves_the_store_incomplete_until_it_is_mended),
