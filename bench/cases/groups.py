@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Many groups in each of three processes: 1,000 idle ones, and 100 busy ones beside one group and beside a node."""
 from harness.bench import Bench, Figure, Turn
-from harness.loads import CPU, RATE, values_of
+from harness.loads import CPU, RATE
+from harness.generator import values_of
 
 IDLE_GROUPS = 1000
 BUSY_GROUPS = 100
