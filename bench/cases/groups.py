@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
 """Many groups in each of three processes: 1,000 idle ones, and 100 busy ones beside one group and beside a node."""
 from harness.bench import Bench, Figure, Turn
-from harness.loads import CPU, RATE, values_of
+from harness.loads import CPU, RATE
+from harness.generator import values_of
 
 IDLE_GROUPS = 1000
 BUSY_GROUPS = 100
@@ -24,8 +25,10 @@ def groups(bench: Bench) -> None:
     def idle() -> list[Figure]:
         values = run(bench, IDLE_GROUPS, 0, 3)
         return [Figure("memory of a process", values["megabytes"] * 1e6, "bytes"),
+                Figure("at its peak", values["peak_megabytes"] * 1e6, "bytes"),
                 Figure("its share of a core", values["core_percent"], "%"),
-                Figure("making them", values["opening_s"], "s")]
+                Figure("making them", values["opening_s"], "s"),
+                Figure("until all sleep", values["settling_s"], "s")]
     bench.compare(f"{IDLE_GROUPS} idle groups", {"decree": idle}, rounds=1)
     for outstanding in (100, 4000):
         bench.compare(f"groups, {outstanding} outstanding in all",

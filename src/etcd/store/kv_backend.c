@@ -16,6 +16,7 @@
 #include "arithmetic.h"
 #include "image.h"
 #include "kv_digest.h"
+#include "kv_files.h"
 #include "kv_mend.h"
 #include "memory_budget.h"
 #include "migration.h"
@@ -116,6 +117,18 @@ static uint64_t public_id(struct backend *backend, decree_node_id id)
     return member == NULL ? 0 : member->public_id;
 }
 
+/* To ask for the engine costs an iteration of the loop, so that ends when no command waits any more. */
+static void note_held(struct kv_backend *backend, struct backend_status *status)
+{
+    const struct engine *engine = backend_engine(&backend->base);
+
+    if (engine == NULL)
+        return;
+    backend->has_held = engine_machine_slot(engine) < engine_applied(engine);
+    if (backend->has_held)
+        status->applied = min_u64(status->applied, engine_machine_slot(engine));
+}
+
 static void get_status(struct backend *base, struct backend_status *ret_status)
 {
     struct kv_backend *backend = kv_backend_of(base);
@@ -137,6 +150,8 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
     ret_status->term = node->status->leader_ballot.round;
     ret_status->decided = node->status->decided;
     ret_status->applied = node->status->decided; /* a turn applies all that it decides */
+    if (backend->has_held)
+        note_held(backend, ret_status);
     if (node->describe != NULL)
         node->describe(node->context, ret_status);
 }
@@ -254,6 +269,7 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
     else
         backend->apply(backend, data, size);
     backend->mending.is_held = backend->result.error == KV_DAMAGED;
+    backend->has_held = backend->has_held || backend->mending.is_held;
     if (backend->mending.is_held && backend->can_hold)
         return EXCHANGE_HELD;
     if (backend->mending.is_held)
@@ -406,7 +422,9 @@ void *kv_backend_local_begin(void *context)
     if (folder == NULL)
         return image_writer_new(kv);
     folder->has_lists = true;
-    return image_should_be_list(kv) ? image_writer_new_list(kv) : image_writer_new(kv);
+    if (!image_should_be_list(kv))
+        return image_writer_new(kv);
+    return kv_files_lag(kv) ? NULL : image_writer_new_list(kv);
 }
 
 void kv_backend_on_checkpoint(void *context)
