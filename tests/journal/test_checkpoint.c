@@ -226,7 +226,8 @@ static void test_another_version_is_reported_as_one(void **state)
     writer_init(&sum, header + summed, CHECKPOINT_SUM_BYTES);
     write_u64(&sum, checksum(header, summed, 0));
     assert_int_equal(read_checkpoint(&bed, 1, 300), DECREE_VERSION);
-    assert_non_null(strstr(bed.error.text, "has version 3; this program supports versions up to 2"));
+    assert_non_null(
+        strstr(bed.error.text, "has version 3; this program supports versions up to 2"));
     bed_release(&bed);
 }
 

@@ -5,8 +5,8 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <strings.h>
+#include <sys/socket.h>
 #include <time.h>
 
 #include <openssl/err.h>
