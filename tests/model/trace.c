@@ -13,6 +13,7 @@
 #include "configuration.h"
 #include "disks.h"
 #include "events.h"
+#include "rest.h"
 #include "sim_cluster.h"
 
 /* Declares the function of src/paxos/ as __real_NAME, and begins the one that takes its calls. */
@@ -49,19 +50,10 @@ static void trace_on_open(const struct decree_paxos *paxos)
     disks_on_open(paxos);
 }
 
-WRAP(int, decree_paxos_open, struct decree_paxos **ret_paxos, const struct decree_config *config)
+WRAP(int, paxos_open_in, struct decree_paxos **ret_paxos, const struct decree_config *config,
+     bool is_guest, const struct pages *pages)
 {
-    int error = __real_decree_paxos_open(ret_paxos, config);
-
-    if (error == 0)
-        trace_on_open(*ret_paxos);
-    return error;
-}
-
-WRAP(int, decree_paxos_open_guest, struct decree_paxos **ret_paxos,
-     const struct decree_config *config)
-{
-    int error = __real_decree_paxos_open_guest(ret_paxos, config);
+    int error = __real_paxos_open_in(ret_paxos, config, is_guest, pages);
 
     if (error == 0)
         trace_on_open(*ret_paxos);
