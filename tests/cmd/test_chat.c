@@ -282,7 +282,9 @@ static void test_a_pid_file_has_one_owner(void **state)
     assert_true(pid_file_read(path, &claim));
     assert_int_equal(claim.pid, getpid());
     assert_int_equal(claim.port, 4711);
-    /* All is true but the name of the program. */
+    assert_int_equal(pid_file_judge(path, &claim, &descriptor), PID_OURS); /* by any name */
+    close(descriptor);
+    claim.pid = getppid(); /* another program */
     assert_int_equal(pid_file_judge(path, &claim, &descriptor), PID_DOUBTFUL);
     close(mine.descriptor);
     assert_int_equal(pid_file_judge(path, &claim, &descriptor), PID_GONE);

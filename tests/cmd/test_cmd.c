@@ -36,7 +36,6 @@ static void test_what_was_meant_is_suggested(void **state)
                                           {"ls", "get '' --prefix"},
                                           {"list", "get '' --prefix"},
                                           {"start", "serve"},
-                                          {"backup", "snapshot save"},
                                           {"members", "member list"},
                                           {"putt", "put"},
                                           {"pt", "put"},

@@ -44,7 +44,7 @@ enum pid_verdict {
     PID_DOUBTFUL /* the file is another user's, or who holds the lock is not who it names */
 };
 
-/* Who the claim is about: the process must have begun when it says, run a program named decree, and
+/* Who the claim is about: the process must have begun when it says, run this program or one named decree, and
  * the lock must be held on a file that is this user's. Then ret_descriptor is a pidfd for signals,
  * to be closed, which can reach nobody else. */
 enum pid_verdict pid_file_judge(const char *path, const struct pid_claim *claim,
