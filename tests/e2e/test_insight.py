@@ -27,10 +27,11 @@ def post(caller, path, **body):
 
 
 def warnings(node, *options):
-    """By kind. A busy machine does stall its processes."""
+    """All texts by kind. A busy machine does stall its processes, and may add a slow disk or a broken link of its own."""
     done = subprocess.run([DECREE, "diagnose", "--json", "--endpoints", node.endpoint, *options], capture_output=True,
                           env=environment({}), timeout=SECONDS)
-    grave = {each["kind"]: each["text"] for each in json.loads(done.stdout)["findings"] if each["severity"] != "notice"}
+    found = [each for each in json.loads(done.stdout)["findings"] if each["severity"] != "notice"]
+    grave = {kind: " ".join(each["text"] for each in found if each["kind"] == kind) for kind in {each["kind"] for each in found}}
     assert done.returncode == (1 if grave else 0)
     grave.pop("stalled", None)
     print(grave)
@@ -65,10 +66,10 @@ def test_four_troubles_are_named_and_work_is_none(troubled, tmp_path):
     assert "survives 1 more failure" in decree("top")
 
     n2.client.put(b"stock/" + ODD, SECRET * 50_000)
+    for i in range(1, 10):  # at once, because the large value must not hide these
+        n3.client.put(b"app/" + ODD, SECRET * 100 * i)
     for _ in range(8):
         n2.client.range(b"stock/", b"stock0")
-    for i in range(1, 10):
-        n3.client.put(b"app/" + ODD, SECRET * 100 * i)
     found = wait_until(lambda: (now := warnings(n1, "--no-probe")).keys() >= {"heavy_client", "key_grows"} and now, 30, "both")
     assert "The client 127.0.0.1:" in found["heavy_client"] and 'KV/Range on "stock/" at n2' in found["heavy_client"]
     assert f'The key "app/{ODD_SHOWN}" grows' in found["key_grows"]
@@ -77,13 +78,13 @@ def test_four_troubles_are_named_and_work_is_none(troubled, tmp_path):
     assert "stock/" + ODD_SHOWN in decree("du")
 
     (tmp_path / "n2.ms").write_text("80")
-    assert "The disk of n2 is slow" in wait_until(lambda: warnings(n1).get("disk_slow"), 60, "the idle disk is probed")
+    wait_until(lambda: "The disk of n2 is slow" in warnings(n1).get("disk_slow", ""), 60, "the idle disk is probed")
     (tmp_path / "n2.ms").write_text("0")
 
     def flaps():
         troubled.line.cut()
-        return warnings(n1).get("link_flaps")
-    assert "n3" in wait_until(flaps, 60, "the link is named", pause=0.5)
+        return "n3" in warnings(n1).get("link_flaps", "")
+    wait_until(flaps, 60, "the link is named", pause=0.5)
 
     wait_until(lambda: "key_grows" in n1.text_of_log(), 30, "the log names the key")
     texts = [decree("top", "--window", "1m"), decree("du"), decree("events"), decree("diagnose", "--no-probe", expect=1),
@@ -96,7 +97,8 @@ def test_events_outlast_a_kill_and_name_what_filled_the_store(make_cluster):
     node = cluster.nodes[0]
     decree, path = Commands("--endpoints", node.endpoint), os.path.join(node.data, "events")
     node.client.put(b"old/" + ODD, SECRET)
-    assert 'method=KV/Put client=127.0.0.1:' in node.text_of_log() and f'key="old/{ODD_SHOWN}"' in node.text_of_log()
+    wait_until(lambda: f'key="old/{ODD_SHOWN}"' in node.text_of_log(), 30, "the log has the slow request")
+    assert 'method=KV/Put client=127.0.0.1:' in node.text_of_log()
     with pytest.raises(rpc.Failure, match="etcdserver: mvcc: database space exceeded$"):
         for i in range(100):
             node.client.put(b"logs/web/%d" % i, SECRET * 5000)
@@ -145,7 +147,8 @@ def test_who_sees_what_with_and_without_a_quorum(make_cluster):
     alone = nobody.with_token(post(nobody, "insight/login", name="root", password=PASSWORD)[1]["token"])
     answers = [post(alone, "insight/diagnose"), post(alone, "insight/load", seconds=60), post(alone, "insight/events")]
     assert [code for code, _ in answers] == [200] * 3 and "KV/Put" in str(answers) and "hidden" not in str(answers)
-    assert "n1 has no quorum" in Commands("--endpoints", n1.endpoint, "--user", "root:" + PASSWORD)("events")
+    decree = Commands("--endpoints", n1.endpoint, "--user", "root:" + PASSWORD)
+    wait_until(lambda: "n1 has no quorum" in decree("events"), 60, "the loss is an event", pause=0.2)
 
     cluster.start(n2)
     wait_until(lambda: root.attempt("KV/Put", key=b"k") == OK, 60, "the quorum is back")

@@ -6,7 +6,7 @@
 
 #include "request_keys.h"
 
-#define EXACT_SAMPLES_PER_SECOND 4u
+#define EXACT_CHANGES_PER_SECOND 256u /* below that rate, no finding depends on chance */
 #define GAP_BYTES_MIN 4096u
 #define GAP_BYTES_MAX 262144u
 #define CHANGES_PER_SAMPLE_MAX 256u
@@ -62,11 +62,12 @@ static bool growth_on_change(void *context, const struct kv_change *change)
     return --growth->changes_left > 0;
 }
 
-/* A command that is as large as the mean gap stands for itself, and leaves the gap of the smaller ones open. */
+/* A command that is as large as the mean gap stands for itself, and leaves the gap of the smaller ones open. It widens
+ * their later gaps only as any sample does, or one large value would hide all other keys for the rest of the second. */
 __attribute__((noinline)) static void growth_sample(struct growth *growth, size_t size)
 {
     const struct kv *kv = growth->backend->ops->kv(growth->backend);
-    uint64_t mean = growth->second_bytes / 8;
+    uint64_t mean = growth->second_bytes / 8, changes;
     bool is_large;
 
     mean = mean < GAP_BYTES_MIN ? GAP_BYTES_MIN : mean < GAP_BYTES_MAX ? mean : GAP_BYTES_MAX;
@@ -74,12 +75,14 @@ __attribute__((noinline)) static void growth_sample(struct growth *growth, size_
     growth->command_bytes = size;
     growth->sample_bytes = is_large ? size : growth->pending_bytes;
     growth->pending_bytes -= growth->sample_bytes;
-    growth->second_bytes += growth->sample_bytes;
+    growth->second_bytes += is_large ? mean : growth->sample_bytes;
     growth->changes_left = CHANGES_PER_SAMPLE_MAX;
     growth_follow_size(growth);
     if (growth->revision <= kv_settled(kv))
         kv_changes(kv, growth->revision, growth->revision, growth_on_change, growth);
-    if (++growth->second_samples >= EXACT_SAMPLES_PER_SECOND)
+    changes = CHANGES_PER_SAMPLE_MAX - growth->changes_left;
+    growth->second_samples += changes > 0 ? changes : 1;
+    if (growth->second_samples >= EXACT_CHANGES_PER_SECOND)
         growth->gap_bytes = growth->pending_bytes + 1 + prng_below(&growth->prng, mean);
 }
 
