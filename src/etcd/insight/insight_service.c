@@ -98,6 +98,7 @@ static void member_view_write(struct byte_buffer *out, const struct insight *ins
     const struct kv_member *published = publisher_find(backend->ops->kv(backend),
                                                        member->public_id);
     const struct peer_vitals *peer = &insight->vitals.peers[roster_seat(member->id)];
+    bool is_heard = backend->ops->progress(backend, member->id).heard;
     size_t begun = message_begin(out, 9);
 
     number_write(out, 1, member->public_id);
@@ -106,10 +107,10 @@ static void member_view_write(struct byte_buffer *out, const struct insight *ins
          audience != AUDIENCE_STRANGER && published != NULL && i < published->url_count; i++)
         bytes_write(out, 3, published->urls[i].data, published->urls[i].size);
     number_write(out, 4, (member->flags & ROSTER_VOTER) != 0);
-    number_write(out, 5, backend->ops->progress(backend, member->id).heard);
+    number_write(out, 5, is_heard);
     number_write(out, 6,
                  insight_wall_ms(insight, peer->id != 0 ? peer->since_ms : insight->started_ms));
-    number_write(out, 7, peer->round_trip_us);
+    number_write(out, 7, is_heard && !peer->is_broken ? peer->round_trip_us : 0);
     message_end(out, begun);
 }
 
