@@ -149,6 +149,7 @@ def test_who_sees_what_with_and_without_a_quorum(make_cluster):
     assert [code for code, _ in answers] == [200] * 3 and "KV/Put" in str(answers) and "hidden" not in str(answers)
     decree = Commands("--endpoints", n1.endpoint, "--user", "root:" + PASSWORD)
     wait_until(lambda: "n1 has no quorum" in decree("events"), 60, "the loss is an event", pause=0.2)
+    assert "permission denied" in Commands("--endpoints", n1.endpoint, "--user", "ann:" + PASSWORD)("events", expect=1)
 
     cluster.start(n2)
     wait_until(lambda: root.attempt("KV/Put", key=b"k") == OK, 60, "the quorum is back")

@@ -93,14 +93,16 @@ static bool rights_wait(struct grpc_call *call, enum rights_wait wait)
 }
 
 /* A call without a user waits too, if briefly: authentication may have been switched off. Registers work
- * without a leader, so their refusals must not depend on one. */
+ * without a leader, as do the calls that observe a member, so their refusals must not depend on one. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict)
 {
     if (verdict == ETCD_USER_EMPTY)
         return rights_wait(call, RIGHTS_WAIT_BRIEFLY);
     if (verdict == ETCD_PERMISSION_DENIED || verdict == ETCD_USER_NOT_FOUND)
-        return rights_wait(call, call_method(call)->wait == RIGHTS_WAIT_QUORUM ? RIGHTS_WAIT_BRIEFLY
-                                                                               : RIGHTS_WAIT_READ);
+        return rights_wait(call, call_method(call)->wait == RIGHTS_WAIT_QUORUM ||
+                                         call_method(call)->observes
+                                     ? RIGHTS_WAIT_BRIEFLY
+                                     : RIGHTS_WAIT_READ);
     return false;
 }
 
