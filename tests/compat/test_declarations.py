@@ -43,7 +43,7 @@ def declarations(headers, compiler):
     for part in re.split(r"([{};])", " ".join(line for line in lines if not line.startswith("#"))):
         depth += {"{": 1, "}": -1}.get(part, 0)
         text += part
-        if part == ";" and depth == 0:
+        if depth == 0 and (part == ";" or (part == "}" and text.lstrip().startswith("static "))):
             text = " ".join(re.sub(r'__asm__\s*\("\w+"\)', "", text).replace(" ;", ";").split()).replace(" ;", ";")
             name = re.match(r"(struct|enum) \w+(?= \{)", text) or re.search(r"\w+(?=\()|\w+(?=;$)", text)
             found[name.group()] = text
