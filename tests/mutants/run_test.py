@@ -5,6 +5,7 @@ TEST is the Meson target of a test program. Each mutant is linked as that progra
 the libraries. Exit status 0: the test passes as it is, and fails with each mutant.
 """
 import os
+import resource
 import shlex
 import subprocess
 import sys
@@ -12,6 +13,8 @@ import tempfile
 
 from mutant_table import mutate, parse
 from run import TIMEOUT_S, compile_commands, compile_one, headers_of, sources_of
+
+FIRST_FAILURE_ENDS = dict(os.environ, CMOCKA_TEST_ABORT="1")
 
 
 def link_command(build, test):
@@ -44,6 +47,7 @@ def build_mutant(build, root, mutant, commands, link, folder):
 
 def main():
     os.nice(10)
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     build, root, table, test, names = *sys.argv[1:5], sys.argv[5:]
     mutants = [mutant for mutant in parse(table) if not names or mutant.name in names]
     commands, link, missed = compile_commands(build), link_command(build, test), 0
@@ -52,7 +56,7 @@ def main():
         with tempfile.TemporaryDirectory(prefix="decree-mutant-") as folder:
             try:
                 program = build_mutant(build, root, mutant, commands, link, folder)
-                found = subprocess.run([program], capture_output=True, timeout=TIMEOUT_S).returncode != 0
+                found = subprocess.run([program], capture_output=True, timeout=TIMEOUT_S, env=FIRST_FAILURE_ENDS).returncode != 0
             except subprocess.TimeoutExpired:
                 found = True
             except (LookupError, RuntimeError) as error:
