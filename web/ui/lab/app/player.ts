@@ -39,6 +39,8 @@ export class Player {
   readonly scene = computed(() => this.place.value?.exercise.scenes[this.place.value.scene]);
   /** The step of the scene that the guide shows. The link carries it. */
   readonly page = signal<number>();
+  /** The first task of the scene that is not done. The browser's history notes a change of it at once. */
+  readonly openTask = signal(0);
   /** It counts the pages that the reader has turned, so that each gets an entry in the browser's history. */
   readonly turns = signal(0);
   /** The reader's answers in this exercise. */

@@ -24,7 +24,13 @@ export class Router {
     this.follow();
     let last = { run: player.run.peek(), turns: player.turns.peek() };
     effect(() => {
-      const now = { run: player.run.value, turns: player.turns.value, page: player.page.value };
+      // A task that is done cannot wait for the timer, because an entry that the reader has left cannot be written.
+      const now = {
+        run: player.run.value,
+        turns: player.turns.value,
+        page: player.page.value,
+        openTask: player.openTask.value,
+      };
       if (player.script.value)
         this.write(now.run === last.run && now.turns === last.turns ? "replaceState" : "pushState");
       last = now;

@@ -63,6 +63,7 @@ export class Tour {
       if (this.player.run.value !== this.run) return;
       const step = this.step.value;
       this.player.page.value = this.index.value;
+      this.player.openTask.value = this.open.value;
       this.player.secret.value = isTask(step) || this.isDone.value ? undefined : step.hides;
     });
     return () => {

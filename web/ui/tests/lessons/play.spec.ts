@@ -99,11 +99,22 @@ async function goWrong(page: Page, reader: Reader): Promise<void> {
   await expect(guide).toContainText("Step 2 of 4");
 }
 
+/** Presses "Next" as soon as it appears, while time still passes. */
+function pressNextAtOnce(guide: Element): void {
+  new MutationObserver((_, observer) => {
+    const next = guide.querySelector<HTMLElement>(".guide-next");
+    if (!next) return;
+    observer.disconnect();
+    next.click();
+  }).observe(guide, { childList: true });
+}
+
 /** It begins at the second step of the duels. The third is in the same scene. */
 async function goBack(page: Page, reader: Reader): Promise<void> {
   const expectStep = (number: number, label: string) =>
     expect(reader.guide).toContainText(new RegExp(`Step ${number} of 4.*${label}`));
-  await reader.play("press Show me, press Next, answer random time, press Next");
+  await reader.guide.evaluate(pressNextAtOnce);
+  await reader.play("press Show me, answer random time, press Next");
   await expectStep(4, "Your task");
   await page.goBack();
   await expectStep(3, "Right");
