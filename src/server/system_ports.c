@@ -47,6 +47,17 @@ static const char *password_new_setting(unsigned cost, char ret_setting[SETTING_
 }
 
 /* Takes about 60 ms at cost 10, and twice as long for each further step. */
+/* musl has only crypt_r(), and gcc's AddressSanitizer crashes in that of libxcrypt. */
+static const char *password_crypt(const char *password, const char *setting,
+                                  struct crypt_data *scratch)
+{
+#ifdef XCRYPT_VERSION_NUM
+    return crypt_rn(password, setting, scratch, sizeof(*scratch));
+#else
+    return crypt_r(password, setting, scratch);
+#endif
+}
+
 static void password_work_run(void *argument)
 {
     struct password_work *work = argument;
@@ -58,7 +69,7 @@ static void password_work_run(void *argument)
     if (setting[0] == '\0')
         setting = password_new_setting(work->cost, salt);
     if (setting != NULL)
-        hash = crypt_r(work->password, setting, &scratch);
+        hash = password_crypt(work->password, setting, &scratch);
     if (hash != NULL && strlen(hash) == PASSWORD_HASH_BYTES)
         memcpy(work->hash, hash, sizeof(work->hash));
     explicit_bzero(&scratch, sizeof(scratch));
