@@ -46,7 +46,6 @@ static const char *password_new_setting(unsigned cost, char ret_setting[SETTING_
     return ret_setting;
 }
 
-/* Takes about 60 ms at cost 10, and twice as long for each further step. */
 /* musl has only crypt_r(), and gcc's AddressSanitizer crashes in that of libxcrypt. */
 static const char *password_crypt(const char *password, const char *setting,
                                   struct crypt_data *scratch)
@@ -58,6 +57,7 @@ static const char *password_crypt(const char *password, const char *setting,
 #endif
 }
 
+/* Takes about 60 ms at cost 10, and twice as long for each further step. */
 static void password_work_run(void *argument)
 {
     struct password_work *work = argument;
