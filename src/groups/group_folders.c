@@ -2,6 +2,7 @@
 /* group_folders.c -- see group_folders.h. */
 #include "group_folders.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -320,6 +321,7 @@ static int folders_list(const struct group_folders *folders, bool wants_removed,
     for (size_t i = 0; result == 0 && i < names.count; i++) {
         bool exists, is_removed = false;
 
+        assert(names.names != NULL);
         group_folder_path(folders, names.names[i], path);
         result = folder_look(&folder, &exists, &is_removed);
         if (wants_removed ? is_removed : exists)

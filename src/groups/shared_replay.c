@@ -2,6 +2,7 @@
 /* shared_replay.c -- see shared_replay.h. */
 #include "shared_replay.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "array.h"
@@ -199,6 +200,7 @@ static int replay_move(struct replay *replay, const char *path, uint64_t key,
 
     replay_find(replay, key, &first, &end);
     for (size_t i = first; i < end && result == 0; i++) {
+        assert(replay->entries != NULL);
         is_damaged = is_damaged || replay->entries[i].entry.own > last;
         result = pile_add(&pile, replay->entries[i].entry, last);
     }

@@ -558,6 +558,7 @@ void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpo
     schedule->checkpoint.order = *order;
     schedule->checkpoint.type = order->piece != NULL ? JOB_PIECE : JOB_FINISH;
     if (order->first) {
+        assert(order->piece != NULL);
         schedule->checkpoint.is_cancelled = false;
         schedule->is_upgraded = has_new_head(order->piece);
     }

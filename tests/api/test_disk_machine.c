@@ -45,6 +45,7 @@ static char directory[32], *why;
 static const char *cluster;
 static struct decree_hub *hub;
 static atomic_uint completed;
+static pthread_mutex_t *shut_gate;
 
 /* ---- the machine ---- */
 
@@ -154,9 +155,17 @@ static int set_up(void **state)
     return 0;
 }
 
+static void open_gate(void)
+{
+    if (shut_gate != NULL)
+        pthread_mutex_unlock(shut_gate);
+    shut_gate = NULL;
+}
+
 static int tear_down(void **state)
 {
     (void)state;
+    open_gate(); /* a failed test may have left it shut */
     for (int at = 0; at < PLACES; at++)
         close_node(at);
     decree_hub_free(hub);
@@ -433,7 +442,7 @@ static void a_stuck_machine_holds_up_only_its_own_requests(void **state)
     WAIT_UNTIL((stuck = (int)metrics(0).leader - 1) >= 0);
     other = (stuck + 1) % PLACES;
     assert_int_equal(read_ledger(stuck).count, 1);
-    pthread_mutex_lock(&places[stuck].gate);
+    pthread_mutex_lock(shut_gate = &places[stuck].gate);
     assert_int_equal(propose(other, 1), 2);
     WAIT_UNTIL(places[stuck].waiting == 1);
     assert_int_equal(decree_node_read_wait(places[stuck].node, 100, NULL, NULL), DECREE_LOST);
@@ -441,9 +450,10 @@ static void a_stuck_machine_holds_up_only_its_own_requests(void **state)
     WAIT_UNTIL(metrics(stuck).messages_sent > messages + 10);
     for (unsigned i = 0; i < FLOOD; i++)
         WAIT_UNTIL(decree_node_propose(places[other].node, "x", 1, count_done, NULL) == 0);
-    WAIT_UNTIL(completed == FLOOD);
+    for (unsigned i = 1; i <= FLOOD; i++) /* the limit of time is for each */
+        WAIT_UNTIL(completed >= i);
     assert_true(metrics(stuck).applied < FLOOD * 3 / 4);
-    pthread_mutex_unlock(&places[stuck].gate);
+    open_gate();
     assert_int_equal(read_ledger(stuck).count, FLOOD + 2);
 }
 

@@ -5,6 +5,7 @@
  * and the next file is begun. When a stream ends, the file is cut back to its last whole frame, or after an error of the disk to
  * its last synced one. The next stream continues from there.
  */
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -357,6 +358,7 @@ static int follower_run(struct follower *follower)
 {
     size_t servers = client_endpoint_count(follower->client), failures = 0, refusals = 0;
 
+    assert(servers > 0);
     for (;;) {
         enum grpc_status code = follower_stream(follower);
 

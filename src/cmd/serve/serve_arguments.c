@@ -20,6 +20,7 @@
 
 #define KEY_FIRST 0x100 /* of the flags that have no letter */
 
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma): two texts have several lines */
 static const char *const GROUPS[] = {
     [GROUP_DAILY] = "Most members need only these:",
     [GROUP_MEMBER] = "More about this member and its cluster:",
@@ -36,6 +37,7 @@ static const char *const GROUPS[] = {
         "effect, with the reason in the log, or refused. Each flag is also a variable, such as ETCD_NAME; the flag "
         "wins:",
 };
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
 
 static const char doc[] =
     "Runs a member of a replicated key-value store with the etcd v3 API. Without options, it runs a store with one "

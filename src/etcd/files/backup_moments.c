@@ -2,6 +2,8 @@
 /* backup_moments.c -- see backup_moments.h. */
 #include "backup_moments.h"
 
+#include <assert.h>
+
 #include "array.h"
 
 #define CHECKS_APART_MS_MAX 5000 /* within a span; they come each second */
@@ -58,6 +60,7 @@ static bool moments_add_check(struct backup_moments *moments, const struct backu
         place->time_ms - span->last.time_ms > apart_ms_max) {
         if (!ARRAY_RESERVE(moments->spans, moments->span_room, moments->span_count + 1, 8))
             return false;
+        assert(moments->spans != NULL);
         span = &moments->spans[moments->span_count++];
         *span = (struct backup_span){chain, *place, *place};
         moments->is_in_span = true;
@@ -118,6 +121,7 @@ static bool moments_add_header(struct backup_moments *moments, const struct back
     }
     if (!ARRAY_RESERVE(moments->chains, moments->chain_room, count + 1, 8))
         return false;
+    assert(moments->chains != NULL);
     moments->chains[moments->chain_count++] = (struct backup_chain){
         .cluster_id = header->cluster_id};
     moments->is_in_span = false;
