@@ -448,10 +448,16 @@ static void a_stuck_machine_holds_up_only_its_own_requests(void **state)
     assert_int_equal(decree_node_read_wait(places[stuck].node, 100, NULL, NULL), DECREE_LOST);
     messages = metrics(stuck).messages_sent;
     WAIT_UNTIL(metrics(stuck).messages_sent > messages + 10);
-    for (unsigned i = 0; i < FLOOD; i++)
-        WAIT_UNTIL(decree_node_propose(places[other].node, "x", 1, count_done, NULL) == 0);
-    for (unsigned i = 1; i <= FLOOD; i++) /* the limit of time is for each */
-        WAIT_UNTIL(completed >= i);
+    for (unsigned sent = 0;
+         sent < FLOOD;) { /* in waves, since votes of one turn exceed the queue */
+        uint64_t turns;
+
+        for (unsigned end = sent + FLOOD / 20; sent < end; sent++)
+            WAIT_UNTIL(decree_node_propose(places[other].node, "x", 1, count_done, NULL) == 0);
+        WAIT_UNTIL(completed == sent);
+        turns = metrics(stuck).turns;
+        WAIT_UNTIL(metrics(stuck).turns > turns);
+    }
     assert_true(metrics(stuck).applied < FLOOD * 3 / 4);
     open_gate();
     assert_int_equal(read_ledger(stuck).count, FLOOD + 2);

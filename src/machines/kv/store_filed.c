@@ -75,7 +75,7 @@ void store_kill(struct store *store, struct slab *slab, uint32_t at, const struc
     struct filed_slab *filed = slab->filed;
     uint32_t bytes = slab_item_file_bytes(item);
 
-    assert(!slab_bit(filed->dead, at));
+    assert(filed->dead != NULL && !slab_bit(filed->dead, at));
     slab_set_bit(filed->dead, at);
     slab->wasted_summed = ++slab->wasted_count;
     slab->waste += item->size;

@@ -27,7 +27,7 @@ static struct slab *source_slab(const struct store *store, const struct slab_sou
 {
     struct slab *slab = &store->slabs[source->number];
 
-    assert(source->number < store->slab_count);
+    assert(store->slabs != NULL && source->number < store->slab_count);
     return source->file == NULL || (slab->filed != NULL && slab->filed->file == source->file)
                ? slab
                : NULL;
@@ -154,7 +154,7 @@ static bool flush_add(struct slab_job *job, struct slab *slab, uint32_t number)
         free(dead);
         return false;
     }
-    for (size_t i = 0; i < slab->wasted_count; i++)
+    for (size_t i = 0; dead != NULL && i < slab->wasted_count; i++)
         slab_set_bit(dead, slab->wasted[i] / SLAB_UNIT_BYTES);
     source->number = number;
     source->table = (struct slab_table){.bytes = slab->bytes, .end = slab->used};
