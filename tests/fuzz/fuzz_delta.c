@@ -49,7 +49,7 @@ void fuzz_make_seeds(void)
     static const unsigned sets[] = {0, SAMPLE_KEYS, SAMPLE_CLUSTER,
                                     SAMPLE_MANY_KEYS | SAMPLE_USERS};
 
-    for (uint8_t i = 0; i < 2 * FUZZ_COUNT(sets); i++) {
+    for (uint8_t i = 0; i < (uint8_t)(2 * FUZZ_COUNT(sets)); i++) {
         struct kv *kv = sample_store(BASE);
         struct byte_buffer input = {0}, compaction = {0};
         struct delta_writer *writer;
