@@ -196,9 +196,9 @@ static int folder_leave_trace(const struct group_folders *folders, const struct 
     if (result != 0)
         return result;
     if (life >= next) {
-        fs_path(from, folder->path, REMOVED_ENDING + 1);
+        fs_path(from, folder->path, &REMOVED_ENDING[1]);
         folders_path(folders, name, REMOVED_ENDING, to);
-        if ((result = directory_replace(folder, REMOVED_ENDING + 1, data,
+        if ((result = directory_replace(folder, &REMOVED_ENDING[1], data,
                                         life_encode(life, data))) != 0)
             return result;
         if ((result = folders->fs->ops->rename(folders->fs, from, to)) != 0)
