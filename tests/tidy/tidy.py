@@ -42,7 +42,7 @@ LAYERS = {
     "io/net": {"base", "base/port", "proto", *WIRES},
     **dict.fromkeys(HOSTS, {*CORES, "os", "member", "member/start", "journal", "io/loop", "io/tls", "io/net", *HOSTS}),
     "groups": {*CORES, "member", "journal", "io/net"},
-    "io/groups": {*CORES, "member", "member/start", "journal", "groups", "io/loop", "io/net", *HOSTS},
+    "io/groups": {*CORES, "member", "member/start", "journal", "groups", "io/loop", "os", "io/net", *HOSTS},
     "api": {*CORES, "groups", "io/groups", "machines/broadcast", "machines/log", "member", "member/start", "journal",
             "io/loop", "io/tls", "io/net", *HOSTS},
     "io/replicas": {"base", "base/port", "member", "member/start", "io/net", *WIRES, *HOSTS},
