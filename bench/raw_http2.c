@@ -577,7 +577,7 @@ struct raw_connection *raw_connect(struct raw_client *client, const struct socka
     return connection;
 }
 
-/* It is no longer in the client's list. */
+/* The caller has taken it from the client's list. */
 static void free_connection(struct raw_connection *connection, bool ends_streams)
 {
     for (size_t i = 0; i < connection->stream_room; i++)

@@ -135,7 +135,7 @@ enum grpc_status client_native_snapshot(struct client *client, uint64_t timeout_
 const char *client_error_text(const struct client *client);
 const char *client_endpoint(const struct client *client);
 
-/* What the server has added to the error of the last call with one answer; may be empty. */
+/* The server's hint for the error of the last call with one answer; may be empty. */
 const char *client_error_hint(const struct client *client);
 
 /* Returns true if the last error is from this method, such as "Put". A failed login is from "Authenticate". */

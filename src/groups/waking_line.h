@@ -29,7 +29,7 @@ void waking_ticket_init(struct waking_ticket *ticket);
 /* Returns true if the ticket has a place. Otherwise it waits. */
 bool waking_line_ask(struct waking_line *line, struct waking_ticket *ticket, bool is_urgent);
 
-/* The ticket waits no longer, but keeps a place that it has. */
+/* The ticket leaves the line, but keeps a place that it has. */
 void waking_line_step_out(struct waking_ticket *ticket);
 
 /* It also gives up its place. Returns the ticket that has that place now, or NULL. */

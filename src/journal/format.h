@@ -182,7 +182,7 @@ static inline uint64_t position_offset(uint64_t position)
     return position & UINT32_MAX;
 }
 
-/* What follows the bytes of a reused segment. */
+/* The size of the edges behind a reused segment. */
 static inline uint64_t segment_edges_bytes(uint64_t bytes)
 {
     return bytes / SEGMENT_EDGE_UNIT + SEGMENT_EDGE_COUNT_BYTES;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* insight.h -- watches over a member, for the service decree.v1.Insight: its load, the growth of its store, its links
- * and its disk. What begins to be wrong goes to the log and to the chronicle. It takes less than a MiB. */
+ * and its disk. A new trouble goes to the log and to the chronicle. It takes less than a MiB. */
 #ifndef DECREE_ETCD_INSIGHT_H
 #define DECREE_ETCD_INSIGHT_H
 
