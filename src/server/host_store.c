@@ -12,6 +12,7 @@
 #include "arithmetic.h"
 #include "host_metrics.h"
 #include "kv_mend.h"
+#include "os.h"
 #include "random_seed.h"
 #include "snapshot_file.h"
 
@@ -193,6 +194,7 @@ void host_store_attach(struct host_store *store, struct host *host, struct etcd 
                                       .not_taken = node_not_taken,
                                       .describe = node_describe};
 
+    os_trim_heap(); /* the start has sorted the keys in memory that is free now */
     store->host = host;
     store->backend.apply = store->failpoints != NULL ? apply_with_harm : NULL;
     kv_backend_attach(&store->backend, &node, etcd, rules);

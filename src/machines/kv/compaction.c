@@ -261,7 +261,7 @@ bool kv_tidy(struct kv *kv)
     assert(kv->sub == 0);
     kv->pair_count = kv->op_count = 0; /* the bytes that they borrow may be freed now */
     kv_move_slab(kv);
-    has_more = kv->is_incomplete ? kv_reindex_some(kv, TRIMS_PER_TIDY) : tidy_memory(kv);
+    has_more = kv->is_incomplete ? kv_reindex_some(kv) : tidy_memory(kv);
     if (kv->store.folder == NULL)
         return has_more;
     store_tend_files(&kv->store, is_trimmed(kv) && !kv->is_incomplete);

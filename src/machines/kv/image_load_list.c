@@ -2,9 +2,11 @@
 /* image_load_list.c -- maps the files that a list names, and gives the store their slabs. No value is read. */
 #include "array.h"
 #include "image_load_inside.h"
+#include "key_merge.h"
 #include "store_files.h"
 
 #define FILE_BYTES_MAX (UINT64_C(1) << 40)
+#define BYTES_AHEAD 2048u /* of a table; the processor itself asks for nothing in the next page */
 
 static const char NO_SENSE[] = "an entry of the list makes no sense";
 
@@ -108,8 +110,8 @@ const char *image_files_add(struct image_files *files, const uint8_t *data, size
 /* ---- tables ---- */
 
 /* The sum shows that these are the records of the list, and not those of some other file. The tombstones that a
- * delta makes up share one revision (delta.h). */
-static void check_table(struct store *store, struct slab *slab)
+ * delta makes up share one revision (delta.h). The merge gets the records while no table has been damaged. */
+static void check_table(struct store *store, struct slab *slab, struct key_merge *merge)
 {
     struct filed_slab *filed = slab->filed;
     struct revision last = {filed->first.main, filed->first.sub - 1};
@@ -123,11 +125,14 @@ static void check_table(struct store *store, struct slab *slab)
         if (!slab_table_read(&filed->table, at, &item) || item.name < end ||
             revision_compare(last, item.record.revision) >= (item.record.tombstone ? 1 : 0))
             break;
+        __builtin_prefetch((const void *)((uintptr_t)item.head.data + BYTES_AHEAD));
         last = item.record.revision;
         end = item.name + item.size;
         sum += item.sum;
         bytes += item.size;
         file_bytes += slab_item_file_bytes(&item);
+        if (store->damaged_slabs == 0)
+            key_merge_add(merge, &item.record, (uint64_t)filed->number << 32 | item.name);
     }
     if (at < filed->table.count || sum != slab->sum || revision_compare(last, filed->last) > 0 ||
         !slab_table_is_sorted(&filed->table)) {
@@ -154,14 +159,19 @@ void image_files_finish(struct image_files *files)
 {
     struct kv *kv = files->kv;
     struct store *store = &kv->store;
+    struct key_merge *merge = kv_reindex_begin(kv, store->slab_count);
 
     store_seal(store);
     store->next_to_write = store->slab_count;
     store->folder->has_lists = true;
     for (uint32_t i = 0; i < store->slab_count; i++)
-        check_table(store, &store->slabs[i]);
+        check_table(store, &store->slabs[i], merge);
+    if (store->damaged_slabs == 0)
+        key_merge_close_batch(merge);
+    else
+        kv_reindex_release(kv);
     for (size_t i = 0; i < files->count; i++)
         check_file(store->folder, files->all[i]);
     kv->is_incomplete = true;
-    (void)kv_reindex_some(kv, UINT64_MAX);
+    while (kv->is_incomplete && kv_reindex_some(kv)) {}
 }

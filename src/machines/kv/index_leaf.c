@@ -11,6 +11,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "quick_checksum.h"
+
 #define LEAF_STEP 8u
 #define HINT_BYTES 4u
 #define PREFETCHED_ROUNDS 3u
@@ -32,6 +34,12 @@ uint32_t key_shared(struct kv_bytes a, struct kv_bytes b)
     size_t shared = 0;
 
     assert(shorter <= UINT32_MAX);
+    for (; shorter - shared >= sizeof(uint64_t); shared += sizeof(uint64_t)) {
+        uint64_t difference = quick_word(a.data + shared) ^ quick_word(b.data + shared);
+
+        if (difference != 0)
+            return (uint32_t)shared + (uint32_t)__builtin_ctzll(difference) / 8;
+    }
     while (shared < shorter && a.data[shared] == b.data[shared])
         shared++;
     return (uint32_t)shared;
@@ -223,6 +231,18 @@ static void set_prefix(struct leaf *leaf, struct kv_bytes key, uint32_t prefix)
     memcpy(leaf->tail, key.data + prefix - size, size);
 }
 
+struct leaf *leaf_build(struct allocator *allocator, const struct kv_bytes *keys,
+                        const struct key_index *key_indexes, unsigned count)
+{
+    struct leaf *leaf = leaf_load(allocator, count, 0, (const uint8_t[LEAF_TAIL_BYTES]){0});
+
+    set_prefix(leaf, keys[0], key_shared(keys[0], keys[count - 1]));
+    for (unsigned i = 0; i < count; i++)
+        leaf->hints[i] = hint_of(keys[i], leaf->prefix);
+    memcpy(leaf_key_indexes(leaf), key_indexes, count * sizeof(key_indexes[0]));
+    return leaf;
+}
+
 /* Makes the prefix one that the new key shares. The first key can tell for all others what hints
  * must now say of the bytes that were part of the prefix. */
 static void shorten_prefix(struct leaf *leaf, const struct store *store, struct kv_bytes key)
@@ -260,7 +280,8 @@ void leaf_insert(struct leaf **leaf, struct allocator *allocator, const struct s
         leaf_resize(leaf, allocator, into->capacity + LEAF_STEP);
         into = *leaf;
     }
-    shorten_prefix(into, store, key);
+    if (at == 0 || after == 0) /* a key between two others shares their prefix */
+        shorten_prefix(into, store, key);
     memmove(into->hints + at + 1, into->hints + at, after * sizeof(uint32_t));
     memmove(leaf_key_indexes(into) + at + 1, leaf_key_indexes(into) + at,
             after * sizeof(struct key_index));

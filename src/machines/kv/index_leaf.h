@@ -46,6 +46,10 @@ struct leaf *leaf_new(struct allocator *allocator);
 struct leaf *leaf_load(struct allocator *allocator, unsigned count, uint32_t prefix,
                        const uint8_t *tail);
 
+/* A leaf with these keys, which are in order. It takes what their key_indexes own. */
+struct leaf *leaf_build(struct allocator *allocator, const struct kv_bytes *keys,
+                        const struct key_index *key_indexes, unsigned count);
+
 /* Also frees what its keys own. */
 void leaf_free(struct leaf *leaf, struct allocator *allocator);
 

@@ -80,6 +80,7 @@ void kv_free(struct kv *kv)
     free_pairs(kv);
     free_ops(kv);
     kv_forget_deletions(kv);
+    kv_reindex_release(kv);
     allocator_free(&kv->allocator, kv->alarms, kv->alarm_capacity * sizeof(kv->alarms[0]));
     migration_release(kv);
     accounts_release(&kv->accounts);

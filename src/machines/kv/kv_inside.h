@@ -63,8 +63,8 @@ struct kv {
     uint32_t pins;       /* readers that need all records to stay in place */
     size_t leases_freed; /* by kv_free_some(): places */
     bool is_being_freed;
-    bool is_incomplete; /* see kv_mend.h */
-    uint64_t index_at;  /* then: the index lacks the records from this position on */
+    bool is_incomplete;      /* see kv_mend.h */
+    struct reindex *reindex; /* then: the index is being built; NULL: it is still empty */
     struct deletion *deletions, **deletions_end; /* those not written yet, the oldest first */
     uint32_t keys_per_step, deletes_at_once;
     struct kv_alarm *alarms;
@@ -188,9 +188,15 @@ bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end
 
 /* ---- kv_reindex.c ---- */
 
-/* For an incomplete store: puts so many records into the index, or those up to the first damaged table. Returns true if it
- * can go on. */
-bool kv_reindex_some(struct kv *kv, uint64_t count);
+/* For an incomplete store: does a slice of the work on its index. Returns false if a damaged table must be mended first. */
+bool kv_reindex_some(struct kv *kv);
+
+/* Begins that work for a caller that reads the slabs before this one anyway. It adds their records to the result, and closes
+ * the last batch (key_merge.h). */
+struct key_merge *kv_reindex_begin(struct kv *kv, uint32_t first_slab);
+
+/* Gives up the work: when the store is freed, or while its index is still empty. */
+void kv_reindex_release(struct kv *kv);
 
 /* ---- span.c ---- */
 

@@ -325,7 +325,7 @@ static void install(struct kv *kv, uint32_t number, const struct choices *chosen
 
 static enum kv_mend_result mend_with(struct kv *kv, uint32_t number, struct choices *chosen)
 {
-    bool is_indexed = !kv->is_incomplete || number < kv->index_at >> 32;
+    bool is_indexed = !kv->is_incomplete;
     uint64_t **marks = NULL;
 
     if (chosen->failed || !choices_settle(chosen, &kv->store.slabs[number]))
@@ -355,8 +355,7 @@ enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv)
     assert(kv->sub == 0);
     if (!kv_damage_next(kv, number, &now) || now.slab != number || now.file != mender->damage.file)
         return KV_MENDED;
-    if (kv->pins > 0 || kv->deletions != NULL ||
-        (kv->is_incomplete && kv->index_at >> 32 == number && (uint32_t)kv->index_at != 0))
+    if (kv->pins > 0 || kv->deletions != NULL || kv->reindex != NULL)
         return KV_MEND_WAITS;
     (void)mender_read(mender, &chooser.offers);
     if (chooser.offers.count > 1)

@@ -1,83 +1,197 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_reindex.c -- builds the index of a store that was loaded from a list, from the records in the order of revisions. So
- * the tables of the slabs are the only durable form of the index, and no checkpoint writes a key twice. */
+/* kv_reindex.c -- builds the index of a store that was loaded from a list. So the tables of the slabs are the only durable
+ * form of the index, and no checkpoint writes a key twice.
+ *
+ * The records are sorted by their keys (key_merge.h), and the tree is built from left to right, without a search. The work
+ * begins when all tables are whole, and no slab is mended until it ends, because the sorted records keep their positions.
+ */
+#include <string.h>
+
+#include "key_merge.h"
 #include "kv_inside.h"
 #include "store_files.h"
 
-/* Only the latest record of a key must have a lease that still exists. */
-static void reindex_lease(struct kv *kv, const struct key_index *before,
-                          const struct record *record)
-{
-    struct record earlier = {.lease = 0};
-    struct lease *lease;
+#define RECORDS_PER_KEY_OF_STEP \
+    32u               /* a batch, or a slice of the merge, in units of keys_per_step */
+#define LEAF_KEYS 56u /* so the first new keys split no leaf */
 
-    if (before != NULL && key_index_alive(*before))
-        store_read_head(&kv->store, key_index_last(*before), &earlier);
-    if (earlier.lease == record->lease)
+struct reindex {
+    struct key_merge *merge;
+    uint32_t slab; /* the next to be sorted */
+    /* The next leaf; its last key may get more revisions: */
+    unsigned count;
+    uint32_t separator_size;
+    int64_t lease; /* of the last record */
+    struct key_index key_indexes[LEAF_KEYS];
+    struct key_copy keys[LEAF_KEYS];
+};
+
+static uint32_t slice_records(const struct kv *kv)
+{
+    return kv->keys_per_step * RECORDS_PER_KEY_OF_STEP;
+}
+
+struct key_merge *kv_reindex_begin(struct kv *kv, uint32_t first_slab)
+{
+    assert(kv->reindex == NULL && kv->index.root == NULL);
+    kv->reindex = allocator_new(&kv->allocator, sizeof(*kv->reindex));
+    *kv->reindex = (struct reindex){.merge = key_merge_new(&kv->store, slice_records(kv)),
+                                    .slab = first_slab};
+    return kv->reindex->merge;
+}
+
+void kv_reindex_release(struct kv *kv)
+{
+    struct reindex *reindex = kv->reindex;
+
+    if (reindex == NULL)
         return;
-    if (earlier.lease != 0)
-        kv_leave_lease(kv, record->key, earlier.lease);
-    lease = record->lease != 0 ? leases_find(&kv->leases, record->lease) : NULL;
-    if (lease != NULL)
-        lease_keys_add(&lease->keys, &kv->allocator, record->key);
+    for (unsigned i = 0; i < reindex->count; i++)
+        key_index_release(&reindex->key_indexes[i], &kv->allocator);
+    key_merge_free(reindex->merge);
+    allocator_free(&kv->allocator, reindex, sizeof(*reindex));
+    kv->reindex = NULL;
 }
 
-static void reindex_record(struct kv *kv, const struct record *record, uint64_t place)
-{
-    struct index_cursor cursor;
-    struct key_index *key_index = NULL;
-    bool was_alive;
+/* ---- sorting ---- */
 
-    if (index_seek(&kv->index, record->key, &cursor))
-        key_index = index_at(&kv->index, &cursor);
-    if (kv->leases.count > 0)
-        reindex_lease(kv, key_index, record);
-    was_alive = key_index == NULL || key_index_alive(*key_index);
-    if (key_index != NULL) {
-        key_index_append(key_index, &kv->allocator, place, record->tombstone);
-    } else {
-        index_insert(&kv->index, &cursor, record->key, key_index_make(place));
-        if (record->tombstone && index_seek(&kv->index, record->key, &cursor))
-            key_index_bury(index_at(&kv->index, &cursor));
+/* Returns false if the table has become damaged since the start checked it. */
+static bool add_slab(struct kv *kv, uint32_t number)
+{
+    const struct slab *slab = &kv->store.slabs[number];
+    uint64_t first = (uint64_t)number << 32;
+    struct slab_item item;
+
+    for (uint32_t at = 0; slab->filed == NULL && at < slab->used;) { /* it was mended */
+        const uint8_t *next = kv_record_read(slab->bytes + at, &item.record);
+
+        key_merge_add(kv->reindex->merge, &item.record, first + at);
+        at = (uint32_t)(next - slab->bytes);
     }
-    if (was_alive && record->tombstone)
-        index_died(&kv->index, &cursor);
-    else if (!was_alive && !record->tombstone)
-        index_revived(&kv->index, &cursor);
-}
-
-/* Returns false if the slab has no more records. */
-static bool reindex_next(struct kv *kv, const struct slab *slab)
-{
-    uint32_t offset = (uint32_t)kv->index_at;
-    struct slab_item item = {.name = offset};
-    uint64_t first = kv->index_at - offset;
-
-    if (offset >= slab->used)
-        return false;
-    if (slab->filed == NULL) /* it was mended */
-        item.size = (uint32_t)(kv_record_read(slab->bytes + offset, &item.record) - slab->bytes) -
-                    offset;
-    else if (!store_filed_next(&kv->store, slab, offset, &item))
-        return false;
-    reindex_record(kv, &item.record, first + item.name);
-    kv->index_at = first + item.name + item.size;
+    for (uint32_t at = 0; slab->filed != NULL && at < slab->filed->table.count; at++) {
+        if (slab_bit(slab->filed->dead, at))
+            continue;
+        if (!slab_table_read(&slab->filed->table, at, &item)) {
+            store_note_damage(&kv->store, slab, SLAB_BAD_TABLE);
+            return false;
+        }
+        key_merge_add(kv->reindex->merge, &item.record, first + item.name);
+    }
     return true;
 }
 
-bool kv_reindex_some(struct kv *kv, uint64_t count)
+static bool sort_some(struct kv *kv, uint64_t records)
+{
+    struct reindex *reindex = kv->reindex;
+
+    for (uint64_t count = 0; count < records && reindex->slab < kv->store.slab_count;) {
+        const struct slab *slab = &kv->store.slabs[reindex->slab];
+
+        count += slab->record_count - slab->wasted_count;
+        if (!add_slab(kv, reindex->slab++)) {
+            kv_reindex_release(kv);
+            return false;
+        }
+    }
+    key_merge_close_batch(reindex->merge);
+    return true;
+}
+
+/* ---- building ---- */
+
+static struct kv_bytes leaf_key_at(const struct kv *kv, unsigned at)
+{
+    const struct key_copy *copy = &kv->reindex->keys[at];
+
+    return key_copy_whole(copy, &kv->store, key_index_last(kv->reindex->key_indexes[at]));
+}
+
+/* Only the latest record of a key must have a lease that still exists. */
+static void end_key(struct kv *kv, struct kv_bytes key)
+{
+    int64_t id = kv->reindex->lease;
+    struct lease *lease = id != 0 ? leases_find(&kv->leases, id) : NULL;
+
+    if (lease != NULL)
+        (void)lease_keys_append(&lease->keys, &kv->allocator, key);
+}
+
+static void end_leaf(struct kv *kv)
+{
+    struct reindex *reindex = kv->reindex;
+    struct kv_bytes keys[LEAF_KEYS] = {{NULL, 0}};
+
+    for (unsigned i = 0; i < reindex->count; i++)
+        keys[i] = leaf_key_at(kv, i);
+    index_append_leaf(&kv->index,
+                      leaf_build(&kv->allocator, keys, reindex->key_indexes, reindex->count),
+                      (struct kv_bytes){keys[0].data, reindex->separator_size});
+    reindex->count = 0;
+}
+
+static void add_record(struct kv *kv, const struct merged_record *record)
+{
+    struct reindex *reindex = kv->reindex;
+    struct kv_bytes key = key_copy_whole(&record->key, &kv->store, record->position);
+    struct kv_bytes last = {NULL, 0};
+
+    if (reindex->count > 0)
+        last = leaf_key_at(kv, reindex->count - 1);
+    if (reindex->count > 0 && last.size == key.size && memcmp(last.data, key.data, key.size) == 0) {
+        key_index_append(&reindex->key_indexes[reindex->count - 1], &kv->allocator,
+                         record->position, record->tombstone);
+        reindex->lease = record->lease;
+        return;
+    }
+    end_key(kv, last);
+    if (reindex->count == LEAF_KEYS) {
+        end_leaf(kv);
+        reindex->separator_size = key_shared(last, key) + 1;
+    }
+    memcpy(&reindex->keys[reindex->count], &record->key, 1u + record->key.size);
+    reindex->key_indexes[reindex->count] = key_index_make(record->position);
+    if (record->tombstone)
+        key_index_bury(&reindex->key_indexes[reindex->count]);
+    reindex->count++;
+    reindex->lease = record->lease;
+}
+
+static void build_some(struct kv *kv, uint64_t records)
+{
+    struct reindex *reindex = kv->reindex;
+    const struct merged_record *record;
+
+    while ((record = key_merge_next(reindex->merge)) != NULL) {
+        add_record(kv, record);
+        if (--records == 0)
+            return;
+    }
+    if (reindex->count > 0) {
+        end_key(kv, leaf_key_at(kv, reindex->count - 1));
+        end_leaf(kv);
+    }
+    kv_reindex_release(kv);
+    kv->is_incomplete = false;
+}
+
+static bool has_bad_table(const struct store *store)
+{
+    for (uint32_t i = 0; store->damaged_slabs > 0 && i < store->slab_count; i++)
+        if (store->slabs[i].filed != NULL && store->slabs[i].filed->damage == SLAB_BAD_TABLE)
+            return true;
+    return false;
+}
+
+bool kv_reindex_some(struct kv *kv)
 {
     assert(kv->is_incomplete);
-    for (; kv->index_at >> 32 < kv->store.slab_count; count--) {
-        const struct slab *slab = &kv->store.slabs[kv->index_at >> 32];
-
-        if (slab->filed != NULL && slab->filed->damage == SLAB_BAD_TABLE)
+    if (kv->reindex == NULL) {
+        if (has_bad_table(&kv->store))
             return false;
-        if (count == 0)
-            return true;
-        if (!reindex_next(kv, slab))
-            kv->index_at = ((kv->index_at >> 32) + 1) << 32;
+        (void)kv_reindex_begin(kv, 0);
     }
-    kv->is_incomplete = false;
+    if (kv->reindex->slab < kv->store.slab_count)
+        return sort_some(kv, slice_records(kv));
+    build_some(kv, slice_records(kv));
     return true;
 }

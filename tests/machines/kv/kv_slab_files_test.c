@@ -350,6 +350,65 @@ static void no_answer_depends_on_files_or_power_cuts(void **state)
     assert_true(punched > 10000);
 }
 
+/* ---- the index after a start ---- */
+
+/* Keys that begin each other, have zeros, and differ only near the end of their copies (key_merge.h) or far behind it. */
+static void change_odd_key(struct member *member)
+{
+    static const size_t STEMS[] = {0, 3, 11, 250, 253, 600};
+    struct prng *prng = &member->prng;
+    size_t size = STEMS[prng_below(prng, 6)];
+    uint64_t what = prng_below(prng, 8);
+    uint8_t key[608] = {0};
+
+    for (uint64_t more = 1 + prng_below(prng, 4); more > 0; more--)
+        key[size++] = (uint8_t) "\0\1\377"[prng_below(prng, 3)];
+    if (what == 0)
+        apply_both(member, &(struct command){.op = COMMAND_DELETE_RANGE,
+                                             .u.delete_range.key = {key, size}});
+    else
+        apply_both(member, &(struct command){.op = COMMAND_PUT,
+                                             .u.put = {.key = {key, size},
+                                                       .value = {key, 1},
+                                                       .lease = (int64_t)what % 3}});
+}
+
+static void assert_same_index(struct member *member)
+{
+    struct index *model = &member->plain->index, *index = &member->kv->index;
+    struct index_cursor expected, found;
+    const struct key_index *key_index;
+
+    assert_same_at_rest(member);
+    (void)index_seek(model, text(""), &expected);
+    for (; (key_index = index_at(model, &expected)) != NULL; index_next(&expected)) {
+        assert_true(index_seek(index, store_key(model->store, key_index_last(*key_index)), &found));
+        assert_int_equal(key_index_size(*index_at(index, &found)), key_index_size(*key_index));
+        assert_int_equal(index_alive_before(index, &found), index_alive_before(model, &expected));
+    }
+}
+
+static void a_start_sorts_any_keys(void **state)
+{
+    struct member *member = member_new(1, LIMITS);
+
+    (void)state;
+    for (int64_t id = 1; id <= 2; id++)
+        apply_both(member, &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, 60}});
+    for (unsigned round = 0; round < 5; round++) {
+        for (unsigned i = 0; i < 700; i++)
+            change_odd_key(member);
+        if (round == 3)
+            compact(member, kv_revision(member->plain) - 300);
+        assert_same_index(member);
+        checkpoint(member);
+        cut_power(member);
+        start(member);
+        assert_same_index(member);
+    }
+    member_free(member);
+}
+
 /* ---- costs ---- */
 
 /* Without holes, so that all space comes from rewrites. */
@@ -563,6 +622,36 @@ static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void *
     member_free(peer);
 }
 
+/* A mended slab gives its records new positions, which the sorted batches would not know. */
+static void no_slab_is_mended_while_the_index_is_built(void **state)
+{
+    struct member *member = member_new(1, LIMITS);
+    struct disk_file *file;
+
+    (void)state;
+    for (unsigned i = 0; i < 400; i++)
+        put_number(member, i * 7 % 300, 5, 0);
+    store_seal(&member->kv->store);
+    put_number(member, 7, 130, 0);
+    checkpoint(member);
+    cut_power(member);
+    file = only_file(member);
+    file->cache[SLAB_FILE_HEADER_BYTES + 4] ^= 1;
+    file->cache[file->size - 1] ^= 1;
+    start(member);
+    assert_false(kv_tidy(member->kv));
+    assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+    assert_true(kv_tidy(member->kv) && !kv_is_complete(member->kv));
+    (void)kv_mend_give(member->kv, &(struct revision_range){{1, 0}, {500, 0}}, SIZE_MAX,
+                       &member->saved);
+    assert_int_equal(mend(member->kv, member->plain), KV_MEND_WAITS);
+    rest(member);
+    assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+    member->bed.slabs.events[SLAB_VALUE_DAMAGED] = 0;
+    assert_same_index(member);
+    member_free(member);
+}
+
 /* The checksums of the chunks are made right again, so the entries themselves are judged. */
 static void a_list_of_any_bytes_is_refused_or_loaded(void **state)
 {
@@ -599,12 +688,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_answer_depends_on_files_or_power_cuts),
+        cmocka_unit_test(a_start_sorts_any_keys),
         cmocka_unit_test(random_updates_are_written_little_more_than_once),
         cmocka_unit_test(slabs_stay_within_their_bound_and_in_memory_on_a_full_disk),
         cmocka_unit_test(a_failed_list_is_not_repeated_before_its_file_is_written),
         cmocka_unit_test(each_flipped_bit_is_harmless_or_found_and_mended),
         cmocka_unit_test(a_command_waits_for_a_damaged_value_and_a_copy_fails),
         cmocka_unit_test(a_missing_file_leaves_the_store_incomplete_until_it_is_mended),
+        cmocka_unit_test(no_slab_is_mended_while_the_index_is_built),
         cmocka_unit_test(a_list_of_any_bytes_is_refused_or_loaded),
     };
 

@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: MIT */
+/* key_merge.c -- see key_merge.h.
+ *
+ * A batch is a chain of blocks, which never leave the process. An entry in a block:
+ *
+ *     8  position << 2, plus ENTRY_TOMBSTONE and ENTRY_LEASED
+ *     8  the lease, if ENTRY_LEASED
+ *     1  the number of bytes that the key's copy shares with the one before
+ *     1  the size of the copy
+ *        its other bytes
+ *
+ * The merge is a tree of losers with offset-value codes (Conner, 1977). A code says where a key first differs from a smaller
+ * one, and what it has there. All keys on the way of the last winner have codes relative to that winner, so most matches
+ * compare two numbers and no keys.
+ */
+#include "key_merge.h"
+
+#include <string.h>
+
+#include "arithmetic.h"
+#include "index_leaf.h"
+#include "key_sort.h"
+
+#define BLOCK_BYTES 16000u
+#define ENTRY_TOMBSTONE 1u
+#define ENTRY_LEASED 2u
+#define ENTRY_SHIFT 2u
+#define ENTRY_BYTES_MAX (18u + KEY_COPY_BYTES)
+#define KEYS_AHEAD 8u /* are asked of the memory before they are read */
+#define BYTES_AHEAD 128u
+#define NEAR_BYTES 80u /* for each record of the open batch */
+
+#define DIGIT_BYTES 6u
+#define CODE_EQUAL 0u
+#define CODE_END UINT64_MAX
+
+struct block {
+    struct block *next;
+    uint32_t size;
+    uint8_t bytes[BLOCK_BYTES];
+};
+
+struct batch {
+    struct block *block; /* the first that is not used up */
+    uint32_t at;
+    struct merged_record head;
+};
+
+struct added {
+    uint64_t tagged; /* as in an entry */
+    int64_t lease;
+};
+
+struct player {
+    uint64_t code;
+    size_t batch;
+};
+
+struct key_merge {
+    const struct store *store;
+    /* The open batch: */
+    struct kv_bytes *keys;
+    struct added *added;
+    struct key_place *places;
+    uint8_t *near; /* copies of keys */
+    size_t count, capacity, near_size;
+    /* The closed ones: */
+    struct batch *batches;
+    size_t batch_count, batch_capacity;
+    struct player
+        *tree; /* the winner, then a loser for each batch but one; NULL before the merge */
+};
+
+struct key_merge *key_merge_new(const struct store *store, uint32_t batch_records)
+{
+    struct allocator *allocator = store->allocator;
+    struct key_merge *merge = allocator_new(allocator, sizeof(*merge));
+    size_t capacity = (size_t)min_u64(batch_records, store->record_count + 1);
+
+    *merge = (struct key_merge){.store = store, .capacity = capacity};
+    merge->keys = allocator_new(allocator, capacity * sizeof(merge->keys[0]));
+    merge->added = allocator_new(allocator, capacity * sizeof(merge->added[0]));
+    merge->places = allocator_new(allocator, 2 * capacity * sizeof(merge->places[0]));
+    merge->near = allocator_new(allocator, capacity * NEAR_BYTES);
+    return merge;
+}
+
+static void free_open_batch(struct key_merge *merge)
+{
+    struct allocator *allocator = merge->store->allocator;
+
+    allocator_free(allocator, merge->keys, merge->capacity * sizeof(merge->keys[0]));
+    allocator_free(allocator, merge->added, merge->capacity * sizeof(merge->added[0]));
+    allocator_free(allocator, merge->places, 2 * merge->capacity * sizeof(merge->places[0]));
+    allocator_free(allocator, merge->near, merge->capacity * NEAR_BYTES);
+    merge->near = NULL;
+    merge->keys = NULL;
+    merge->added = NULL;
+    merge->places = NULL;
+    merge->capacity = 0;
+}
+
+static void batch_drop_block(struct batch *batch, struct allocator *allocator)
+{
+    struct block *block = batch->block;
+
+    batch->block = block->next;
+    batch->at = 0;
+    allocator_free(allocator, block, sizeof(*block));
+}
+
+void key_merge_free(struct key_merge *merge)
+{
+    struct allocator *allocator = merge->store->allocator;
+
+    free_open_batch(merge);
+    for (size_t i = 0; i < merge->batch_count; i++)
+        while (merge->batches[i].block != NULL)
+            batch_drop_block(&merge->batches[i], allocator);
+    allocator_free(allocator, merge->tree, merge->batch_count * sizeof(merge->tree[0]));
+    allocator_free(allocator, merge->batches, merge->batch_capacity * sizeof(merge->batches[0]));
+    allocator_free(allocator, merge, sizeof(*merge));
+}
+
+/* ---- batches ---- */
+
+/* The sort reads each key several times. In their tables the keys lie too far apart for the cache. */
+void key_merge_add(struct key_merge *merge, const struct record *record, uint64_t position)
+{
+    struct kv_bytes key = record->key;
+
+    assert(merge->tree == NULL);
+    if (key.size <= KEY_COPY_BYTES && key.size <= merge->capacity * NEAR_BYTES - merge->near_size) {
+        key.data = memcpy(merge->near + merge->near_size, key.data, key.size);
+        merge->near_size += key.size;
+    }
+    merge->keys[merge->count] = key;
+    merge->added[merge->count++] = (struct added){position << ENTRY_SHIFT |
+                                                      (record->tombstone ? ENTRY_TOMBSTONE : 0u) |
+                                                      (record->lease != 0 ? ENTRY_LEASED : 0u),
+                                                  record->lease};
+    if (merge->count == merge->capacity)
+        key_merge_close_batch(merge);
+}
+
+static struct block *block_new(struct allocator *allocator)
+{
+    struct block *block = allocator_new(allocator, sizeof(*block));
+
+    block->next = NULL;
+    block->size = 0;
+    return block;
+}
+
+static void block_add(struct block *block, const struct added *added, struct kv_bytes copy,
+                      uint32_t shared)
+{
+    uint8_t *at = block->bytes + block->size;
+
+    memcpy(at, &added->tagged, sizeof(added->tagged));
+    memcpy(at + sizeof(added->tagged), &added->lease, sizeof(added->lease));
+    at += sizeof(added->tagged) + (added->lease != 0 ? sizeof(added->lease) : 0);
+    *at++ = (uint8_t)shared;
+    *at++ = (uint8_t)copy.size;
+    memcpy(at, copy.data + shared, copy.size - shared);
+    block->size = (uint32_t)((size_t)(at - block->bytes) + copy.size - shared);
+}
+
+void key_merge_close_batch(struct key_merge *merge)
+{
+    struct allocator *allocator = merge->store->allocator;
+    struct kv_bytes before = {NULL, 0};
+    struct block *block;
+
+    if (merge->count == 0)
+        return;
+    if (merge->batch_count == merge->batch_capacity)
+        merge->batches = allocator_grow(allocator, merge->batches, &merge->batch_capacity,
+                                        sizeof(merge->batches[0]));
+    block = block_new(allocator);
+    merge->batches[merge->batch_count++] = (struct batch){.block = block};
+    key_sort(merge->keys, (uint32_t)merge->count, merge->places);
+    for (size_t i = 0; i < merge->count; i++) {
+        struct kv_bytes copy = merge->keys[merge->places[i].at];
+
+        if (i + KEYS_AHEAD < merge->count) {
+            __builtin_prefetch(merge->keys[merge->places[i + KEYS_AHEAD].at].data);
+            __builtin_prefetch(&merge->added[merge->places[i + KEYS_AHEAD].at]);
+        }
+        copy.size = (size_t)min_u64(copy.size, KEY_COPY_BYTES);
+        if (block->size + ENTRY_BYTES_MAX > BLOCK_BYTES)
+            block = block->next = block_new(allocator);
+        block_add(block, &merge->added[merge->places[i].at], copy, key_shared(before, copy));
+        before = copy;
+    }
+    merge->count = merge->near_size = 0;
+}
+
+/* ---- merging ---- */
+
+/* For a copy that shares so many bytes with a smaller one. Its digit is DIGIT_BYTES of it, and how many of them it has. A
+ * later digit gives a smaller code. */
+static uint64_t code_of(const struct key_copy *copy, uint32_t shared)
+{
+    uint32_t digit = shared / DIGIT_BYTES, begin = digit * DIGIT_BYTES;
+    uint32_t size = (uint32_t)min_u64(copy->size - begin, DIGIT_BYTES);
+    uint64_t code = KEY_COPY_BYTES / DIGIT_BYTES + 1 - digit;
+
+    for (uint32_t i = 0; i < size; i++)
+        code = code << 8 | copy->bytes[begin + i];
+    return code << 8 * (DIGIT_BYTES - size + 1) | size;
+}
+
+/* Reads the next entry into the head. Returns its code relative to the head before. */
+static uint64_t batch_advance(struct batch *batch, struct allocator *allocator)
+{
+    struct merged_record *head = &batch->head;
+    const uint8_t *at;
+    uint64_t tagged;
+    uint32_t shared;
+
+    if (batch->at == batch->block->size)
+        batch_drop_block(batch, allocator);
+    if (batch->block == NULL)
+        return CODE_END;
+    at = batch->block->bytes + batch->at;
+    if (batch->at + BYTES_AHEAD < BLOCK_BYTES)
+        __builtin_prefetch(at + BYTES_AHEAD);
+    memcpy(&tagged, at, sizeof(tagged));
+    at += sizeof(tagged);
+    head->position = tagged >> ENTRY_SHIFT;
+    head->tombstone = (tagged & ENTRY_TOMBSTONE) != 0;
+    head->lease = 0;
+    if ((tagged & ENTRY_LEASED) != 0) {
+        memcpy(&head->lease, at, sizeof(head->lease));
+        at += sizeof(head->lease);
+    }
+    shared = *at++;
+    head->key.size = *at++;
+    memcpy(head->key.bytes + shared, at, head->key.size - shared);
+    batch->at = (uint32_t)(at - batch->block->bytes) + head->key.size - shared;
+    return shared == head->key.size ? CODE_EQUAL : code_of(&head->key, shared);
+}
+
+/* Two players have the same code. Returns true if the first wins, and gives the loser its code relative to the winner. */
+static bool break_tie(const struct key_merge *merge, struct player *one, struct player *other)
+{
+    const struct merged_record *a = &merge->batches[one->batch].head;
+    const struct merged_record *b = &merge->batches[other->batch].head;
+    uint32_t shared = one->code == CODE_EQUAL
+                          ? a->key.size
+                          : key_shared((struct kv_bytes){a->key.bytes, a->key.size},
+                                       (struct kv_bytes){b->key.bytes, b->key.size});
+    int order = 0;
+    bool wins;
+
+    if (shared < a->key.size || shared < b->key.size) {
+        wins = shared == a->key.size ||
+               (shared < b->key.size && a->key.bytes[shared] < b->key.bytes[shared]);
+        (wins ? other : one)->code = code_of(wins ? &b->key : &a->key, shared);
+        return wins;
+    }
+    if (shared == KEY_COPY_BYTES)
+        order = key_compare(store_key(merge->store, a->position),
+                            store_key(merge->store, b->position));
+    wins = order != 0 ? order < 0 : one->batch < other->batch;
+    (wins ? other : one)->code = CODE_EQUAL;
+    return wins;
+}
+
+/* Returns the winner, and leaves the loser in the node. No branch depends on who wins, because none could be predicted. */
+static inline struct player play(const struct key_merge *merge, struct player *node,
+                                 struct player player)
+{
+    struct player both[2] = {*node, player};
+    bool wins = player.code < node->code;
+
+    if (player.code == node->code && player.code != CODE_END)
+        wins = break_tie(merge, &both[1], &both[0]);
+    *node = both[!wins];
+    return both[wins];
+}
+
+/* Node n has the children 2n and 2n + 1, and the batches follow the nodes. The first codes are relative to the empty key. */
+static struct player play_below(struct key_merge *merge, size_t node)
+{
+    if (node >= merge->batch_count) {
+        size_t batch = node - merge->batch_count;
+
+        return (struct player){batch_advance(&merge->batches[batch], merge->store->allocator),
+                               batch};
+    }
+    merge->tree[node] = play_below(merge, 2 * node);
+    return play(merge, &merge->tree[node], play_below(merge, 2 * node + 1));
+}
+
+const struct merged_record *key_merge_next(struct key_merge *merge)
+{
+    struct allocator *allocator = merge->store->allocator;
+    struct player player;
+
+    assert(merge->count == 0);
+    if (merge->batch_count == 0 || (merge->tree != NULL && merge->tree[0].code == CODE_END))
+        return NULL;
+    if (merge->tree == NULL) {
+        free_open_batch(merge);
+        merge->tree = allocator_new(allocator, merge->batch_count * sizeof(merge->tree[0]));
+        player = play_below(merge, 1);
+    } else {
+        player = merge->tree[0];
+        player.code = batch_advance(&merge->batches[player.batch], allocator);
+        for (size_t node = (merge->batch_count + player.batch) / 2; node > 0; node /= 2)
+            player = play(merge, &merge->tree[node], player);
+    }
+    merge->tree[0] = player;
+    return player.code == CODE_END ? NULL : &merge->batches[player.batch].head;
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: MIT */
+/* key_merge.h -- gives the records of a store in the order of their keys: a merge of sorted batches.
+ *
+ * A batch has some ten thousand successive records, so it is sorted within the processor's cache. It is then kept as 10 bytes
+ * for each record, and the bytes in which the key differs from the one before. The merge reads all batches from front to
+ * back, and frees them as it goes. So neither the tables nor the batches are read at random places, and both may be on disk.
+ *
+ * Only the first KEY_COPY_BYTES of a key are copied. The rest is read from the store, so its records must keep their positions.
+ */
+#ifndef DECREE_KV_KEY_MERGE_H
+#define DECREE_KV_KEY_MERGE_H
+
+#include "store.h"
+
+#define KEY_COPY_BYTES 255u
+
+struct key_copy {
+    uint8_t size; /* KEY_COPY_BYTES: the key may be longer */
+    uint8_t bytes[KEY_COPY_BYTES];
+};
+
+struct merged_record {
+    uint64_t position;
+    int64_t lease;
+    bool tombstone;
+    struct key_copy key;
+};
+
+/* The whole key of the record at this position. Its bytes are borrowed from the copy, or from the store. */
+static inline struct kv_bytes key_copy_whole(const struct key_copy *copy, const struct store *store,
+                                             uint64_t position)
+{
+    return copy->size < KEY_COPY_BYTES ? (struct kv_bytes){copy->bytes, copy->size}
+                                       : store_key(store, position);
+}
+
+/* A batch has up to so many records. All memory comes from the store's allocator. */
+struct key_merge *key_merge_new(const struct store *store, uint32_t batch_records);
+void key_merge_free(struct key_merge *merge);
+
+/* Adds a record to the open batch. Positions rise. The key is borrowed until the batch is full, or is closed. */
+void key_merge_add(struct key_merge *merge, const struct record *record, uint64_t position);
+void key_merge_close_batch(struct key_merge *merge);
+
+/* After the last batch: returns the next record, which is valid until the next call, or NULL at the end. The records of one
+ * key come in the order of their positions. */
+const struct merged_record *key_merge_next(struct key_merge *merge);
+
+#endif
