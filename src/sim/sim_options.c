@@ -523,7 +523,7 @@ void sim_options_override(struct sim_options *options, const struct sim_override
         if (copy.set[knob])
             *knob_value(options, knob) = *knob_value(&copy.values, knob);
     override_roster(options, overrides);
-    if (options->slab_rot != 0) { /* only the first node's store is sure to have all records */
+    if (options->slab_rot != 0) { /* no other fault may take the last whole store */
         options->exchange = 1000000;
         options->change = options->wipe = options->damage = options->old_copy = 0;
         options->diverge = options->founders = options->late_founder = options->reload = 0;

@@ -100,7 +100,7 @@
     X(spare_bytes, BYTES, "size of further segments that are kept for reuse; 0: none is reused")  \
     X(exchange, CHANCE, "share of starts with local checkpoints and streams; with a roster")      \
     X(slab_bytes, BYTES, "memory of slabs beyond which they move to files; with --etcd")          \
-    X(slab_rot, CHANCE, "share of starts that find flipped bits in a slab file; not at n1")       \
+    X(slab_rot, CHANCE, "share of starts that find flipped bits in a slab file")                  \
     X(watchers, COUNT, "number of clients that watch keys; with --etcd")                          \
     X(sessions, COUNT, "number of clients with leases and locks; with --etcd")                    \
     X(lease_time, DURATION, "longest time to live of a lease; with --etcd")                       \

@@ -96,8 +96,10 @@ struct machine_exchange { /* all zero: the machine's checkpoints go to peers as 
     /* Frees what take_begin has made. Unless take_switch is done, the new state is dropped. */
     void (*take_end)(void *context, void *take);
 
-    /* ---- a machine that has lost something; both are called once in a heartbeat, and may be NULL ---- */
+    /* ---- a machine that has lost something; these are called once in a heartbeat, and may be NULL ---- */
 
+    /* Returns true while the machine has damage, so that it may be unable to give its state (abstention.h). */
+    bool (*is_damaged)(void *context);
     /* Returns true while the machine needs a state although the log lacks no slot. The engine then asks the
      * peers in turn for one that is at least at its applied slot. Each decision meanwhile ends that stream, unless
      * commands are held. */

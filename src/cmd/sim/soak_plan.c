@@ -139,8 +139,6 @@ static void soak_draw_storage(struct sim_choice *choice)
     if (!may_rot || prng_below(&prng, 3) != 0)
         return;
     soak_add_knob(choice, "slab-rot", random_between(&prng, 20, 90), "%");
-    /* As in a server. After a power cut, only a damaged member may know the last decisions. */
-    soak_add_knob(choice, "tail-bytes", 512, "k");
 }
 
 struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, unsigned kind)

@@ -181,6 +181,13 @@ static void *joint_mend_begin(void *context, struct exchange_hint *hint)
     return joint_take(context, store->mend_begin(store->context, hint), JOINT_PART, hint);
 }
 
+static bool joint_is_damaged(void *context)
+{
+    const struct machine_exchange *store = &((struct joint_exchange *)context)->store;
+
+    return store->is_damaged(store->context);
+}
+
 static bool joint_lacks_state(void *context)
 {
     const struct machine_exchange *store = &((struct joint_exchange *)context)->store;
@@ -254,6 +261,7 @@ struct machine_exchange joint_exchange_port(struct joint_exchange *joint)
         .take_finish = joint_take_finish,
         .take_switch = joint_take_switch,
         .take_end = joint_take_end,
+        .is_damaged = joint->store.is_damaged != NULL ? joint_is_damaged : NULL,
         .lacks_state = joint->store.lacks_state != NULL ? joint_lacks_state : NULL,
         .mend_begin = joint->store.mend_begin != NULL ? joint_mend_begin : NULL};
 }

@@ -183,6 +183,13 @@ static void *mend_begin(void *context, struct exchange_hint *hint)
     return taking;
 }
 
+static bool is_damaged(void *context)
+{
+    struct kv_damage damage;
+
+    return kv_damage_next(((struct kv_backend *)context)->stores.kv, 0, &damage);
+}
+
 static bool lacks_state(void *context)
 {
     return ((struct kv_backend *)context)->mending.state_asks > 0;
@@ -299,6 +306,7 @@ struct machine_exchange kv_exchange_port(struct kv_backend *backend)
                                      .take_finish = take_finish,
                                      .take_switch = take_switch,
                                      .take_end = take_end,
+                                     .is_damaged = is_damaged,
                                      .lacks_state = lacks_state,
                                      .mend_begin = mend_begin};
 }

@@ -131,6 +131,13 @@ void host_on_difference(void *context, enum engine_difference difference, decree
                   "load_begin and the other functions that save and load\"",
                   host->name, peer);
         break;
+    case ENGINE_ABSTAINS:
+        log_warn(
+            host->logger, "abstaining",
+            "node=%s peer=%s reason=\"a quorum lacks decisions that only this node has, and its "
+            "store is damaged. It does not vote until they have decided these slots again\"",
+            host->name, peer);
+        break;
     case ENGINE_WITHHOLDS:
         log_warn(host->logger, "checkpoint_withheld",
                  "node=%s peer=%s reason=\"the peer needs a checkpoint, but this node has differed "

@@ -424,7 +424,7 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
              (!takes_part || !membership_has(&engine->view.configured, peer->id)))
         follow_on_decision(&engine->follow, message);
     else
-        return takes_part || engine_is_about_the_past(message->type);
+        return (takes_part && !engine->abstention.is_on) || engine_is_about_the_past(message->type);
     return false;
 }
 

@@ -131,6 +131,8 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
     const struct peer *peer = peers_find(&engine->peers, to);
     struct stream_message offer = {.kind = STREAM_OFFER, .number = engine->view.applied};
 
+    if (peer != NULL)
+        abstention_on_lack(&engine->abstention, to);
     if (!abilities_may_offer(&engine->abilities, to) || !engine_may_give_checkpoint(engine, to))
         return;
     if (peer != NULL && peer->greeting.can_exchange && engine_saves_locally(engine)) {
@@ -362,8 +364,19 @@ static void engine_turn_giver(struct engine *engine)
     engine->tail_bytes = tail_bytes;
 }
 
+static void engine_turn_abstention(struct engine *engine)
+{
+    decree_node_id peer = abstention_turn(&engine->abstention,
+                                          engine->exchange.is_damaged(engine->exchange.context));
+
+    if (peer != 0)
+        engine_warn(engine, ENGINE_ABSTAINS, peer);
+}
+
 void engine_turn_streams(struct engine *engine)
 {
+    if (engine->view.now_ns >= engine->tick_ns && engine->exchange.is_damaged != NULL)
+        engine_turn_abstention(engine);
     if (engine->taker.taking.state != TAKER_NONE) {
         engine_turn_taker(engine);
     } else if (engine->view.now_ns >= engine->tick_ns && engine->transfer.from == 0 &&

@@ -13,6 +13,7 @@
 #define DECREE_MEMBER_ENGINE_INSIDE_H
 
 #include "abilities.h"
+#include "abstention.h"
 #include "applier.h"
 #include "arithmetic.h"
 #include "compare.h"
@@ -78,6 +79,7 @@ struct engine {
     struct giver giver;
     struct taker taker;
     struct holder holder;
+    struct abstention abstention;
     struct applier *applier; /* NULL: the machine is in memory */
     uint64_t room_ns;        /* its queue had room */
 

@@ -33,10 +33,10 @@ static void engine_connect_parts(struct engine *engine)
         &engine->peers;
     engine->steward.prng = engine->repair.prng = &engine->prng;
     engine->saver.machine = engine->transfer.machine = &engine->machine;
-    engine->holder.view = &engine->view;
+    engine->holder.view = engine->abstention.view = &engine->view;
     engine->holder.machine = engine->taker.machine = &engine->machine;
     engine->saver.exchange = engine->giver.exchange = engine->taker.exchange = &engine->exchange;
-    engine->giver.peers = engine->taker.peers = &engine->peers;
+    engine->giver.peers = engine->taker.peers = engine->abstention.peers = &engine->peers;
     engine->transfer.loader = engine->taker.loader = &engine->loader;
     engine->scrubber.checks = &engine->compare.checks;
 }

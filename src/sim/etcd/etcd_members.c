@@ -503,6 +503,7 @@ static void guest_start(void *context, struct sim_node *node)
     *member = (struct etcd_member){.members = members,
                                    .node = node,
                                    .wall_offset_ms = member->wall_offset_ms,
+                                   .rotten = member->rotten,
                                    .name = {'n', (char)('0' + node->id)},
                                    .memory.spool_heap.resize = port_resize};
     prng_init(&member->prng,

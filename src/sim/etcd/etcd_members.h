@@ -20,12 +20,21 @@
 #include "sim_slabs.h"
 #include "slab_folder.h"
 
+#define ETCD_ROTTEN_FILES_MAX 16u
+
+struct rotten_files { /* slab files with damage, which a start may still need */
+    uint64_t numbers[ETCD_ROTTEN_FILES_MAX];
+    unsigned count;
+};
+
 struct etcd_member {
     struct etcd_members *members;
     struct sim_node *node;
     struct prng prng;
     int64_t wall_offset_ms; /* of its wall clock; it outlasts a restart */
+    struct rotten_files rotten;
     /* Of one life: */
+    bool began_rotten;
     struct etcd *etcd; /* NULL: the node is down */
     struct kv_backend backend;
     struct joint_exchange joint;

@@ -9,19 +9,60 @@
 #define JOB_MS_MAX 40u
 #define JOB_CHANGES 6u /* of the disk, about */
 
-/* The first node has all records, or a later state. So the others can always be mended, and any of them may rot. */
+static bool others_are_a_quorum(const struct sim_options *options)
+{
+    return options->nodes >= 3 && options->prepare_quorum < options->nodes &&
+           options->vote_quorum < options->nodes;
+}
+
+/* Rot must leave a way to mend it. Either a whole member has all records, or a later state. Or all other members are whole,
+ * and get the last slots from this member's journal or from their own votes (abstention.h). */
+static bool slabs_may_rot(const struct etcd_member *member)
+{
+    const struct etcd_members *members = member->members;
+    bool are_all_whole = members->options->nodes > 1, has_keeper = false;
+
+    for (unsigned id = 1; id <= members->cluster->node_count; id++) {
+        const struct sim_node *node = sim_cluster_node(members->cluster, id);
+        bool is_whole = members->all[id].rotten.count == 0;
+
+        if (node == member->node)
+            continue;
+        are_all_whole &= is_whole;
+        has_keeper |= is_whole && node->state == SIM_NODE_UP &&
+                      engine_applied(node->engine) >= model_now(&members->checks->model)->slot;
+    }
+    return others_are_a_quorum(members->options) ? has_keeper || are_all_whole
+                                                 : has_keeper && members->options->tail_bytes != 0;
+}
+
 static void slabs_rot(struct etcd_member *member)
 {
     const struct etcd_members *members = member->members;
-    const struct sim_node *first = sim_cluster_node(members->cluster, 1);
+    uint64_t number;
 
-    if (members->options->slab_rot == 0 || members->are_healed || first->state != SIM_NODE_UP ||
-        member->node == first ||
-        engine_applied(first->engine) < model_now(&members->checks->model)->slot ||
+    if (members->options->slab_rot == 0 || members->are_healed ||
+        member->rotten.count == ETCD_ROTTEN_FILES_MAX || !slabs_may_rot(member) ||
         !prng_chance(&member->prng, (uint32_t)members->options->slab_rot))
         return;
+    number = folder_damage_slabs(member->node->disk, &member->prng);
+    if (number == 0)
+        return;
     sim_trace_put(members->cluster->trace, member_now(member), member->node->id, "SLABS ROT");
-    folder_damage_slabs(member->node->disk, &member->prng);
+    member->rotten.numbers[member->rotten.count++] = number;
+}
+
+/* The folder keeps a file until no durable checkpoint names it. */
+static void slabs_forget_rot(struct etcd_member *member)
+{
+    for (unsigned i = member->rotten.count; i > 0; i--) {
+        const struct slab_file *file = slab_folder_next(&member->folder, NULL);
+
+        while (file != NULL && file->number != member->rotten.numbers[i - 1])
+            file = slab_folder_next(&member->folder, file);
+        if (file == NULL)
+            member->rotten.numbers[i - 1] = member->rotten.numbers[--member->rotten.count];
+    }
 }
 
 struct slab_folder *etcd_slabs_open(struct etcd_member *member)
@@ -33,6 +74,7 @@ struct slab_folder *etcd_slabs_open(struct etcd_member *member)
     if (bytes == 0)
         return NULL;
     slabs_rot(member);
+    member->began_rotten = member->rotten.count > 0;
     limits.most = prng_below(prng, 4) == 0 ? 2 * bytes : 0;
     limits.file = random_magnitude(prng, 256, 1u << 14);
     limits.small = prng_below(prng, 4) == 0 ? 1024 : 0;
@@ -49,7 +91,7 @@ void etcd_slabs_check(struct etcd_member *member)
 {
     const unsigned *events = member->slabs.events;
 
-    if ((member->members->options->slab_rot == 0 || member->node->id == 1) &&
+    if (!member->began_rotten &&
         events[SLAB_FILE_FLAWED] + events[SLAB_VALUE_DAMAGED] + events[SLAB_TABLE_DAMAGED] > 0)
         etcd_checks_fail(member->members->checks, "hashes",
                          "node %u finds a slab file damaged or missing; expected that a crash "
@@ -81,6 +123,7 @@ uint64_t etcd_slabs_turn(struct etcd_member *member, uint64_t now_ms)
         if (*due_ms != 0 && *due_ms < next_ms)
             next_ms = *due_ms;
     }
+    slabs_forget_rot(member);
     etcd_slabs_check(member);
     return next_ms;
 }

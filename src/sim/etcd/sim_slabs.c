@@ -149,7 +149,7 @@ static void slabs_unmap(void *context, const uint8_t *mapped, uint64_t size)
 static void slabs_report(void *context, const struct slab_event *event)
 {
     ((struct sim_slabs *)context)->events[event->kind]++;
-    assert(event->kind != SLAB_TABLE_NEEDED);
+    assert(event->kind != SLAB_TABLE_NEEDED && event->kind != SLAB_VALUE_NEEDED);
 }
 
 /* ---- jobs ---- */

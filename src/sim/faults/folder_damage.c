@@ -8,6 +8,7 @@
 #include "disk_file.h"
 #include "disk_names.h"
 #include "format.h"
+#include "fs_util.h"
 #include "random_range.h"
 
 static bool damage_has_suffix(const struct disk_name *name, const char *suffix)
@@ -104,15 +105,17 @@ void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *pr
     (void)disk_flush(disk);
 }
 
-void folder_damage_slabs(struct disk *disk, struct prng *prng)
+uint64_t folder_damage_slabs(struct disk *disk, struct prng *prng)
 {
     const struct disk_name *any = damage_pick(disk_flush(disk), ".slabs", 1, prng);
+    uint64_t number = any != NULL ? fs_slabs_number(strrchr(any->path, '/') + 1) : 0;
 
     if (any != NULL && prng_below(prng, 8) == 0)
         damage_delete(disk_fs(disk), any, any);
     else if (any != NULL)
         damage_rot(any->file, 0, prng);
     (void)disk_flush(disk);
+    return number;
 }
 
 unsigned folder_damage_value(struct disk *disk, const uint8_t bytes[8])

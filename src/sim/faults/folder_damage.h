@@ -17,7 +17,7 @@ void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *pr
 /* Flips a bit wherever a segment has these eight bytes. Returns the number of places. */
 unsigned folder_damage_value(struct disk *disk, const uint8_t bytes[8]);
 
-/* Flips a few bits in one of the slab files, if there is any, or deletes it. */
-void folder_damage_slabs(struct disk *disk, struct prng *prng);
+/* Flips a few bits in one of the slab files, if there is any, or deletes it. Returns its number; 0: there is none. */
+uint64_t folder_damage_slabs(struct disk *disk, struct prng *prng);
 
 #endif

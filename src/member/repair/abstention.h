@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* abstention.h -- lets the peers decide slots again that only a damaged member knows.
+ *
+ * A member may have a checkpoint of slots whose decisions a power cut has taken from all peers. If its journal is cut and its
+ * machine is damaged, it can give neither these slots nor its state. Each of its promises says that the slots are decided, so no
+ * leader proposes them, and the peers never get the records with which they could mend the machine.
+ *
+ * But the peers still have their votes. So while a quorum of them is stuck behind it, the member neither promises nor votes nor
+ * answers heartbeats. The quorum then elects a leader of its own, which finds the votes. That is safe, because the peers cannot
+ * tell it from a loss of messages.
+ */
+#ifndef DECREE_MEMBER_ABSTENTION_H
+#define DECREE_MEMBER_ABSTENTION_H
+
+#include "peers.h"
+
+struct lacking {         /* a peer has asked for slots that the journal no longer has */
+    decree_node_id peer; /* 0: none has */
+    decree_slot applied;
+    uint64_t since_ns;
+};
+
+struct abstention {
+    const struct view *view;
+    const struct peers *peers;
+    struct lacking lacking[DECREE_MEMBERS_MAX]; /* by seat */
+    bool is_on;
+};
+
+void abstention_on_lack(struct abstention *abstention, decree_node_id peer);
+
+/* Once in a heartbeat. Returns one of the peers if the member begins to abstain; else 0. */
+decree_node_id abstention_turn(struct abstention *abstention, bool is_damaged);
+
+#endif
