@@ -310,7 +310,8 @@ static uint32_t value_bytes_max(const struct serve_options *options)
 
 static struct kv_backend_rules member_rules(const struct serve_options *options)
 {
-    return (struct kv_backend_rules){.strict = options->settings.strict_changes,
+    return (struct kv_backend_rules){.accepts_damage = options->settings.accepts_damage,
+                                     .strict = options->settings.strict_changes,
                                      .learners_max = options->settings.learners_max,
                                      .election_ms = options->settings.election_ms};
 }

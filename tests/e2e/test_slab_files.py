@@ -147,16 +147,14 @@ def test_a_damaged_value_does_not_stop_the_only_member(make_cluster):
     assert values(node) == ALL
 
 
-@pytest.mark.parametrize("harm", ["key", "missing", "short", "compared"])
+@pytest.mark.parametrize("harm", ["key", "missing", "short"])
 def test_the_only_member_names_the_file_that_it_needs(make_cluster, harm):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)
-    assert swap(node.client, b"k007", value_of(7), value_of(7))
     node.kill()
     path = slab_files(node.data)[0]
     whole = path.read_bytes()
-    {"key": lambda: flip(node.data, b"k007"), "missing": path.unlink, "short": lambda: os.truncate(path, 100),
-     "compared": lambda: flip(node.data, value_of(7))}[harm]()
+    {"key": lambda: flip(node.data, b"k007"), "missing": path.unlink, "short": lambda: os.truncate(path, 100)}[harm]()
     cluster.start()
     assert node.wait() in (74, 78)
     last_line = node.text_of_log().splitlines()[-1]
@@ -164,6 +162,32 @@ def test_the_only_member_names_the_file_that_it_needs(make_cluster, harm):
     path.write_bytes(whole)
     cluster.started()
     assert values(node) == ALL
+
+
+def test_the_only_member_repeats_writes_whose_values_have_rotted_since(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    assert not swap(node.client, b"k007", value_of(7)[::-1], b"wrong")
+    assert swap(node.client, b"k007", value_of(7), b"new")
+    node.client.put(b"k008", b"", ignore_value=True)
+    revision = node.client.put(b"k009", b"later").header.revision
+    node.kill()
+    flip(node.data, value_of(7))
+    cluster.started()
+    assert node.client.range(b"k007").kvs[0].value == b"new"
+    node.kill()
+    flip(node.data, value_of(8))
+    cluster.start()
+    assert node.wait() == 74
+    assert re.search(slab_files(node.data)[0].name + '.*"k008".*--accept-damaged-values', node.text_of_log().splitlines()[-1])
+    cluster.arguments.append("--accept-damaged-values")
+    cluster.started()
+    wait_until(lambda: "info checkpoint " in node.text_of_log().partition('damage_accepted key="k008"')[2], 60, "a checkpoint")
+    node.kill()
+    cluster.arguments.pop()
+    cluster.started()
+    answer = node.client.range(b"k009")
+    assert (answer.header.revision, answer.kvs[0].value) == (revision, b"later")
 
 
 def test_the_only_member_writes_a_file_again_that_somebody_has_deleted(make_cluster):

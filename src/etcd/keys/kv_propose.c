@@ -51,16 +51,16 @@ static bool is_out_of_memory(struct backend *backend)
            kv_compacted(backend->ops->kv(backend)) < kv_revision(backend->ops->kv(backend));
 }
 
-/* In the journal, such a command would wait for a repair that nobody can give, also after each new start. */
-static bool would_stop_only_member(struct backend *backend, const struct command *command)
+/* In the journal, such a command would stop all members that have this damage, also after each new start. A test for equality
+ * stops none, but its answer would be lost. Only a single member spends a second read of the value on that. */
+static bool would_meet_damage(struct backend *backend, const struct command *command)
 {
     const struct roster *roster;
 
     if (backend->spoiled_reads == NULL)
         return false;
     roster = backend->ops->roster(backend);
-    return roster != NULL && roster->count == 1 &&
-           kv_files_spoil(backend->ops->kv(backend), command);
+    return roster != NULL && kv_files_spoil(backend->ops->kv(backend), command, roster->count == 1);
 }
 
 /* Takes the reference to value, which is NULL when out of memory. */
@@ -74,7 +74,7 @@ static int offer_value(struct backend *backend, const struct command *command,
         error = BACKEND_MEMORY_FULL;
     else if (grows && !backend->ops->room(backend, value->size))
         error = BACKEND_NO_SPACE;
-    else if (would_stop_only_member(backend, command))
+    else if (would_meet_damage(backend, command))
         error = DECREE_CORRUPT;
     else if (value != NULL)
         error = backend->ops->propose(backend, value, done, argument);

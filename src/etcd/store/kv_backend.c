@@ -20,6 +20,7 @@
 #include "kv_mend.h"
 #include "memory_budget.h"
 #include "migration.h"
+#include "shown.h"
 #include "slab_folder.h"
 
 #define JOBS_CHECK_MS 2u
@@ -253,9 +254,37 @@ static void stop_at_damage(const struct kv_backend *backend)
     struct slab_folder *folder = backend->stores.port.folder;
 
     (void)kv_damage_next(backend->stores.kv, 0, &damage);
-    folder->disk.report(folder->disk.context,
-                        &(struct slab_event){SLAB_TABLE_NEEDED, damage.file, 0,
-                                             damage.range.first.main, damage.range.last.main});
+    folder->disk.report(folder->disk.context, &(struct slab_event){SLAB_TABLE_NEEDED, damage.file,
+                                                                   0, damage.range.first.main,
+                                                                   damage.range.last.main, NULL});
+}
+
+/* The roster is known only after the journal is replayed. Commands are held until then. */
+static bool lacks_value_alone(struct kv_backend *backend)
+{
+    const struct roster *roster = get_roster(&backend->base);
+
+    return roster != NULL && roster->count == 1 && kv_is_complete(backend->stores.kv);
+}
+
+/* No new command gets here (kv_files_spoil()). A checkpoint follows, so the next start does not meet this one again. */
+static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
+{
+    struct slab_folder *folder = backend->stores.port.folder;
+    struct shown key = shown_bytes(folder->spoiled.key.data, folder->spoiled.key.size);
+
+    if (!backend->rules.accepts_damage)
+        folder->disk.report(folder->disk.context,
+                            &(struct slab_event){.kind = SLAB_VALUE_NEEDED,
+                                                 .file = folder->spoiled.slab->file->number,
+                                                 .key = key.text});
+    kv_apply_despite_damage(backend->stores.kv, data, size, &backend->result);
+    log_warn(backend->stores.logger, "damage_accepted",
+             "key=\"%s\" revision=%" PRId64
+             " reason=\"a write has used the damaged value of this key\""
+             " hint=\"put the key again, and check what else this revision has changed\"",
+             key.text, backend->result.revision);
+    folder->wants_list = true;
 }
 
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
@@ -268,6 +297,8 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
         kv_apply(backend->stores.kv, data, size, &backend->result);
     else
         backend->apply(backend, data, size);
+    if (backend->result.error == KV_DAMAGED && lacks_value_alone(backend))
+        apply_alone(backend, data, size);
     backend->mending.is_held = backend->result.error == KV_DAMAGED;
     backend->has_held = backend->has_held || backend->mending.is_held;
     if (backend->mending.is_held && backend->can_hold)
@@ -344,7 +375,7 @@ static void tidy_between_turns(struct task *task)
     uint64_t wait_ms;
     bool has_more;
 
-    if (backend->mending.is_held && !can_be_mended(backend))
+    if (backend->mending.is_held && !can_be_mended(backend) && !lacks_value_alone(backend))
         stop_at_damage(backend);
     etcd_follow(backend->etcd);
     has_more = kv_backend_tidy(backend);

@@ -15,7 +15,9 @@
 
 #define KV_BACKEND_URLS_BYTES 4096u
 
-struct kv_backend_rules { /* for changes of members */
+struct kv_backend_rules {
+    bool accepts_damage; /* of values that a command of the only member needs */
+    /* For changes of members: */
     bool strict;
     uint32_t learners_max;
     uint32_t election_ms;

@@ -360,6 +360,14 @@ static void files_report(void *context, const struct slab_event *event)
             "If there are none, put back a copy of this file, or restore a snapshot\n",
             path);
         _exit(EX_IOERR);
+    case SLAB_VALUE_NEEDED:
+        (void)fprintf(
+            stderr,
+            "decree: %s has a damaged value of the key \"%s\", which a write in the journal needs, and "
+            "there is no other member; put back a copy of this file, or start once with "
+            "--accept-damaged-values, so that this write uses the damaged bytes\n",
+            path, event->key);
+        _exit(EX_IOERR);
     case SLAB_MENDED:
         log_info(logger, "slab_mended", "path=%s first_revision=%" PRId64 " last_revision=%" PRId64,
                  path, event->first, event->last);

@@ -47,7 +47,7 @@ static bool has_damaged_value(const struct kv *kv, struct kv_bytes key, struct k
     return false;
 }
 
-bool kv_files_spoil(const struct kv *kv, const struct command *command)
+bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality)
 {
     const struct command_txn *txn = &command->u.txn;
 
@@ -59,13 +59,15 @@ bool kv_files_spoil(const struct kv *kv, const struct command *command)
         return false;
     for (size_t i = 0; i < txn->compare_count; i++)
         if (txn->compares[i].target == COMPARE_VALUE &&
+            (counts_equality || (txn->compares[i].result != COMPARE_EQUAL &&
+                                 txn->compares[i].result != COMPARE_NOT_EQUAL)) &&
             has_damaged_value(kv, txn->compares[i].key, txn->compares[i].range_end))
             return true;
     for (size_t i = 0; i < txn->success_count; i++)
-        if (kv_files_spoil(kv, &txn->success[i]))
+        if (kv_files_spoil(kv, &txn->success[i], counts_equality))
             return true;
     for (size_t i = 0; i < txn->failure_count; i++)
-        if (kv_files_spoil(kv, &txn->failure[i]))
+        if (kv_files_spoil(kv, &txn->failure[i], counts_equality))
             return true;
     return false;
 }

@@ -12,7 +12,8 @@ uint64_t kv_files_disk_bytes(const struct kv *kv);
 /* Returns true if a new list would fail as the last one has, for lack of its files. The store then tries these again. */
 bool kv_files_lag(struct kv *kv);
 
-/* Returns true if the effect of the command, which is not encoded yet, may depend on a damaged value (kv_mend.h). */
-bool kv_files_spoil(const struct kv *kv, const struct command *command);
+/* Returns true if the effect of the command, which is not encoded yet, may depend on a damaged value (kv_mend.h). A test
+ * of equality does not, but it would read that value. */
+bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality);
 
 #endif

@@ -63,6 +63,7 @@ struct kv {
     uint32_t pins;       /* readers that need all records to stay in place */
     size_t leases_freed; /* by kv_free_some(): places */
     bool is_being_freed;
+    bool accepts_damage;     /* during kv_apply_despite_damage() */
     bool is_incomplete;      /* see kv_mend.h */
     struct reindex *reindex; /* then: the index is being built; NULL: it is still empty */
     struct deletion *deletions, **deletions_end; /* those not written yet, the oldest first */

@@ -28,6 +28,15 @@ bool kv_is_complete(const struct kv *kv)
     return !kv->is_incomplete;
 }
 
+void kv_apply_despite_damage(struct kv *kv, const uint8_t *data, size_t size,
+                             struct kv_result *ret_result)
+{
+    assert(!kv->is_incomplete);
+    kv->accepts_damage = true;
+    kv_apply(kv, data, size, ret_result);
+    kv->accepts_damage = false;
+}
+
 bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_damage)
 {
     for (uint32_t i = from; kv->store.damaged_slabs > 0 && i < kv->store.slab_count; i++) {

@@ -9,7 +9,8 @@
  * Each read checks its record (slab_file.h). What follows depends on the part that is damaged:
  *
  *     a value    The reader gets the damaged bytes, and kv_spoiled_reads() rises, so whoever passes values on compares that
- *                number before and after. A command whose effect depends on the value returns KV_DAMAGED.
+ *                number before and after. A command whose effect depends on the value returns KV_DAMAGED,
+ *                unless it only asks whether the value equals another: the record's size and sum tell that.
  *     a table    At a start, the store stays incomplete: its index lacks keys, so nobody may read it, and each command
  *                returns KV_DAMAGED. Later the scrub reports rot, and any other reader calls slab_disk.halt.
  *
@@ -39,6 +40,11 @@ uint64_t kv_spoiled_reads(const struct kv *kv);
 
 /* Returns false until all tables are whole, and kv_tidy() has put their keys into the index. */
 bool kv_is_complete(const struct kv *kv);
+
+/* As kv_apply() on a complete store, but a damaged value counts with the bytes that it has now. Only for a store without
+ * replicas, because these would get another result. */
+void kv_apply_despite_damage(struct kv *kv, const uint8_t *data, size_t size,
+                             struct kv_result *ret_result);
 
 /* Finds the first damaged slab whose number is at least `from`. Is quick if there is none. */
 bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_damage);

@@ -35,6 +35,7 @@ enum slab_event_kind {
     SLAB_VALUE_DAMAGED,
     SLAB_TABLE_DAMAGED,
     SLAB_TABLE_NEEDED, /* a reader has met a damaged table, and cannot go on: report() must not return */
+    SLAB_VALUE_NEEDED, /* likewise, when a command of the only member needs a damaged value */
     SLAB_MENDED
 };
 
@@ -43,6 +44,7 @@ struct slab_event {
     uint64_t file;
     int error;
     int64_t first, last; /* revisions of the slab */
+    const char *key;     /* of a needed value, fit for a log */
 };
 
 struct slab_disk {

@@ -63,6 +63,11 @@ struct slab_file {
     bool is_plan_due;
 };
 
+struct spoiled_read { /* borrowed until the next kv_tidy() or command */
+    struct kv_bytes key;
+    const struct filed_slab *slab;
+};
+
 struct slab_folder {
     struct slab_disk disk;
     struct slab_limits limits;
@@ -84,8 +89,9 @@ struct slab_folder {
     uint64_t live_bytes;     /* likewise */
     struct slab_job *removal, *punches[SLAB_PUNCHES_MAX]; /* its own jobs; NULL: none */
     struct slab_job *sweep;
-    uint32_t jobs;          /* under way, beside those of scrubs */
-    uint64_t spoiled_reads; /* see kv_mend.h */
+    uint32_t jobs;               /* under way, beside those of scrubs */
+    uint64_t spoiled_reads;      /* see kv_mend.h */
+    struct spoiled_read spoiled; /* the last of them */
 };
 
 /* ---- for the owner ---- */

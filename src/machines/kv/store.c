@@ -222,6 +222,15 @@ void store_read_head(const struct store *store, uint64_t position, struct record
     *ret_record = head_of(&item);
 }
 
+bool store_had_value(const struct store *store, uint64_t position, struct kv_bytes value)
+{
+    struct slab_item item;
+
+    (void)store_filed_item(store, slab_at(store, position), (uint32_t)position, &item);
+    assert(slab_item_is_apart(&item));
+    return value.size == item.record.value.size && slab_apart_sum(item.head, value) == item.sum;
+}
+
 uint64_t store_record_sum(const struct store *store, uint64_t position)
 {
     const struct slab *slab = slab_at(store, position);

@@ -135,6 +135,9 @@ static inline bool store_read_value(const struct store *store, uint64_t position
            store_read(store, position, record);
 }
 
+/* For a record whose value is damaged: whether it had this value, by its size and sum. */
+bool store_had_value(const struct store *store, uint64_t position, struct kv_bytes value);
+
 /* Its sum (slab_sums.h), for which no value in a file is read. */
 uint64_t store_record_sum(const struct store *store, uint64_t position);
 

@@ -122,6 +122,7 @@ bool store_check_value(const struct store *store, const struct slab *slab,
     if (slab_item_is_whole(item))
         return true;
     store->folder->spoiled_reads++;
+    store->folder->spoiled = (struct spoiled_read){item->record.key, slab->filed};
     store_note_damage(store, slab, SLAB_BAD_VALUE);
     return false;
 }

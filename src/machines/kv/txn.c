@@ -55,7 +55,20 @@ static bool pair_holds(const struct kv_pair *pair, const struct command_compare 
     }
 }
 
-/* A missing key compares as zeros, and every compare of its value is false. Sets the error if a value is damaged. */
+/* The table still knows the size and the sum of a damaged value, but not its order. */
+static bool damaged_value_holds(const struct kv *kv, uint64_t position, const struct kv_pair *pair,
+                                const struct command_compare *compare, enum kv_error *error)
+{
+    bool is_equal = store_had_value(&kv->store, position, compare->value);
+
+    if (compare->result == COMPARE_EQUAL || compare->result == COMPARE_NOT_EQUAL)
+        return is_equal == (compare->result == COMPARE_EQUAL);
+    if (!kv->accepts_damage)
+        *error = KV_DAMAGED;
+    return !is_equal && pair_holds(pair, compare);
+}
+
+/* A missing key compares as zeros, and every compare of its value is false. Sets the error if damage hides the result. */
 static bool compare_holds(const struct kv *kv, const struct command_compare *compare,
                           enum kv_error *error)
 {
@@ -70,14 +83,16 @@ static bool compare_holds(const struct kv *kv, const struct command_compare *com
         return compare->target != COMPARE_VALUE && pair_holds(&missing, compare);
     for (; (key_index = span_at(kv, &span)) != NULL; index_next(&span.from)) {
         uint64_t position;
+        bool is_whole;
 
         if (!kv_present_put(kv, *key_index, &position))
             continue;
         store_read_head(&kv->store, position, &record);
-        if (compare->target == COMPARE_VALUE && !store_read_value(&kv->store, position, &record))
-            *error = KV_DAMAGED;
+        is_whole = compare->target != COMPARE_VALUE ||
+                   store_read_value(&kv->store, position, &record);
         pair = kv_pair_of(&record);
-        if (!pair_holds(&pair, compare))
+        if (is_whole ? !pair_holds(&pair, compare)
+                     : !damaged_value_holds(kv, position, &pair, compare, error))
             return false;
         any = true;
     }
