@@ -83,6 +83,9 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
     struct kv_stats stats;
 
     slab_files_set_calm(store->files, !is_burst);
+    if (stores->applied_bytes != store->noted_bytes)
+        slab_files_note_write(store->files);
+    store->noted_bytes = stores->applied_bytes;
     kv_stats(stores->kv, &stats);
     member_memory_follow(memory, &stats);
     return is_burst ? BURST_CHECK_NS / MS_NS : TASKS_NEVER;

@@ -19,6 +19,7 @@ struct host_store {
     struct failpoints *failpoints; /* NULL: none */
     const char *data_dir;
     struct burst burst;
+    uint64_t noted_bytes;     /* applied, as of the last upkeep */
     struct slab_files *files; /* NULL: the folder is not open */
     struct slab_folder folder;
     char leaderless_reason[HOST_STORE_REASON_BYTES]; /* printed when asked for */

@@ -25,6 +25,7 @@
 
 #define JOBS_CHECK_MS 2u
 #define RETRY_FILES_MS 2000u
+#define MS_NS UINT64_C(1000000)
 
 static struct kv_backend *kv_backend_of(struct backend *backend)
 {
@@ -369,20 +370,47 @@ static bool can_be_mended(struct kv_backend *backend)
 
 /* Watches come first, while the store still has all that a compaction of this turn covers. The quota is judged when
  * all that can be freed is. */
+/* Returns true if there is more to do at once. *ret_rest_ms is TASKS_NEVER unless a compaction rests. */
+static bool tidy_at_pace(struct kv_backend *backend, uint64_t *ret_rest_ms)
+{
+    const struct tasks *tasks = etcd_tasks(backend->etcd);
+    struct kv *kv = backend->stores.kv;
+    uint64_t now_ns, rest_ns;
+    bool has_more;
+
+    *ret_rest_ms = TASKS_NEVER;
+    if (!kv_only_compacts(kv)) {
+        backend->pace = (struct compaction_pace){0};
+        return kv_backend_tidy(backend);
+    }
+    now_ns = tasks_now_ns(tasks);
+    rest_ns = compaction_pace_rest_ns(&backend->pace, kv_forgotten(kv),
+                                      backend->stores.applied_bytes, now_ns);
+    if (rest_ns > 0) {
+        *ret_rest_ms = (rest_ns + MS_NS - 1) / MS_NS;
+        kv_tend_files(kv);
+        return kv_stores_free_some(&backend->stores);
+    }
+    has_more = kv_backend_tidy(backend);
+    compaction_pace_note_slice(&backend->pace, now_ns, tasks_now_ns(tasks));
+    return has_more;
+}
+
 static void tidy_between_turns(struct task *task)
 {
     struct kv_backend *backend = list_owner(task, struct kv_backend, tidying);
-    uint64_t wait_ms;
+    uint64_t wait_ms, rest_ms;
     bool has_more;
 
     if (backend->mending.is_held && !can_be_mended(backend) && !lacks_value_alone(backend))
         stop_at_damage(backend);
     etcd_follow(backend->etcd);
-    has_more = kv_backend_tidy(backend);
-    wait_ms = tend_folder(backend);
+    has_more = tidy_at_pace(backend, &rest_ms);
+    wait_ms = min_u64(rest_ms, tend_folder(backend));
     if (backend->upkeep != NULL)
         wait_ms = min_u64(wait_ms, backend->upkeep(backend));
-    if (!has_more && backend->node.context != NULL && !kv_waits(backend->stores.kv))
+    if (!has_more && rest_ms == TASKS_NEVER && backend->node.context != NULL &&
+        !kv_waits(backend->stores.kv))
         kv_quota_check(&backend->quota);
     if (kv_digest_prepare(backend->stores.kv) || has_more || wait_ms == 0)
         tasks_add(etcd_tasks(backend->etcd), task);

@@ -8,6 +8,7 @@
 #ifndef DECREE_ETCD_KV_BACKEND_H
 #define DECREE_ETCD_KV_BACKEND_H
 
+#include "compaction_pace.h"
 #include "etcd.h"
 #include "kv_mending.h"
 #include "kv_quota.h"
@@ -42,6 +43,7 @@ struct kv_backend {
     struct kv_node_port node;
     struct etcd *etcd;   /* the services; NULL before there is a node */
     struct task tidying; /* in their queue while the store has work left */
+    struct compaction_pace pace;
     /* Two hooks of the owner, which may be NULL. The first applies a command in place of kv_apply(). The second is
      * called after each slice of tidying, and returns the milliseconds until it needs the next, or TASKS_NEVER. */
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);

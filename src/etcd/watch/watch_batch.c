@@ -174,8 +174,10 @@ void watch_event_write_whole(struct byte_buffer *out, const struct kv *kv,
     bool was_there = change->deleted || change->pair.create_revision != change->pair.mod_revision;
 
     assert(request.revision > 0);
-    if (prev_kv && was_there)
+    if (prev_kv && was_there) {
         (void)kv_range(kv, &request, on_previous, &with, &result);
+        kv_expect_previous(kv);
+    }
     if (!with.found)
         watch_event_write(out, change, NULL);
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 #include <time.h>
@@ -24,10 +25,14 @@
 #include "thread_util.h"
 #include "unnamed_file.h"
 
-#define WORKERS (2u + SLAB_PUNCHES_MAX)
+#define WORKERS (2u + SLAB_CHORES_MAX)
 #define TRIM_INTERVAL_NS UINT64_C(1000000000)
 #define TRIMS_PER_ROUND 8u                /* after so many, each mapping had its turn */
 #define HURRIED_BYTES (UINT64_C(4) << 20) /* that may be on their way to the disk */
+#define LOOK_NS UINT64_C(1000000)
+#define COLD_NS UINT64_C(10000000000)
+#define QUIET_NS UINT64_C(100000000) /* without a write; then no job rests */
+#define REST_NS_MIN UINT64_C(1000000)
 #define REST_NS_MAX UINT64_C(50000000)
 #define PREFETCH_BYTES \
     ((size_t)128 << 10) /* Linux reads no more for one advice than it reads ahead */
@@ -47,15 +52,21 @@ struct worker {
 struct slab_files {
     struct slab_files_options options;
     struct slab_disk disk;
-    struct worker
-        workers[WORKERS]; /* two by is_urgent; the others punch, and start when they are needed */
+    struct worker workers
+        [WORKERS]; /* two by is_urgent; the others do chores, and start when they are needed */
     pthread_mutex_t mutex;
     pthread_cond_t done;
     bool is_closing; /* under the mutex */
     _Atomic bool is_cancelled;
     _Atomic size_t mapping_count;
-    bool is_calm; /* the owner's */
+    _Atomic uint64_t written_ns;
+    /* The owner's: */
+    bool is_calm;
+    long read_blocks;
+    uint64_t look_ns, cold_until_ns;
 };
+
+static _Thread_local uint64_t rested_ns; /* when this worker last began to work */
 
 /* ---- files ---- */
 
@@ -140,24 +151,34 @@ static int files_write(void *context, int file, const uint8_t *data, size_t size
                        bool hurries)
 {
     const struct slab_files *files = context;
-    uint64_t end = offset + size, behind = hurries ? HURRIED_BYTES : 0, began_ns;
+    uint64_t end = offset + size, behind = hurries ? HURRIED_BYTES : 0;
     int error = files->is_cancelled ? SLAB_CANCELLED
                                     : -fs_write_all(fs_system(), file, data, size, offset);
 
     if (error != 0)
         return error;
-    began_ns = thread_now_ns();
     (void)sync_file_range(file, (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
     if (end > behind + size &&
         sync_file_range(file, (off_t)(offset - behind), (off_t)size, SYNC_FILE_RANGE_WAIT_AFTER) !=
             0 &&
         errno != ENOSYS && errno != EINVAL && errno != EPERM)
         return errno;
-    if (!hurries)
-        (void)nanosleep(
-            &(struct timespec){.tv_nsec = (long)min_u64(thread_now_ns() - began_ns, REST_NS_MAX)},
-            NULL);
     return 0;
+}
+
+/* A sleep takes longer than a look at a hole that exists, so short rests are added up. */
+static void files_rest(void *context, uint32_t factor)
+{
+    const struct slab_files *files = context;
+    uint64_t now_ns = thread_now_ns(),
+             rest_ns = min_u64((now_ns - rested_ns) * factor, REST_NS_MAX);
+    bool is_needed = factor > 0 && now_ns < files->written_ns + QUIET_NS && !files->is_cancelled;
+
+    if (is_needed && rest_ns < REST_NS_MIN)
+        return;
+    if (is_needed)
+        (void)nanosleep(&(struct timespec){.tv_nsec = (long)rest_ns}, NULL);
+    rested_ns = thread_now_ns();
 }
 
 static int files_sync(void *context, int file)
@@ -256,6 +277,22 @@ static void files_prefetch(void *context, const uint8_t *bytes, size_t size)
     for (size_t at = 0; at < size + before; at += PREFETCH_BYTES)
         (void)madvise((void *)((uintptr_t)bytes - before + at),
                       (size_t)min_u64(size + before - at, PREFETCH_BYTES), MADV_WILLNEED);
+}
+
+/* While all is in the cache, an advice for each value would only cost time. */
+static bool files_is_cold(void *context)
+{
+    struct slab_files *files = context;
+    uint64_t now_ns = thread_now_ns();
+    struct rusage usage;
+
+    if (now_ns >= files->look_ns && getrusage(RUSAGE_THREAD, &usage) == 0) {
+        if (usage.ru_inblock != files->read_blocks)
+            files->cold_until_ns = now_ns + COLD_NS;
+        files->read_blocks = usage.ru_inblock;
+        files->look_ns = now_ns + LOOK_NS;
+    }
+    return now_ns < files->cold_until_ns;
 }
 
 /* Leaves out the first and the last page, which may also hold other data. */
@@ -387,6 +424,7 @@ static void worker_run_job(struct worker *worker)
     if (worker->first == NULL)
         worker->end = &worker->first;
     pthread_mutex_unlock(&files->mutex);
+    rested_ns = thread_now_ns();
     slab_job_run(job, &files->disk);
     pthread_mutex_lock(&files->mutex);
     worker->has_job = false;
@@ -421,14 +459,16 @@ static void *worker_run(void *argument)
     return NULL;
 }
 
-/* The caller holds the mutex. Without a thread for it, a punch waits behind the other jobs. */
+/* The caller holds the mutex. Without a thread for it, a chore waits behind the other jobs. */
 static struct worker *choose_worker(struct slab_files *files, const struct slab_job *job)
 {
-    for (size_t i = 2; job->kind == SLAB_JOB_PUNCH && i < WORKERS; i++) {
+    bool is_chore = job->kind == SLAB_JOB_PUNCH || job->kind == SLAB_JOB_REMOVE;
+
+    for (size_t i = 2; is_chore && i < WORKERS; i++) {
         struct worker *worker = &files->workers[i];
 
         if (!worker->is_running)
-            worker->is_running = thread_start(&worker->thread, "slab_holes", worker_run, worker) ==
+            worker->is_running = thread_start(&worker->thread, "slab_chores", worker_run, worker) ==
                                  0;
         if (worker->is_running && !worker->has_job)
             return worker;
@@ -470,6 +510,11 @@ void slab_files_set_calm(struct slab_files *files, bool is_calm)
     files->is_calm = is_calm;
 }
 
+void slab_files_note_write(struct slab_files *files)
+{
+    files->written_ns = thread_now_ns();
+}
+
 int slab_files_lock(const struct slab_files *files, int *ret_file)
 {
     char path[SLAB_FILES_PATH_BYTES];
@@ -497,10 +542,12 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
                                      .report = files_report,
                                      .prepare = files_prepare,
                                      .discard = files_discard,
+                                     .is_cold = files_is_cold,
                                      .create = files_create,
                                      .open = files_open,
                                      .close = files_close,
                                      .write = files_write,
+                                     .rest = files_rest,
                                      .sync = files_sync,
                                      .sync_folder = files_sync_folder,
                                      .measure = files_measure,

@@ -35,6 +35,9 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
  * of the heap. During one, and before the first call, a new slab takes it. */
 void slab_files_set_calm(struct slab_files *files, bool is_calm);
 
+/* A client has written, so jobs rest for a while. */
+void slab_files_note_write(struct slab_files *files);
+
 /* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
 int slab_files_lock(const struct slab_files *files, int *ret_file);
 

@@ -8,6 +8,8 @@
 
 #include "kv_inside.h"
 
+#define EXPECTED_REVISIONS 4096
+
 void kv_keep_pair(struct kv *kv, const struct kv_pair *pair)
 {
     if (kv->pair_count == kv->pair_capacity)
@@ -107,6 +109,12 @@ static void put_again(struct kv *kv, struct index_cursor *cursor, struct record 
         index_revived(&kv->index, cursor);
 }
 
+/* A reader may change this of a const store, because no answer depends on it. */
+void kv_expect_previous(const struct kv *kv)
+{
+    ((struct kv *)(uintptr_t)kv)->expects_previous_until = kv->revision + EXPECTED_REVISIONS;
+}
+
 void kv_put(struct kv *kv, const struct command_put *put)
 {
     struct record record = {
@@ -121,6 +129,8 @@ void kv_put(struct kv *kv, const struct command_put *put)
         record.version = before.version + 1;
         if (put->prev_kv)
             keep_record(kv, &before);
+        else if (kv->revision < kv->expects_previous_until)
+            store_expect(&kv->store, key_index_last(*index_at(&kv->index, &cursor)));
     }
     if (put->ignore_value)
         record.value = before.value;

@@ -22,8 +22,8 @@
 #include "kv_inside.h"
 #include "store_files.h"
 
-#define TRIMS_PER_TIDY 1024u   /* keys checked in one slice */
-#define WASTES_PER_TIDY 16384u /* records removed in one slice */
+#define TRIMS_PER_TIDY 256u   /* keys checked in one slice */
+#define WASTES_PER_TIDY 4096u /* records removed in one slice */
 
 void kv_forget(struct kv *kv)
 {
@@ -253,20 +253,41 @@ static bool tidy_memory(struct kv *kv)
     return kv->swept < kv->store.slab_count && kv->store.warming == NULL;
 }
 
+static void begin_tidying(struct kv *kv)
+{
+    assert(kv->sub == 0);
+    kv->pair_count = kv->op_count = 0; /* the bytes that they borrow may be freed now */
+    kv_move_slab(kv);
+}
+
 /* A file is judged only after a trim, which may still find more waste in it. */
+static void end_tidying(struct kv *kv)
+{
+    if (kv->store.folder == NULL)
+        return;
+    store_tend_files(&kv->store, is_trimmed(kv) && !kv->is_incomplete);
+    slab_folder_turn(kv->store.folder);
+}
+
 bool kv_tidy(struct kv *kv)
 {
     bool has_more;
 
-    assert(kv->sub == 0);
-    kv->pair_count = kv->op_count = 0; /* the bytes that they borrow may be freed now */
-    kv_move_slab(kv);
+    begin_tidying(kv);
     has_more = kv->is_incomplete ? kv_reindex_some(kv) : tidy_memory(kv);
-    if (kv->store.folder == NULL)
-        return has_more;
-    store_tend_files(&kv->store, is_trimmed(kv) && !kv->is_incomplete);
-    slab_folder_turn(kv->store.folder);
+    end_tidying(kv);
     return has_more;
+}
+
+void kv_tend_files(struct kv *kv)
+{
+    begin_tidying(kv);
+    end_tidying(kv);
+}
+
+bool kv_only_compacts(const struct kv *kv)
+{
+    return kv->deletions == NULL && !kv->is_incomplete && !kv_is_tidy(kv);
 }
 
 bool kv_is_tidy(const struct kv *kv)

@@ -198,7 +198,7 @@ static void write_record(struct delta_writer *writer)
     uint8_t *room = chunk_room(writer,
                                RECORD_HEAD_BYTES_MAX + record->key.size + record->value.size);
 
-    if (room == NULL || !store_read_value(&writer->kv->store, writer->walk.place, record))
+    if (room == NULL || !store_read_value_on(&writer->kv->store, writer->walk.place, record))
         writer->chunk.failed = true;
     else
         byte_buffer_grew(&writer->chunk, (size_t)(kv_record_write(room, record) - room));

@@ -160,6 +160,15 @@ void index_prefetch(const struct index *index, const struct index_cursor *cursor
         store_prefetch(index->store, key_index_last(leaf_key_indexes(cursor->leaf)[ahead]));
 }
 
+void index_expect(const struct index *index, const struct index_cursor *cursor)
+{
+    unsigned ahead = cursor->at + PREFETCH_KEYS / 2;
+
+    index_prefetch(index, cursor);
+    if (ahead < cursor->leaf->count)
+        store_expect(index->store, key_index_last(leaf_key_indexes(cursor->leaf)[ahead]));
+}
+
 bool index_same(const struct index_cursor *a, const struct index_cursor *b)
 {
     return a->leaf == b->leaf && a->at == b->at;

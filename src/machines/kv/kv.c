@@ -267,7 +267,7 @@ void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revisi
         if (!store_next_head(&kv->store, &position, &record, &place) ||
             record.revision.main > last_revision)
             return;
-        (void)store_read_value(&kv->store, place, &record);
+        (void)store_read_value_on(&kv->store, place, &record);
         change = change_of(&record);
     } while (visit(context, &change));
 }
@@ -286,7 +286,7 @@ bool kv_changes_some(const struct kv *kv, int64_t revision, uint64_t *place, kv_
     for (uint32_t i = 0; i < kv->keys_per_step && more; i++) {
         if (!store_next_head(&kv->store, place, &record, &at) || record.revision.main > revision)
             return false;
-        (void)store_read_value(&kv->store, at, &record);
+        (void)store_read_value_on(&kv->store, at, &record);
         change = change_of(&record);
         more = visit(context, &change);
     }

@@ -291,12 +291,20 @@ int64_t kv_compacted(const struct kv *kv);
  * do. */
 bool kv_tidy(struct kv *kv);
 
+/* Returns true if a compaction is all that kv_tidy() has left to do. That can wait, if the caller has the files tended instead. */
+bool kv_only_compacts(const struct kv *kv);
+void kv_tend_files(struct kv *kv);
+
 /* Whether all memory is freed. After a compaction this is false until kv_tidy() is done, which
  * waits for all pins. */
 bool kv_is_tidy(const struct kv *kv);
 
 /* After a file could not be written, only a checkpoint tries again until this is called. */
 void kv_retry_files(struct kv *kv);
+
+/* A watch reads the values that puts have replaced. So the next puts ask the disk for theirs, which then reads all of one turn
+ * at the same time. */
+void kv_expect_previous(const struct kv *kv);
 
 /* Visits all changes from first_revision, which must not be compacted, to last_revision. Takes long if
  * that is above kv_settled(). */

@@ -59,9 +59,10 @@ struct kv {
     int64_t trimmed;   /* main; compaction has cleaned the index of older records */
     uint64_t trim_at;  /* if trim_begun: the position of the next record to trim */
     bool trim_begun;
-    uint32_t swept;      /* after trimming: slabs that were checked for waste */
-    uint32_t pins;       /* readers that need all records to stay in place */
-    size_t leases_freed; /* by kv_free_some(): places */
+    uint32_t swept;                 /* after trimming: slabs that were checked for waste */
+    uint32_t pins;                  /* readers that need all records to stay in place */
+    int64_t expects_previous_until; /* a revision */
+    size_t leases_freed;            /* by kv_free_some(): places */
     bool is_being_freed;
     bool accepts_damage;     /* during kv_apply_despite_damage() */
     bool is_incomplete;      /* see kv_mend.h */

@@ -38,7 +38,7 @@ bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change)
 
     if (!store_next_head(store, &next, &record, &place) || record.revision.main > walk->revision)
         return false;
-    (void)store_read_value(store, place, &record);
+    (void)store_read_value_on(store, place, &record);
     walk->place = place;
     walk->next = next;
     *ret_change = change_of(&record);

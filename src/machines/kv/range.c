@@ -55,6 +55,16 @@ static uint64_t wanted(const struct kv_range_request *request)
     return request->limit > 0 ? request->limit : UINT64_MAX;
 }
 
+static void look_ahead(const struct kv_reader *reader, const struct span *span)
+{
+    if (reader->request.range_end.size == 0)
+        return;
+    if (reader->request.keys_only || reader->left == 1)
+        index_prefetch(&reader->kv->index, &span->from);
+    else
+        index_expect(&reader->kv->index, &span->from);
+}
+
 static bool read_now(struct kv_reader *reader, struct span *span, struct slice *slice)
 {
     const struct kv *kv = reader->kv;
@@ -66,8 +76,7 @@ static bool read_now(struct kv_reader *reader, struct span *span, struct slice *
         slice->keys--;
         if (!key_index_alive(*key_index))
             continue;
-        if (reader->request.range_end.size > 0)
-            index_prefetch(&kv->index, &span->from);
+        look_ahead(reader, span);
         show(reader, key_index_last(*key_index), slice);
         reader->count++;
     }
@@ -101,8 +110,8 @@ static bool read_past(struct kv_reader *reader, struct span *span, struct slice 
         if (slice->keys == 0 || slice->bytes == 0)
             return true;
         slice->keys--;
-        if (reader->left > 0 && reader->request.range_end.size > 0)
-            index_prefetch(&kv->index, &span->from);
+        if (reader->left > 0)
+            look_ahead(reader, span);
         if (!find_put(kv, *key_index, &horizon, &position))
             continue;
         reader->count += !reader->is_counted;

@@ -17,7 +17,7 @@
 
 struct slab_job;
 
-#define SLAB_PUNCHES_MAX 4u /* jobs at a time: a file system may wait for the disk at each hole */
+#define SLAB_CHORES_MAX 16u /* jobs that punch or remove, at a time */
 
 enum slab_error {                      /* that the store tells apart; any other error is an errno */
                   SLAB_NO_MEMORY = -1, /* or no descriptor */
@@ -52,7 +52,7 @@ struct slab_disk {
 
     /* ---- for the store's thread ---- */
 
-    /* Jobs with the same is_urgent run one after the other, in order. Those that punch may run beside all others. */
+    /* Jobs with the same is_urgent run one after the other, in order. Those that punch or remove may run beside all others. */
     void (*start)(void *context, struct slab_job *job);
     /* With wait set, it returns true. */
     bool (*is_done)(void *context, struct slab_job *job, bool wait);
@@ -61,6 +61,8 @@ struct slab_disk {
      * moved to a file or not. */
     void (*prepare)(void *context, uint8_t *bytes, size_t size);
     void (*discard)(void *context, uint8_t *bytes, size_t size, bool has_file);
+    /* Returns true if this thread has lately waited for mapped bytes. May be NULL; otherwise prefetch() is not. */
+    bool (*is_cold)(void *context);
 
     /* ---- for any thread ---- */
 
@@ -68,9 +70,11 @@ struct slab_disk {
     int (*create)(void *context, uint64_t number, uint64_t size, bool frees_space, int *ret_file);
     int (*open)(void *context, uint64_t number, bool writes, int *ret_file);
     void (*close)(void *context, int file);
-    /* Each write follows the one before. Without hurry it leaves most of the disk's time to others. */
+    /* Each write follows the one before. Without hurry it waits until the disk has the bytes. */
     int (*write)(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
                  bool hurries);
+    /* While clients write, waits so many times as long as the job has worked since its last rest. May be NULL. */
+    void (*rest)(void *context, uint32_t factor);
     int (*sync)(void *context, int file);
     int (*sync_folder)(void *context);
     /* The size of the file, and the space that it takes. */

@@ -9,6 +9,7 @@
 #include "array.h"
 
 #define FREEABLE_PART 32u /* of the live bytes: so much is worth a checkpoint, or holes in a file */
+#define HASTE_PER_FILE 2u /* that is owed */
 #define PLANNED_SLABS 1024u /* in one call */
 
 void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
@@ -80,6 +81,8 @@ void slab_folder_start_job(struct slab_folder *folder, struct slab_job *job)
 
 bool slab_folder_end_job(struct slab_folder *folder, struct slab_job *job, bool wait)
 {
+    if (wait)
+        job->rests = 0;
     if (!folder->disk.is_done(folder->disk.context, job, wait))
         return false;
     folder->jobs -= job->kind != SLAB_JOB_CHECK;
@@ -129,6 +132,7 @@ struct slab_file *slab_folder_add(struct slab_folder *folder, const struct slab_
     list_init(&file->link);
     list_init(&file->slabs);
     list_append(&folder->files, &file->link);
+    folder->owed_bytes += folder->chore_count > 0 ? job->disk_bytes : 0;
     folder->has_work = true;
     return file;
 }
@@ -196,60 +200,104 @@ static bool file_has_twin(const struct slab_folder *folder, const struct slab_fi
     return false;
 }
 
-/* ---- chores ---- */
+/* ---- chores ----
+ *
+ * A file system may wait for the disk at each hole, and at each piece of a deleted file. One chore at a time then hardly delays
+ * the journal if it rests, but falls behind writers that keep the disk busy. So while the folder grows in spite of the chores,
+ * their haste rises: first the rests end, and then more of them run. */
 
-static void folder_begin_removal(struct slab_folder *folder, struct slab_file *file)
+static uint64_t folder_haste(const struct slab_folder *folder)
 {
-    struct slab_job *job = slab_folder_new_job(folder, SLAB_JOB_REMOVE);
+    return folder->owed_bytes * HASTE_PER_FILE / (folder->limits.file + 1);
+}
+
+static uint32_t folder_rests(const struct slab_folder *folder)
+{
+    return SLAB_RESTS_MAX - (uint32_t)min_u64(folder_haste(folder), SLAB_RESTS_MAX);
+}
+
+static uint32_t folder_chores_max(const struct slab_folder *folder)
+{
+    uint64_t haste = max_u64(folder_haste(folder), SLAB_RESTS_MAX);
+
+    return (uint32_t)min_u64(1 + haste - SLAB_RESTS_MAX, SLAB_CHORES_MAX - 1);
+}
+
+static void folder_begin_chore(struct slab_folder *folder, struct slab_job *job)
+{
+    size_t at = 0;
+
+    assert(folder->chore_count < SLAB_CHORES_MAX);
+    while (folder->chores[at] != NULL)
+        at++;
+    job->rests = folder_rests(folder);
+    folder->chores[at] = job;
+    folder->chore_count++;
+    slab_folder_start_job(folder, job);
+}
+
+/* A removal frees the most, so it has a place beside the holes. */
+static void folder_try_removal(struct slab_folder *folder, struct slab_file *file)
+{
+    struct slab_job *job = folder->chore_count <= folder_chores_max(folder)
+                               ? slab_folder_new_job(folder, SLAB_JOB_REMOVE)
+                               : NULL;
 
     if (job == NULL)
         return;
     job->number = file_has_twin(folder, file) ? 0 : file->number;
     job->mapped = file->mapped;
     job->size = file->size;
+    job->disk_bytes = file->disk_bytes;
     list_remove(&file->link);
     free(file);
-    folder->removal = job;
-    slab_folder_start_job(folder, job);
+    folder_begin_chore(folder, job);
 }
 
 /* An earlier job may still take the records for alive, and read them. */
 static void folder_try_holes(struct slab_folder *folder, struct slab_file *file)
 {
-    size_t at = 0;
+    struct slab_job *job = file->plan;
 
-    while (at < SLAB_PUNCHES_MAX && folder->punches[at] != NULL)
-        at++;
-    if (at == SLAB_PUNCHES_MAX || file->readers > file->plan->source_count)
+    if (folder->chore_count >= folder_chores_max(folder) || file->readers > job->source_count)
         return;
-    folder->punches[at] = file->plan;
-    file->plan->disk_bytes = file->disk_bytes;
+    job->disk_bytes = file->disk_bytes;
     file->plan = NULL;
     file->is_plan_due = false;
-    slab_folder_start_job(folder, folder->punches[at]);
+    folder_begin_chore(folder, job);
 }
 
-static void folder_end_chore(struct slab_folder *folder, struct slab_job **chore, bool wait)
+static void folder_note_chore(struct slab_folder *folder, const struct slab_job *job)
 {
-    struct slab_job *job = *chore;
+    uint64_t freed = job->disk_bytes;
 
-    if (job == NULL || !slab_folder_end_job(folder, job, wait))
-        return;
     if (job->kind == SLAB_JOB_PUNCH) {
-        job->sources[0].file->disk_bytes = job->disk_bytes;
+        struct slab_file *file = job->sources[0].file;
+
+        freed = file->disk_bytes - min_u64(job->disk_bytes, file->disk_bytes);
+        file->disk_bytes = job->disk_bytes;
         folder->lacks_holes |= job->error == SLAB_NO_HOLES;
     }
-    slab_folder_free_job(folder, job);
-    *chore = NULL;
+    folder->owed_bytes -= min_u64(freed, folder->owed_bytes);
+    folder->chore_count--;
+}
+
+static void folder_end_own_job(struct slab_folder *folder, struct slab_job **job, bool wait)
+{
+    if (*job == NULL || !slab_folder_end_job(folder, *job, wait))
+        return;
+    if (job != &folder->sweep)
+        folder_note_chore(folder, *job);
+    slab_folder_free_job(folder, *job);
+    *job = NULL;
     folder->has_work = true;
 }
 
 static void folder_end_chores(struct slab_folder *folder, bool wait)
 {
-    folder_end_chore(folder, &folder->sweep, wait);
-    folder_end_chore(folder, &folder->removal, wait);
-    for (size_t i = 0; i < SLAB_PUNCHES_MAX; i++)
-        folder_end_chore(folder, &folder->punches[i], wait);
+    folder_end_own_job(folder, &folder->sweep, wait);
+    for (size_t i = 0; i < SLAB_CHORES_MAX && folder->chore_count > 0; i++)
+        folder_end_own_job(folder, &folder->chores[i], wait);
 }
 
 static bool file_wants_holes(const struct slab_folder *folder, const struct slab_file *file)
@@ -260,25 +308,29 @@ static bool file_wants_holes(const struct slab_folder *folder, const struct slab
 
 static void folder_look_at_files(struct slab_folder *folder)
 {
-    struct slab_file *unneeded = NULL;
-
     folder->freeable_bytes = folder->live_bytes = 0;
-    for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;) {
+    for (struct slab_file *file = slab_folder_next(folder, NULL), *next; file != NULL;
+         file = next) {
+        next = slab_folder_next(folder, file);
         folder->live_bytes += file->live_bytes;
         if (file->store == NULL)
             file_drop_plan(folder, file);
         if (file->store == NULL && file->listed >= folder->durable)
             folder->freeable_bytes += file->disk_bytes;
         else if (file->store == NULL && file->readers == 0)
-            unneeded = file;
+            folder_try_removal(folder, file);
         else if (file->store != NULL && file_wants_holes(folder, file))
             folder->freeable_bytes += file->unpunched_bytes;
+    }
+    for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;)
         if (file->is_plan_due)
             folder_try_holes(folder, file);
-    }
+    if (folder->chore_count == 0)
+        folder->owed_bytes = 0;
+    for (size_t i = 0; i < SLAB_CHORES_MAX; i++)
+        if (folder->chores[i] != NULL)
+            folder->chores[i]->rests = folder_rests(folder);
     folder->has_work = false;
-    if (folder->removal == NULL && unneeded != NULL)
-        folder_begin_removal(folder, unneeded);
 }
 
 void slab_folder_turn(struct slab_folder *folder)

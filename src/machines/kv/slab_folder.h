@@ -87,8 +87,10 @@ struct slab_folder {
     bool has_work;       /* for the next turn */
     uint64_t freeable_bytes; /* by the next checkpoint, as of the last turn */
     uint64_t live_bytes;     /* likewise */
-    struct slab_job *removal, *punches[SLAB_PUNCHES_MAX]; /* its own jobs; NULL: none */
-    struct slab_job *sweep;
+    struct slab_job *chores[SLAB_CHORES_MAX], *sweep; /* its own jobs; NULL: none */
+    uint32_t chore_count;
+    uint64_t
+        owed_bytes; /* new files have taken so much more space than the chores beside them have freed */
     uint32_t jobs;               /* under way, beside those of scrubs */
     uint64_t spoiled_reads;      /* see kv_mend.h */
     struct spoiled_read spoiled; /* the last of them */

@@ -12,6 +12,7 @@
 
 #define OUT_BYTES ((size_t)512 << 10) /* of one write */
 #define PAGE_BYTES 4096u
+#define HOLE_BLOCKS_MIN 2u /* one block is not worth a request to the disk */
 
 /* ---- the live records of a source ---- */
 
@@ -90,11 +91,19 @@ struct file_out {
     uint64_t written;
 };
 
+static void job_rest(const struct slab_job *job, const struct slab_disk *disk)
+{
+    if (disk->rest != NULL)
+        disk->rest(disk->context, job->rests);
+}
+
 static void out_flush(struct file_out *out)
 {
-    if (out->job->error == 0 && out->filled > 0)
+    if (out->job->error == 0 && out->filled > 0) {
         out->job->error = out->disk->write(out->disk->context, out->file, out->buffer, out->filled,
-                                           out->written, out->job->hurries);
+                                           out->written, out->job->rests == 0);
+        job_rest(out->job, out->disk);
+    }
     out->written += out->filled;
     out->filled = 0;
 }
@@ -302,8 +311,10 @@ static void punch_between(struct slab_job *job, const struct slab_disk *disk, in
 {
     begin = (begin + job->block_bytes - 1) / job->block_bytes * job->block_bytes;
     end = end / job->block_bytes * job->block_bytes;
-    if (begin < end && job->error == 0)
-        job->error = disk->punch(disk->context, file, begin, end - begin);
+    if (begin + HOLE_BLOCKS_MIN * job->block_bytes > end || job->error != 0)
+        return;
+    job->error = disk->punch(disk->context, file, begin, end - begin);
+    job_rest(job, disk);
 }
 
 /* A hole ends at a value whose item was checked. So damage cannot make one reach into live bytes. */

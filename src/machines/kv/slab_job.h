@@ -47,10 +47,13 @@ struct slab_source {
 
 #define SLAB_UNIT_BYTES 4u /* no record is shorter */
 
+#define SLAB_RESTS_MAX 7u
+
 struct slab_job {
     enum slab_job_kind kind;
-    bool is_urgent;   /* memory or a checkpoint waits for it */
-    bool hurries;     /* see slab_disk.write */
+    bool is_urgent; /* memory or a checkpoint waits for it */
+    _Atomic uint32_t
+        rests; /* so many times as long as it works; the store may change this while it runs */
     bool frees_space; /* see slab_disk.create */
     uint32_t block_bytes;
     struct slab_source *sources;

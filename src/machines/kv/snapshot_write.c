@@ -309,7 +309,7 @@ static bool add_records(struct snapshot_writer *writer, uint32_t *visits)
         if (!is_needed(writer, &record, position))
             continue;
         if (writer->measured || writer->map != NULL)
-            (void)store_read_value(&writer->kv->store, position, &record);
+            (void)store_read_value_on(&writer->kv->store, position, &record);
         if (map_value(writer, &record))
             add_record(writer, &record);
     }

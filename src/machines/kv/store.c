@@ -195,7 +195,21 @@ static struct record head_of(const struct slab_item *item)
     return record;
 }
 
+void store_expect(const struct store *store, uint64_t position)
+{
+    const struct slab *slab = slab_at(store, position);
+
+    if (slab->filed != NULL && slab->filed->table.value_bytes > 0)
+        store_filed_expect(store, slab, (uint32_t)position);
+}
+
 bool store_read(const struct store *store, uint64_t position, struct record *ret_record)
+{
+    store_expect(store, position);
+    return store_read_on(store, position, ret_record);
+}
+
+bool store_read_on(const struct store *store, uint64_t position, struct record *ret_record)
 {
     const struct slab *slab = slab_at(store, position);
     struct slab_item item;
@@ -476,7 +490,7 @@ bool store_next(const struct store *store, uint64_t *position, struct record *re
     if (!store_next_head(store, position, ret_record, &place))
         return false;
     is_apart = ret_record->value.data == NULL && ret_record->value.size > 0;
-    (void)store_read_value(store, place, ret_record);
+    (void)store_read_value_on(store, place, ret_record);
     if (ret_raw == NULL)
         return true;
     ret_raw->size = (size_t)(*position - place);

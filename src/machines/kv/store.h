@@ -125,7 +125,13 @@ void store_empty_slab(struct store *store, struct slab *slab);
  * damaged (kv_mend.h). */
 bool store_read(const struct store *store, uint64_t position, struct record *ret_record);
 
-/* The same, but a value that would have to be read from a file has only its size. store_read_value() adds its bytes. */
+/* The same for a reader that goes on in the order of revisions, so that the disk may read far ahead. */
+bool store_read_on(const struct store *store, uint64_t position, struct record *ret_record);
+
+/* store_read() will soon be called for this record. */
+void store_expect(const struct store *store, uint64_t position);
+
+/* As store_read(), but a value that would have to be read from a file has only its size. store_read_value() adds its bytes. */
 void store_read_head(const struct store *store, uint64_t position, struct record *ret_record);
 
 static inline bool store_read_value(const struct store *store, uint64_t position,
@@ -133,6 +139,13 @@ static inline bool store_read_value(const struct store *store, uint64_t position
 {
     return record->value.data != NULL || record->value.size == 0 ||
            store_read(store, position, record);
+}
+
+static inline bool store_read_value_on(const struct store *store, uint64_t position,
+                                       struct record *record)
+{
+    return record->value.data != NULL || record->value.size == 0 ||
+           store_read_on(store, position, record);
 }
 
 /* For a record whose value is damaged: whether it had this value, by its size and sum. */

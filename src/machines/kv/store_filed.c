@@ -9,6 +9,10 @@
 #include "arithmetic.h"
 #include "store_files.h"
 
+#define EXPECTED_VALUE_BYTES_MIN \
+    1024u                     /* smaller ones have so many neighbours that some are wanted soon */
+#define EXPECTED_BYTES 32768u /* a disk reads so many nearly as fast as one page */
+
 static size_t filed_size(uint32_t count)
 {
     return sizeof(struct filed_slab) + slab_bits_size(count);
@@ -147,6 +151,26 @@ uint32_t store_filed_item(const struct store *store, const struct slab *slab, ui
     if (at == table->count || !slab_table_read(table, at, ret_item) || ret_item->name != name)
         store_halt(store, slab);
     return at;
+}
+
+/* At a page fault the kernel would read up to megabytes around the value, while the loop waits. */
+void store_filed_expect(const struct store *store, const struct slab *slab, uint32_t name)
+{
+    const struct slab_disk *disk = &store->folder->disk;
+    const struct slab_file *file = slab->filed->file;
+    struct slab_item item;
+    uint64_t begin, end;
+
+    if (disk->is_cold == NULL || !disk->is_cold(disk->context))
+        return;
+    (void)store_filed_item(store, slab, name, &item);
+    if (item.record.value.size < EXPECTED_VALUE_BYTES_MIN)
+        return;
+    begin = (uint64_t)(item.record.value.data - file->mapped);
+    end = begin + item.record.value.size;
+    begin -= begin % EXPECTED_BYTES;
+    end = min_u64(max_u64(end, begin + EXPECTED_BYTES), file->size);
+    disk->prefetch(disk->context, file->mapped + begin, (size_t)(end - begin));
 }
 
 /* A damaged name may lead the search past a record. So unless the name itself is found, the live record before the result

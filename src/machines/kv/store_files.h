@@ -58,6 +58,9 @@ uint32_t store_filed_item(const struct store *store, const struct slab *slab, ui
 bool store_filed_next(const struct store *store, const struct slab *slab, uint32_t name,
                       struct slab_item *ret_item);
 
+/* A reader wants this value and not its neighbours. If the files are cold, the disk begins to read it, and little else. */
+void store_filed_expect(const struct store *store, const struct slab *slab, uint32_t name);
+
 /* Checks the item's value, and notes its damage as a spoiled read. Returns true if it is whole. */
 bool store_check_value(const struct store *store, const struct slab *slab,
                        const struct slab_item *item);

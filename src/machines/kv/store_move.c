@@ -11,8 +11,9 @@
 #define SMALL_PART 8u       /* of the usual size: such a file is small ... */
 #define FILES_WANTED 4096u  /* ... and so is one with less than this part of all live bytes */
 #define SMALL_FILES_MAX 32u /* more are merged */
-#define TIGHT_FILES 16u     /* on a disk that is short of space, so many are written as one */
-#define WARM_PART 4u /* tables that are more of their file are too large to be read in advance */
+#define BEHIND_FILES 4u
+#define TIGHT_FILES 16u /* on a disk that is short of space, so many are written as one */
+#define WARM_PART 4u    /* tables that are more of their file are too large to be read in advance */
 
 /* ---- the end of a job that writes ---- */
 
@@ -179,7 +180,18 @@ static bool store_find_unwritten(struct store *store, uint32_t end)
     return false;
 }
 
-/* A flush for a checkpoint frees the journal's space, and has time unless the memory is full too. It may take the room that
+/* A flush is as slow as the writers allow, because the journal's syncs wait behind its bytes. It has no rest left when
+ * the slabs take 7/4 of the memory at which they begin to move. */
+static uint32_t flush_rests(const struct store *store)
+{
+    uint64_t held = store->folder->limits.held;
+    uint64_t step = held * 3 / 4 / SLAB_RESTS_MAX + 1;
+    uint64_t steps = (store->memory_bytes - min_u64(store->memory_bytes, held)) / step;
+
+    return SLAB_RESTS_MAX - (uint32_t)min_u64(steps, SLAB_RESTS_MAX);
+}
+
+/* A flush for a checkpoint frees the journal's space. It may take the room that
  * is left for the journal, but should do so only if all of it fits: deletions and a compaction need that room otherwise. */
 static void store_begin_flush(struct store *store, uint32_t end)
 {
@@ -209,7 +221,7 @@ static void store_begin_flush(struct store *store, uint32_t end)
         return;
     }
     job->is_urgent = true;
-    job->hurries = is_full;
+    job->rests = flush_rests(store);
     job->frees_space = is_needed;
     store->flush = job;
     slab_folder_start_job(folder, job);
@@ -224,6 +236,8 @@ void store_move_slabs(struct store *store, uint32_t end)
 {
     if (store->folder == NULL)
         return;
+    if (store->flush != NULL)
+        store->flush->rests = flush_rests(store);
     do {
         if (store->flush != NULL && !store_end_flush(store, store_is_over_bound(store)))
             return;
@@ -238,6 +252,7 @@ struct file_survey {
     uint64_t used_bytes;  /* of the disk; planned holes do not count, because making them may lag */
     uint32_t small_count;
     const struct slab_file *sparsest;
+    bool is_behind; /* rewrites at their usual pace have not bounded the space */
 };
 
 static struct slab_file *store_next_file(const struct store *store, const struct slab_file *after)
@@ -280,6 +295,8 @@ static struct file_survey store_survey(const struct store *store)
     }
     if (survey.used_bytes <= SPACE_FACTOR * store->file_bytes + folder->limits.slack)
         survey.sparsest = NULL;
+    survey.is_behind = survey.used_bytes >
+                       SPACE_FACTOR * store->file_bytes + BEHIND_FILES * folder->limits.file;
     return survey;
 }
 
@@ -327,6 +344,7 @@ static void store_begin_rewrite(struct store *store)
     if (job == NULL)
         return;
     job->frees_space = true;
+    job->rests = survey.is_behind ? 1 : SLAB_RESTS_MAX;
     store->rewrite = job;
     slab_folder_start_job(folder, job);
 }

@@ -439,6 +439,135 @@ static void random_updates_are_written_little_more_than_once(void **state)
     member_free(member);
 }
 
+/* Half of the values of many files die. Returns the most chores at a time, beside so many puts for each chore that ends. */
+static uint32_t most_chores(unsigned puts)
+{
+    struct member *member = member_new(
+        1, (struct slab_limits){.held = 1 << 14, .file = 1 << 14, .slack = 1 << 30, .block = 64});
+    uint32_t most = 0;
+
+    for (unsigned i = 0; i < 900; i++) {
+        put_number(member, i < 600 ? i : (i - 600) * 2, 4000, 0);
+        if (i % 20 == 19)
+            checkpoint(member);
+    }
+    rest(member);
+    compact(member, kv_revision(member->plain));
+    rest(member);
+    member->bed.slabs.punched_bytes = 0;
+    while (!member->is_saved) {
+        save_some(member);
+        rest(member);
+    }
+    give_name(member);
+    slab_folder_on_durable(&member->bed.folder);
+    for (unsigned i = 0; i < 12; i++) {
+        for (unsigned put = 0; put < puts; put++)
+            put_number(member, 1000 + i * puts + put, 4000, 0);
+        store_seal(&member->kv->store);
+        member->kv->store.needed_end = member->kv->store.slab_count;
+        do
+            (void)kv_tidy(member->kv);
+        while (sim_slabs_run(&member->bed.slabs, true));
+        most = member->bed.folder.chore_count > most ? member->bed.folder.chore_count : most;
+        assert_true(sim_slabs_run(&member->bed.slabs, false));
+    }
+    assert_true(member->bed.slabs.punched_bytes > 0);
+    rest(member);
+    assert_int_equal(member->bed.folder.owed_bytes, 0);
+    member_free(member);
+    return most;
+}
+
+static void more_holes_are_made_at_a_time_only_while_the_folder_grows(void **state)
+{
+    (void)state;
+    assert_int_equal(most_chores(0), 1);
+    assert_in_range(most_chores(40), 4, SLAB_CHORES_MAX);
+}
+
+static void a_flush_rests_less_as_the_memory_fills(void **state)
+{
+    struct member *member = member_new(
+        1, (struct slab_limits){.held = 4 << 20, .file = 1 << 20, .block = 64});
+    const struct store *store = &member->kv->store;
+    uint32_t rests = SLAB_RESTS_MAX;
+    unsigned falls = 0;
+
+    (void)state;
+    for (unsigned i = 0; rests > 0; i++) {
+        put_number(member, i, 4000, 0);
+        if (store->flush == NULL)
+            continue;
+        assert_true(store->flush->rests <= rests);
+        falls += store->flush->rests < rests;
+        rests = store->flush->rests;
+    }
+    assert_true(falls >= 3);
+    assert_in_range(store->memory_bytes, 7 << 20, 8 << 20);
+    member_free(member);
+}
+
+static struct kv_bytes advised;
+
+static bool is_always_cold(void *context)
+{
+    return context != NULL;
+}
+
+static void note_advice(void *context, const uint8_t *bytes, size_t size)
+{
+    (void)context;
+    advised = (struct kv_bytes){bytes, size};
+}
+
+static void check_advice(void *context, const struct kv_pair *pair)
+{
+    ++*(unsigned *)context;
+    assert_true(advised.data <= pair->value.data);
+    assert_true(pair->value.data + pair->value.size <= advised.data + advised.size);
+    assert_in_range(advised.size, pair->value.size, 32768 + pair->value.size);
+}
+
+static bool check_no_advice(void *context, const struct kv_change *change)
+{
+    *(unsigned *)context += change->pair.value.size == 4000;
+    assert_null(advised.data);
+    return true;
+}
+
+static void a_cold_get_reads_little_more_than_its_value(void **state)
+{
+    struct member *member = member_new(
+        1, (struct slab_limits){.held = 1 << 20, .file = 1 << 20, .block = 64});
+    struct kv_range_result result;
+    unsigned seen = 0;
+    char key[24];
+
+    (void)state;
+    for (unsigned i = 0; i < 100; i++)
+        put_number(member, i, 4000, 0);
+    checkpoint(member);
+    member->bed.folder.disk.is_cold = is_always_cold;
+    member->bed.folder.disk.prefetch = note_advice;
+    kv_changes(member->kv, 2, 101, check_no_advice, &seen);
+    for (unsigned i = 0; i < 100; i++) {
+        snprintf(key, sizeof(key), "key%04u", i);
+        kv_range(member->kv, &(struct kv_range_request){.key = text(key)}, check_advice, &seen,
+                 &result);
+    }
+    assert_int_equal(seen, 200);
+    for (int has_watch = 0; has_watch <= 1; has_watch++) {
+        advised.data = NULL;
+        if (has_watch)
+            kv_expect_previous(member->kv);
+        apply_both(member, &(struct command){.op = COMMAND_PUT,
+                                             .u.put.key = text(has_watch ? "key0001" : "key0002")});
+        assert_int_equal(advised.data != NULL, has_watch);
+    }
+    member_free(member);
+}
+
 static void slabs_stay_within_their_bound_and_in_memory_on_a_full_disk(void **state)
 {
     struct member *member = member_new(1,
@@ -690,6 +819,9 @@ int main(void)
         cmocka_unit_test(no_answer_depends_on_files_or_power_cuts),
         cmocka_unit_test(a_start_sorts_any_keys),
         cmocka_unit_test(random_updates_are_written_little_more_than_once),
+        cmocka_unit_test(more_holes_are_made_at_a_time_only_while_the_folder_grows),
+        cmocka_unit_test(a_flush_rests_less_as_the_memory_fills),
+        cmocka_unit_test(a_cold_get_reads_little_more_than_its_value),
         cmocka_unit_test(slabs_stay_within_their_bound_and_in_memory_on_a_full_disk),
         cmocka_unit_test(a_failed_list_is_not_repeated_before_its_file_is_written),
         cmocka_unit_test(each_flipped_bit_is_harmless_or_found_and_mended),
