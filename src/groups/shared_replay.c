@@ -7,6 +7,7 @@
 
 #include "array.h"
 #include "aside.h"
+#include "directory.h"
 #include "disk_journal_small.h"
 #include "identity.h"
 #include "salvage.h"
@@ -226,10 +227,25 @@ static bool error_ends_replay(int error)
     return error == DECREE_IO || error == DECREE_NOMEM || error == DECREE_LOCKED;
 }
 
+/* Also after an error, the caller closes the journal. */
+static int replay_open_group(struct replay *replay, const char *path,
+                             const struct identity *identity, struct disk_journal **ret_disk)
+{
+    struct disk_journal_options options = replay->options->own;
+    int result;
+
+    options.fs = replay->options->folders->fs;
+    options.directory = path;
+    options.cluster_token = identity->cluster_token;
+    options.member_name = identity->member_name;
+    options.member_id = identity->member_id;
+    result = disk_journal_open(ret_disk, &options, replay->error);
+    return result != 0 ? result : disk_read(*ret_disk, skip_record, NULL, replay->error);
+}
+
 static int replay_group(struct replay *replay, const char *name)
 {
     const struct group_folders *folders = replay->options->folders;
-    struct disk_journal_options options = replay->options->own;
     struct disk_journal *disk = NULL;
     struct identity identity;
     char path[FS_PATH_MAX];
@@ -245,29 +261,48 @@ static int replay_group(struct replay *replay, const char *name)
     replay_find(replay, identity.incarnation, &first, &end);
     if (first == end && !replay->is_damaged)
         return 0;
-    options.fs = folders->fs;
-    options.directory = path;
-    options.cluster_token = identity.cluster_token;
-    options.member_name = identity.member_name;
-    options.member_id = identity.member_id;
-    result = disk_journal_open(&disk, &options, replay->error);
-    if (result == 0)
-        result = disk_read(disk, skip_record, NULL, replay->error);
+    result = replay_open_group(replay, path, &identity, &disk);
     if (!error_ends_replay(result))
         result = replay_move(replay, path, identity.incarnation, result == 0 ? disk : NULL);
     disk_journal_close(disk);
     return result;
 }
 
+/* A group whose first open was interrupted has neither members nor records. Only the options of that open could start it. */
+static int replay_drop_unfinished(struct replay *replay, const char *name)
+{
+    const struct group_folders *folders = replay->options->folders;
+    char path[FS_PATH_MAX];
+    struct directory folder = {folders->fs, path, replay->error};
+    struct disk_journal *disk = NULL;
+    struct identity identity;
+    bool has_members, is_unfinished;
+    int result;
+
+    group_folder_path(folders, name, path);
+    result = directory_has(&folder, MEMBERS_NAME, &has_members);
+    if (result != 0 || has_members)
+        return result;
+    result = identity_read(folders->fs, path, &identity, replay->error);
+    if (result == 0 && identity.version == IDENTITY_VERSION)
+        result = replay_open_group(replay, path, &identity, &disk);
+    is_unfinished = result == 0 && disk != NULL && disk_journal_written_lsn(disk) == 0;
+    disk_journal_close(disk);
+    if (is_unfinished)
+        result = disk_journal_erase(folders->fs, path, replay->error);
+    return error_ends_replay(result) ? result : 0;
+}
+
 /* ---- all groups ---- */
 
-static int replay_groups(struct replay *replay)
+static int replay_groups(struct replay *replay,
+                         int (*each)(struct replay *replay, const char *name))
 {
     struct group_names names = {.count = 0};
     int result = group_folders_list(replay->options->folders, &names, replay->error);
 
     for (size_t i = 0; result == 0 && i < names.count; i++)
-        result = replay_group(replay, names.names[i]);
+        result = each(replay, names.names[i]);
     free(names.names);
     return result;
 }
@@ -282,7 +317,7 @@ static int replay_check_missing(struct replay *replay)
 
     replay->is_damaged = result == 0 && !has_identity;
     if (replay->is_damaged)
-        result = replay_groups(replay);
+        result = replay_groups(replay, replay_group);
     replay->is_damaged = false;
     return result;
 }
@@ -312,7 +347,9 @@ int shared_replay(const struct replay_options *options, struct disk_journal **re
     if (result == 0)
         result = replay_read(&replay);
     if (result == 0 && (replay.count > 0 || replay.is_damaged))
-        result = replay_groups(&replay);
+        result = replay_groups(&replay, replay_group);
+    if (result == 0)
+        result = replay_groups(&replay, replay_drop_unfinished);
     if (result == 0 && replay.is_damaged)
         salvage_delete(replay.disk);
     if (result == 0 && replay.count > 0)

@@ -4,7 +4,8 @@
  *
  *     lock -> complete removals -> read the shared journal -> for each group: append what it lacks -> void all entries
  *
- * After a crash all steps are repeated, and a group skips the records that it has.
+ * After a crash all steps are repeated, and a group skips the records that it has. A group whose first open was interrupted is
+ * erased, so each listed group knows its members.
  *
  * DAMAGE. Nobody knows whose records a damaged or missing shared journal has lost. So all groups are condemned
  * (disk_journal_small.h), each with the records that were salvaged for it, and their starts set about the usual repair. The files
