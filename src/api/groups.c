@@ -356,7 +356,8 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
     error = plan == NULL ? DECREE_NOMEM
                          : plan_group(plan, groups, hosted_group_path(group), sentence);
     if (report(error, sentence, ret_error_text) == 0)
-        error = node_open_in_group(ret_node, group, &plan->options, extras, ret_error_text);
+        error = node_open_in_group(ret_node, group, &groups->cluster, &plan->options, extras,
+                                   ret_error_text);
     else
         hosted_group_close(group);
     pages_give(pages_system(), plan, sizeof(*plan));

@@ -560,6 +560,8 @@ void decree_node_close(struct decree_node *node)
 
     if (node == NULL)
         return;
+    assert((node->is_driven || !node_is_loop_thread(node)) &&
+           "a callback must not close its own node; use another thread");
     if (node->group != NULL) {
         hosted_group_close(node->group);
         node_free(node);
@@ -631,7 +633,7 @@ static int open_in_group(struct decree_node *node)
 }
 
 int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group,
-                       const struct decree_node_options *options,
+                       const struct cluster_spec *known, const struct decree_node_options *options,
                        const struct decree_node_extras *extras, char **ret_error_text)
 {
     struct decree_node *node = node_new(options, pages_system());
@@ -642,6 +644,8 @@ int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group
                               "a group has neither listen nor storage of its own");
     if (error == 0) {
         node->group = group;
+        node->members.known = known;
+        node->options.members.wording = REFUSAL_IN_GROUP;
         error = read_options(node, options);
     }
     if (error == 0)

@@ -10,12 +10,13 @@ bool node_is_loop_thread(const struct decree_node *node);
 
 void *node_machine_context(const struct decree_node *node);
 
+struct cluster_spec;
 struct hosted_group;
 
 /* decree_node_open_with() for a group that the caller has claimed; options has all that belongs to the process. The node closes
- * the group, also after an error. */
+ * the group, also after an error. known is the cluster of the process, and outlives the node. */
 int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group,
-                       const struct decree_node_options *options,
+                       const struct cluster_spec *known, const struct decree_node_options *options,
                        const struct decree_node_extras *extras, char **ret_error_text);
 
 #endif

@@ -176,6 +176,24 @@ static int node_members_enqueue(struct node_members *members, struct node_change
     return error;
 }
 
+/* A change of a group may name a process without its address. In SET, the name of a present member keeps that member. */
+static void node_members_add_addresses(struct node_members *members, struct roster_change *change)
+{
+    uv_mutex_lock(&members->lock);
+    for (uint32_t i = 0; i < change->count; i++) {
+        struct roster_contact *contact = &change->contacts[i];
+        decree_node_id id = contact->port == 0 ? cluster_spec_find(members->known, contact->name)
+                                               : 0;
+
+        for (uint32_t at = 0; change->kind == ROSTER_SET && at < members->list.count; at++)
+            if (strcmp(members->list.members[at].name, contact->name) == 0)
+                id = 0;
+        if (id != 0)
+            cluster_member_contact(&members->known->members[id - 1], contact);
+    }
+    uv_mutex_unlock(&members->lock);
+}
+
 int node_members_change(struct node_members *members, const struct decree_change *given,
                         decree_change_done *done, void *argument)
 {
@@ -196,6 +214,8 @@ int node_members_change(struct node_members *members, const struct decree_change
             "the transport carries only the founders; call decree_transport_allow_any_id() at all members");
     else
         change->error = member_change_parse(&change->change, given, change->error_text);
+    if (change->error == 0 && members->known != NULL)
+        node_members_add_addresses(members, &change->change);
     error = node_members_enqueue(members, change);
     if (error != 0)
         free(change);

@@ -15,6 +15,7 @@ struct node_change;
 struct node_members {
     struct decree_member_options options;
     struct decree_transport *transport; /* the program's own, or NULL */
+    const struct cluster_spec *known;   /* of a group: the cluster of its process; or NULL */
     struct host *host;                  /* NULL while it opens or closes */
     uv_async_t wake;
     struct host_carrier *carrier;  /* of a group, instead of wake */

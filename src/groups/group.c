@@ -328,7 +328,9 @@ bool group_begin_turn(struct group *group, uint64_t now_ns)
     if (has_namesake && !group->knows_namesake)
         log_warn(group->logger, "group_settings_differ",
                  "reason=\"a peer has this group with other first members, or in another order, or "
-                 "with another token or other quorums; the two ignore each other\"");
+                 "with another token or other quorums; the two ignore each other\" hint=\"remove "
+                 "the group where it is wrong, and open it with the right cluster; a member that "
+                 "was added needs members.join\"");
     group->knows_namesake = has_namesake;
     if (!group->sleep.is_asleep)
         sleep_set_clock(group->engine, group_limits(group), now_ns);

@@ -9,6 +9,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 #include <uv.h>
@@ -30,6 +32,7 @@ struct shard {
     _Atomic uint64_t count;
     struct decree_position position; /* of a machine on disk; this struct stands for its files */
     uv_sem_t *gate;                  /* apply waits for it */
+    bool is_copied;                  /* see copy_unfinished_group() */
 };
 
 static char root[40], cluster[128];
@@ -208,8 +211,34 @@ static void test_a_group_that_is_made_again_is_empty(void **state)
     assert_int_equal(read_count(&as[2]), 1);
 }
 
+/* A machine opens in the middle of the first start. The group "half" gets the identity that "a" has then. */
+static void copy_unfinished_group(void)
+{
+    char from[96], to[96];
+
+    (void)snprintf(to, sizeof(to), "%s/n1/groups/half.group", root);
+    assert_int_equal(mkdir(to, 0700), 0);
+    for (int i = 0; i < 2; i++) {
+        const char *name = i == 0 ? "identity" : "0000000001.journal";
+        static char bytes[1 << 20];
+        size_t size;
+        FILE *file;
+
+        (void)snprintf(from, sizeof(from), "%s/n1/groups/a.group/%s", root, name);
+        (void)snprintf(to, sizeof(to), "%s/n1/groups/half.group/%s", root, name);
+        assert_non_null(file = fopen(from, "rb"));
+        size = fread(bytes, 1, sizeof(bytes), file);
+        assert_int_equal(fclose(file), 0);
+        assert_non_null(file = fopen(to, "wb"));
+        assert_int_equal(fwrite(bytes, 1, size, file), size);
+        assert_int_equal(fclose(file), 0);
+    }
+}
+
 static int stored_open(void *context, struct decree_position *ret_position)
 {
+    if (((struct shard *)context)->is_copied)
+        copy_unfinished_group();
     *ret_position = ((struct shard *)context)->position;
     return 0;
 }
@@ -276,6 +305,27 @@ static void open_stored(int at, struct shard *shard, const char *name)
 
     assert_int_equal(decree_group_open(&shard->node, processes[at], name, &options, &extras, NULL),
                      0);
+}
+
+/* It does not know its members yet, so a program that opens all listed groups could not open it. */
+static void test_a_crash_in_the_first_open_leaves_no_group(void **state)
+{
+    struct shard first = {.is_copied = true};
+    char path[96];
+
+    (void)state;
+    open_stored(0, &first, "a");
+    decree_node_close(first.node);
+    assert_int_equal(decree_group_remove(processes[0], "a", NULL), 0);
+    assert_int_equal(try_open(0, &bs[0], "used", "n1", false), 0);
+    propose(&bs[0]);
+    close_process(0);
+    (void)snprintf(path, sizeof(path), "%s/n1/groups/used.group/members", root);
+    assert_int_equal(unlink(path), 0);
+    open_process(0);
+    expect_names(0, "used ");
+    assert_int_equal(try_open(0, &bs[0], "half", "n1", false), 0);
+    propose(&bs[0]);
 }
 
 static void test_machines_on_disk_share_threads_and_sleep(void **state)
@@ -351,10 +401,20 @@ static void on_changed(void *argument, int error, decree_node_id added, const ch
     *(atomic_int *)argument = error == 0 ? 1 : 2;
 }
 
+static bool is_changing(const struct shard *shard)
+{
+    struct decree_member_list list;
+
+    decree_node_members(shard->node, &list);
+    return list.changing;
+}
+
 static void test_a_group_has_its_own_members(void **state)
 {
-    struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = strstr(cluster, "n3=")};
+    struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = "n3"};
+    struct decree_change removal = {.kind = DECREE_CHANGE_REMOVE, .member = 2, .force = true};
     atomic_int outcome = 0;
+    const char *text;
 
     (void)state;
     for (int i = 0; i < 2; i++)
@@ -365,6 +425,14 @@ static void test_a_group_has_its_own_members(void **state)
     assert_int_equal(outcome, 1);
     assert_int_equal(try_open(2, &as[2], "a", "n1,n2,n3", true), 0);
     WAIT_UNTIL(as[2].count == 1);
+    WAIT_UNTIL(!is_changing(&as[0]));
+    outcome = 0;
+    assert_int_equal(decree_node_change(as[0].node, &removal, on_changed, &outcome), 0);
+    WAIT_UNTIL(outcome != 0);
+    assert_int_equal(outcome, 1);
+    WAIT_UNTIL(decree_node_fate(as[1].node, NULL, &text) == DECREE_FATE_REMOVED);
+    assert_null(strstr(text, "data directory")); /* that has the other groups too */
+    assert_non_null(strstr(text, "decree_group_remove()"));
 }
 
 /* A direct write needs no sync, but a group that closes does. */
@@ -424,6 +492,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_groups_are_apart_and_survive_a_restart),
         TEST(test_a_group_that_is_made_again_is_empty),
+        TEST(test_a_crash_in_the_first_open_leaves_no_group),
         TEST(test_machines_on_disk_share_threads_and_sleep),
         TEST(test_a_sleeping_group_replaces_its_leader),
         TEST(test_a_blocked_machine_holds_up_no_other_group),

@@ -275,7 +275,8 @@ static int group_claim_closed(struct hosted_group *group, bool for_removal, char
 {
     if (group->is_claimed)
         return sentence_fail(sentence, DECREE_CONFLICT,
-                             "the group '%s' is open, or another thread uses its name",
+                             "the group '%s' is open, or another thread uses its name; close it "
+                             "with decree_node_close() first",
                              group->name);
     if (!for_removal)
         return sentence_fail(sentence, DECREE_FULL,

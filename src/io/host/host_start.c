@@ -154,7 +154,9 @@ static int host_salvage(void *context, const struct decree_record *record)
 /* A user's machine in memory might take the position of one on disk for a whole state. Returns NULL if all is well. */
 static const char *explain_other_kind(const struct host_options *options, bool is_local)
 {
-    if (options->members.wording != REFUSAL_IN_LIBRARY || options->is_offline ||
+    enum refusal_wording wording = options->members.wording;
+
+    if ((wording != REFUSAL_IN_LIBRARY && wording != REFUSAL_IN_GROUP) || options->is_offline ||
         options->exchange.local_begin != NULL || is_local == (options->disk_machine != NULL))
         return NULL;
     return is_local

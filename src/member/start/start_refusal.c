@@ -30,6 +30,30 @@ static const struct words {
                             "open this one with members.join or members.join_as"},
     [REFUSAL_IN_LOG] = {"CHANGE REPLACE", "CHANGE ADD", "MEMBERS", "decree recover",
                         "start this one again"},
+    [REFUSAL_IN_GROUP] = {"DECREE_CHANGE_REPLACE", "DECREE_CHANGE_ADD", "decree_node_members()",
+                          "decree_group_recover()", "open this one with members.join"},
+};
+
+/* The data directory of a group is that of all others in its process, so nobody must be told to delete or move it. */
+static const char *const GROUP_SENTENCES[REFUSAL_KINDS] = {
+    [REFUSAL_CANNOT_REPAIR] = "{detail}; the member cannot repair itself, because it is the only "
+                              "voter or a quorum is 1: `{recover}` makes a new group of the rest",
+    [REFUSAL_ALONE_IN_DOUBT] = "{folder} has lost records, and the group has no other member; "
+                               "`{recover}` makes a new group of the rest",
+    [REFUSAL_NO_ANSWER] = "no other listed process answers for this group; list one that has it "
+                          "open, and run `{add}` there before {name} joins",
+    [REFUSAL_UNMATCHED] = "the running group has no member {other} at {detail}, port {0}; compare "
+                          "with `{list}`, and run `{add}` before a new member joins",
+    [REFUSAL_REMOVED] = "{name} has been permanently removed from this group; close the group, and "
+                        "delete its data with decree_group_remove()",
+    [REFUSAL_FOREIGN] =
+        "the data of this group are not those of {name} in the running one, or most other members "
+        "have lost theirs. If they have the right data, use decree_group_remove() here, run "
+        "`{replace} {name}` there, and {again}. If this one has, close them and run `{recover}` here",
+    [REFUSAL_SUPERSEDED] =
+        "{other} belongs to a new group that was recovered from this one, and {name} is not a "
+        "member of it. This member may have commands that the new group lacks. To give them up, use "
+        "decree_group_remove() here, run `{add}` there, and {again}",
 };
 
 static int refusal_error(const struct start_refusal *refusal)
@@ -76,10 +100,12 @@ int start_refusal_write(const struct start_refusal *refusal, enum refusal_wordin
                         char *ret_sentence)
 {
     int error = refusal_error(refusal);
+    const char *at = wording == REFUSAL_IN_GROUP ? GROUP_SENTENCES[refusal->kind] : NULL;
     size_t used = 0;
 
-    for (const char *at = ROWS[refusal->kind].sentence; *at != '\0' && used < SENTENCE_BYTES;
-         at++) {
+    if (at == NULL)
+        at = ROWS[refusal->kind].sentence;
+    for (; *at != '\0' && used < SENTENCE_BYTES; at++) {
         if (*at != '{') {
             ret_sentence[used++] = *at;
             continue;

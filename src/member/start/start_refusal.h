@@ -152,8 +152,8 @@ struct start_refusal { /* the texts are borrowed */
         [3]; /* {0}, {1}, {2}. {mode} is {2} in octal; {agreed} names the slot {1}, unless that is 0 */
 };
 
-/* The program whose commands a remedy names: decree serve, the library, or decree log. */
-enum refusal_wording { REFUSAL_IN_SERVER, REFUSAL_IN_LIBRARY, REFUSAL_IN_LOG };
+/* The program whose commands a remedy names: decree serve, the library, decree log, or the library for a group. */
+enum refusal_wording { REFUSAL_IN_SERVER, REFUSAL_IN_LIBRARY, REFUSAL_IN_LOG, REFUSAL_IN_GROUP };
 
 /* Sets the kind, and returns the error. */
 int start_refuse(struct start_refusal *refusal, enum refusal_kind kind);

@@ -886,6 +886,8 @@ static void a_remedy_has_the_words_of_its_program(void **state)
     (void)start_refusal_write(refusal, REFUSAL_IN_LOG, sentence);
     assert_non_null(strstr(
         sentence, "`CHANGE REPLACE n1` against the running members, and start this one again"));
+    (void)start_refusal_write(refusal, REFUSAL_IN_GROUP, sentence);
+    assert_non_null(strstr(sentence, "`decree_group_recover()`"));
 }
 
 static void data_are_printed_as_they_are(void **state)
