@@ -97,6 +97,41 @@ static void a_port_in_use_is_an_error_with_a_text(void **state)
 
 /* ---- hellos ---- */
 
+static struct decree_value *no_roster(void *context)
+{
+    (void)context;
+    return NULL;
+}
+
+/* The peers of a member that has ended go on sending commands. */
+static void a_large_frame_of_a_guest_causes_no_warning(void **state)
+{
+    static const uint8_t bytes[DECREE_NOTES_MAX + 8192];
+    struct value_source source = {NULL, no_roster, NULL};
+    struct decree_pvalue pvalue = {.slot = 1,
+                                   .command.value = decree_value_copy(bytes, sizeof(bytes))};
+    struct decree_message large = {
+        .type = DECREE_HEARTBEAT_ACK, .from = 2, .to = 1, .pvalue_count = 1, .pvalues = &pvalue};
+    struct loop_node member, guest;
+    uv_loop_t loop;
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    loop_node_open(&member, tcp_open, &loop,
+                   &(struct peer_links_config){.self = 1, .roster = &source});
+    loop_node_open(&guest, tcp_open, &loop, &(struct peer_links_config){.self = 2});
+    loop_node_connect(&guest, 1, "127.0.0.1", member.port);
+    while (loop_node_counters(&member).rejected == 0) {
+        loop_node_send(&guest, &large);
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    }
+    assert_int_equal(member.warnings, 0);
+    decree_value_unref(pvalue.command.value);
+    loop_node_close(&guest);
+    loop_node_close(&member);
+    loop_end(&loop);
+}
+
 static void a_peer_with_another_name_gets_no_messages(void **state)
 {
     struct loop_node a, b;
@@ -258,6 +293,7 @@ int main(void)
         cmocka_unit_test(addresses_and_names_are_understood),
         cmocka_unit_test(ipv6_is_understood),
         cmocka_unit_test(a_port_in_use_is_an_error_with_a_text),
+        cmocka_unit_test(a_large_frame_of_a_guest_causes_no_warning),
         cmocka_unit_test(a_peer_with_another_name_gets_no_messages),
         cmocka_unit_test(a_peer_that_takes_nothing_more_is_connected_anew),
         cmocka_unit_test(a_connection_begins_with_a_whole_frame),

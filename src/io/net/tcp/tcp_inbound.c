@@ -173,6 +173,13 @@ static bool take_frame(struct inbound *inbound)
         return false;
     }
     error = frame_header_read(&header, data, inbound_frame_bytes_max(inbound));
+    /* A guest does not know that only its greetings count. For a member that has ended, all peers are guests. */
+    if (error == DECREE_TOO_LARGE && !is_stranger &&
+        peer_links_find(&inbound->tcp->links, inbound->peer) == NULL) {
+        inbound->tcp->links.counters.rejected++;
+        inbound_close(inbound);
+        return false;
+    }
     if (error != 0) {
         inbound_reject(inbound, header_error_text(error));
         return false;
