@@ -25,6 +25,8 @@ enum flaw {
     CUTS_LARGE_WRITES,
     CUTS_LONG_NAMES,
     WRONG_ERRNO,
+    MISSES_THE_NEXT_BLOCK,
+    HAS_SHORT_OFFSETS,
     FLAWS
 };
 
@@ -54,6 +56,10 @@ static int flawed_write(void *context, const char *name, uint64_t offset, const 
     static const uint8_t zeros[4096];
 
     has_written = true;
+    if (flaw == MISSES_THE_NEXT_BLOCK && offset % 65536 != 0 && size > 65536 - offset % 65536)
+        size = (size_t)(65536 - offset % 65536);
+    if (flaw == HAS_SHORT_OFFSETS)
+        offset &= 0xffffff;
     if (flaw == CLEARS_BEFORE_WRITE && size <= sizeof(zeros))
         (void)below.write(context, name, offset, zeros, size);
     return below.write(context, name, offset, data,

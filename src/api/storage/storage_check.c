@@ -24,6 +24,7 @@
 #define SMALL_BYTES_MAX 3000u
 #define SMALL_FILE_BYTES 20000u /* a larger file does not grow */
 #define LARGE_WRITES 16u
+#define LARGE_OVERWRITES 8u
 #define MANY_FILES 40u
 #define TRACE_BYTES 4000u
 
@@ -78,7 +79,8 @@ static bool check_goes_on(const struct check *check)
 static bool check_result(struct check *check, int result, const char *function, const char *name)
 {
     if (result != 0 && !check->disk.is_off)
-        check_fail(check, DECREE_CONFLICT, "%s(%s) has returned %d", function, name, result);
+        check_fail(check, DECREE_CONFLICT, "%s(%s) has returned %d instead of 0", function, name,
+                   result);
     return result == 0;
 }
 
@@ -376,7 +378,22 @@ static void remove_all(struct check *check)
     byte_buffer_release(&names);
 }
 
-/* A file as large as those of the journal, and many files. */
+/* Writes that begin and end anywhere, so they cross the blocks of any size in which a storage may keep a file. */
+static void overwrite_large_file(struct check *check, const char *name)
+{
+    const size_t most = sizeof(check->data);
+
+    both_write(check, name, LARGE_WRITES * most, most - 1);
+    for (unsigned i = 0; i < LARGE_OVERWRITES; i++) {
+        uint64_t offset = prng_below(&check->prng, LARGE_WRITES * most);
+        size_t size = (most >> i) - (size_t)prng_below(&check->prng, SMALL_BYTES_MAX);
+
+        both_write(check, name, offset, size);
+        compare_bytes(check, name, offset - offset % 7, size);
+    }
+}
+
+/* A file larger than those of the journal, and many files. */
 static void run_large_round(struct check *check)
 {
     char name[STORAGE_NAME_BYTES];
@@ -385,6 +402,7 @@ static void run_large_round(struct check *check)
     both_create(check, NAMES[0]);
     for (uint64_t i = 0; i < LARGE_WRITES; i++)
         both_write(check, NAMES[0], i * sizeof(check->data), sizeof(check->data));
+    overwrite_large_file(check, NAMES[0]);
     both_sync(check, NAMES[0]);
     for (unsigned i = 1; i <= MANY_FILES; i++) {
         (void)snprintf(name, sizeof(name), "%010u.journal", i);
