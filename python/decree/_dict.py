@@ -25,7 +25,8 @@ class Dict(MutableMapping[Any, Any]):
     """The dict with this name in the cluster of a Replicated. It is empty at first.
 
     Each method is one atomic, linearizable step. Values are copies, so `d[k].append(x)` changes nothing, and `d[k] += 1`
-    is two steps: use add(), compare_and_set() or a Lock. keys(), values() and items() return lists.
+    is two steps: use add(), compare_and_set() or a Lock. keys(), values() and items() return lists. copy() returns the
+    whole dict of one moment, while dict(d) reads each key on its own.
     """
 
     MISSING: Any = object()  # for compare_and_set()
@@ -90,6 +91,9 @@ class Dict(MutableMapping[Any, Any]):
 
     def values(self) -> Any:
         return [value for _, value in self.items()]
+
+    def copy(self) -> dict[Any, Any]:
+        return dict(self.items())
 
     def pop(self, key: Any, default: Any = NO_DEFAULT) -> Any:
         return self._or(key, default)(self._perform("swap", self._key(key), None))

@@ -30,6 +30,7 @@ class Held:
     def __init__(self, lock: "Lock", owner: str, token: int, sent_at: float) -> None:
         self.token = token
         self._lock, self._owner, self._pid = lock, owner, os.getpid()
+        self._user = self._pid, threading.get_ident()
         self._valid_until = sent_at + lock.ttl
         self._released = Latch()
         threading.Thread(target=self._renew, name="decree-lock", daemon=True).start()
@@ -66,6 +67,8 @@ class Held:
         if self._released.is_set or self._pid != os.getpid():
             return False
         self._released.set()
+        if self._lock._acquired.get(self._user) is self:
+            self._lock._acquired.pop(self._user, None)
         return True
 
     def _check_release(self, was_held: bool) -> None:
@@ -97,6 +100,7 @@ class Lock:
         if not 0 < self.ttl < math.inf:
             raise InvalidError(f"ttl must be a positive number of seconds, not {ttl}")
         self._entered: dict[object, Held] = {}  # by thread or task
+        self._acquired: dict[object, Held] = {}  # by thread
 
     def _give_up(self, owner: str) -> None:
         """The outcome of a take is unknown. If this fails too, the lock expires."""
@@ -114,13 +118,24 @@ class Lock:
             sent_at = time.monotonic()
             try:
                 if left <= 0 and (token := self._route.perform("locks", "take", self.name, owner, self.ttl, renewal)):
-                    return Held(self, owner, token, sent_at)
+                    held = self._acquired[os.getpid(), threading.get_ident()] = Held(self, owner, token, sent_at)
+                    return held
             except BaseException:
                 self._give_up(owner)
                 raise
             if deadline.left() == 0:
                 return None
             time.sleep(min(POLL_SECONDS, deadline.left()))
+
+    def release(self) -> None:
+        """Works as Held.release(), for what this thread has acquired."""
+        if (held := self._acquired.get((os.getpid(), threading.get_ident()))) is None:
+            raise MisuseError(f"this thread does not hold the lock {self.name!r}")
+        held.release()
+
+    def locked(self) -> bool:
+        """True if any thread of any member holds the lock, and its ttl is not over."""
+        return bool(self._route.perform("locks", "watch", self.name)[1] > 0)
 
     async def acquire_async(self) -> Held:
         """Waits for the lock in asyncio. Limit the wait with asyncio.timeout()."""

@@ -21,6 +21,7 @@ from ._values import Codec, Unknown, attributes_of, set_attributes
 F = TypeVar("F", bound=Callable[..., Any])
 
 STATE_VERSION = 1
+CONTAINER_METHODS = ("__bool__", "__contains__", "__delitem__", "__getitem__", "__iter__", "__len__", "__setitem__")
 
 
 def reads(method: F) -> F:
@@ -29,10 +30,14 @@ def reads(method: F) -> F:
     return method
 
 
+def is_public(name: str) -> bool:
+    return not str.startswith(name, "_") or name in CONTAINER_METHODS
+
+
 def methods_of(target: object) -> dict[str, Callable[..., Any]]:
     """Returns the public methods of the class, bound. No call can name any other code."""
     kind = type(target)
-    return {name: getattr(target, name) for name in dir(kind) if not name.startswith("_")
+    return {name: getattr(target, name) for name in dir(kind) if is_public(name)
             and isinstance(inspect.getattr_static(kind, name), (type(reads), staticmethod, classmethod))}
 
 
@@ -162,7 +167,7 @@ class Objects:
     def _parse(self, call: bytes) -> tuple[str, str, tuple[Any, ...], dict[str, Any]]:
         try:
             target, name, arguments, keywords, fence = self.codec.decode(call)
-            if target not in self.methods or str.startswith(name, "_") or type(arguments) is not tuple or not is_table(keywords):
+            if target not in self.methods or not is_public(name) or type(arguments) is not tuple or not is_table(keywords):
                 raise ValueError("it names no public method")
             if fence is not None and not (has_types(fence, str, int) and fence[1].bit_length() <= 64):
                 raise ValueError("its lock is malformed")
@@ -171,6 +176,10 @@ class Objects:
         if fence is not None and self._locks.holders.get(fence[0], (0, 0))[1] != fence[1]:
             raise LockLostError(f"token {fence[1]} no longer holds the lock {fence[0]!r}, so the call has changed nothing")
         return target, name, arguments, keywords
+
+    def _run(self, target: str, name: str, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Any:
+        result = self.methods[target][name](*arguments, **keywords)
+        return list(result) if name == "__iter__" else result  # An iterator would see later commands.
 
     def apply(self, call: bytes) -> tuple[Any, Exception | None]:
         """A method that only other members have stops this one, because to skip it would let the states differ."""
@@ -181,7 +190,7 @@ class Objects:
         if name not in self.methods[target]:
             raise Unknown(f"another member has called the method {name}, which this program lacks; upgrade it")
         try:
-            return self.methods[target][name](*arguments, **keywords), None
+            return self._run(target, name, arguments, keywords), None
         except (MemoryError, Unknown):
             raise
         except Exception as error:
@@ -191,8 +200,7 @@ class Objects:
 
     def query(self, call: bytes) -> Any:
         target, name, arguments, keywords = self._parse(call)
-        method = self.methods[target].get(name)
-        return getattr(self.target, name) if method is None else method(*arguments, **keywords)
+        return self._run(target, name, arguments, keywords) if name in self.methods[target] else getattr(self.target, name)
 
     def save(self) -> bytes:
         try:

@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
 from ._calls import Caller
+from ._errors import LockedError
 from ._node import Node
-from ._objects import Objects
+from ._objects import CONTAINER_METHODS, Objects
 from ._values import BUILT_IN, Codec
 from ._waiting import Deadline, Future
 
@@ -54,13 +55,28 @@ def stand_in(send: Callable[..., Any], name: str, method: Any) -> Callable[..., 
     return call
 
 
+def forward(name: str) -> Callable[..., Any]:
+    def call(self: object, *arguments: object) -> Any:
+        result = vars(self)[name](*arguments)
+        return iter(result) if name == "__iter__" else result
+
+    return call
+
+
+@functools.cache
+def container_class(base: type, names: tuple[str, ...]) -> type:
+    """Python looks for methods such as __len__ only in the class."""
+    body: dict[str, Any] = {name: forward(name) for name in names}
+    return type(base.__name__, (base,), body | {"__module__": base.__module__})
+
+
 class Replicated:
     """Opens a member of a cluster whose state is an object, and takes the place of that object.
 
     A call of a public method runs at all members, in the same order, and the caller receives its result or exception. So
     methods must be deterministic. Those marked @decree.reads, and attributes, are read at this member, linearizably.
     Each method NAME also has NAME_async, which returns a Future. Arguments, results and the saved attributes are copies,
-    of plain values and of the classes in types.
+    of plain values and of the classes in types. __len__, __getitem__ and the other methods of a container count as public.
 
     target   a new object; without it, the cluster has only what Dict and Lock put there
     types    further classes of values: dataclasses, plain classes, named tuples, enums
@@ -84,15 +100,24 @@ class Replicated:
         logger = options.get("logger") or logging.getLogger("decree")
         objects = Objects(Nothing() if target is None else target, Codec(types), logger)
         for name, method in objects.methods["object"].items():
-            if inspect.iscoroutinefunction(method) or inspect.isgeneratorfunction(method) or inspect.isasyncgenfunction(method):
+            yields = inspect.isgeneratorfunction(method) and name != "__iter__"
+            if yields or inspect.iscoroutinefunction(method) or inspect.isasyncgenfunction(method):
                 raise TypeError(f"{name} must be a plain method, without async or yield; callers can await {name}_async()")
         options.setdefault("ids_by_name", options.get("hub") is None)
-        self._bind(Route(Caller(Node(objects, **options)), timeout))
+        try:
+            node = Node(objects, **options)
+        except LockedError as error:
+            raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
+                              "for gunicorn, use --preload") from None
+        self._bind(Route(Caller(node), timeout))
 
     def _bind(self, route: Route) -> None:
         methods = route.caller.node.machine.methods["object"]
         vars(self).update({f"{name}_async": stand_in(route.submit, name, method) for name, method in methods.items()})
         vars(self).update({name: stand_in(route.perform, name, method) for name, method in methods.items()}, _route=route)
+        if names := tuple(name for name in CONTAINER_METHODS if name in methods):
+            base: type = type(self)
+            object.__setattr__(self, "__class__", container_class(base, names))
 
     def _view(self, **changes: Any) -> "Replicated":
         view = object.__new__(Replicated)

@@ -19,6 +19,7 @@ import itertools
 import logging
 import os
 import signal
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -27,7 +28,7 @@ from typing import Any, Generic, TypeVar
 
 from . import _abi
 from ._callbacks import Callbacks, describe
-from ._errors import ClosedError, EndedError, Error, FullError, LostError, MachineError
+from ._errors import ClosedError, EndedError, Error, FullError, LostError, MachineError, MisuseError, TooLargeError
 from ._library import call_explained, error_of, library
 from ._threads import pause, real, start_thread
 from ._waiting import Deadline, Future, Latch, Outcome, check_may_block, check_process
@@ -137,6 +138,8 @@ class Session:
 
     def open(self, options: ctypes.Structure, on_bell: Callable[[], None]) -> None:
         """Opens the node. The keeper calls on_bell whenever the bell rings."""
+        if not getattr(sys.modules.get("uwsgi"), "has_threads", True):
+            raise MisuseError("a node needs threads, and this uWSGI lets none run; start it with --enable-threads")
         opened: Outcome[None] = Outcome()
         try:
             start_thread("decree-keeper", self._keep, options, on_bell, opened)
@@ -203,6 +206,8 @@ class Session:
     def _send(self, token: int, request: Request[T]) -> bool:
         """Returns False if the node has no room."""
         code = self.call(request.function, *request.arguments, self._completions[request.function.argtypes[-2]], token)
+        if code == TooLargeError.code:
+            raise TooLargeError(f"{error_of(code)}; the option value_bytes_max sets that")
         if code not in (0, FullError.code):
             raise error_of(code)
         return bool(code == 0)
@@ -264,7 +269,7 @@ def close_all() -> None:
     """A callback into an interpreter that has ended would crash, so all nodes close first."""
     try:
         exiting.set()
-        remaining = sessions.copy()
+        remaining = [session for session in sessions.copy() if session.pid == os.getpid()]  # A fork in C runs no hook.
         for session in remaining:
             session.stop()
         for session in remaining:

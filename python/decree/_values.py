@@ -110,7 +110,7 @@ class Writer:
         if kind not in self.names and isinstance(value, (KeysView, ValuesView, ItemsView)):
             return self.write(list(value), depth)
         if kind not in self.names:
-            raise TypeError(f"a {kind.__name__} cannot be replicated; use plain values, or list its class in the option types")
+            raise TypeError(f"the class {kind.__name__} cannot be replicated; use plain values, or list it in the option types")
         if kind in TEXTS:
             return [self.names[kind], TEXTS[kind][0](value)]
         if not isinstance(value, (tuple, frozenset, enum.Enum)):

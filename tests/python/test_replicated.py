@@ -2,6 +2,7 @@
 """test_replicated.py -- ordinary objects, dicts and locks; forked workers, green threads, and the order of founders."""
 import asyncio
 import collections
+import concurrent.futures
 import contextlib
 import dataclasses
 import datetime
@@ -85,6 +86,75 @@ def test_an_object_on_three_members(on_hub, tmp_path):
     a = open_shop("a")
     assert asyncio.run(use(a)) == (len(b.orders), 7)
     assert len(a.place(2)) == a.count()  # both names still mean one list
+
+
+def test_the_methods_of_a_container(tmp_path):
+    class Shelf:
+        def __init__(self):
+            self.things = {}
+
+        @decree.reads
+        def __len__(self):
+            return len(self.things)
+
+        def __iter__(self):
+            yield from self.things
+
+        def __getitem__(self, key):
+            return self.things[key]
+
+        def __setitem__(self, key, value):
+            self.things[key] = value
+
+        def __delitem__(self, key):
+            del self.things[key]
+
+    with decree.Replicated(Shelf(), data_dir=tmp_path) as shelf:
+        assert not shelf
+        shelf["a"] = shelf["b"] = shelf.with_timeout(WAIT)["c"] = 1
+        del shelf["a"]
+        with pytest.raises(decree.LockedError, match="--preload"):
+            decree.Replicated(Shelf(), data_dir=tmp_path)
+    with decree.Replicated(Shelf(), data_dir=tmp_path) as shelf, decree.Replicated(Shop()) as shop:
+        assert (len(shelf), list(shelf), shelf["b"], "c" in shelf) == (2, ["b", "c"], 1, True)
+        assert shop and not hasattr(shop, "__len__")
+
+
+def test_the_habits_of_dict_and_threading():
+    with decree.Replicated() as cluster:
+        table, lock = decree.Dict(cluster), decree.Lock(cluster)
+        table["a"] = 1
+        assert type(table.copy()) is dict and table.copy() == {"a": 1}
+        with pytest.raises(decree.TooLargeError, match="value_bytes_max"):
+            table["a"] = "x" * (3 << 20)
+        assert not lock.locked() and lock.acquire() and lock.locked()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool, pytest.raises(decree.MisuseError):
+            pool.submit(lock.release).result()
+        lock.release()
+        assert not lock.locked()
+        with pytest.raises(decree.MisuseError):
+            lock.release()
+
+
+def test_a_server_that_forks_in_c():
+    """uWSGI does not run the hooks of os.register_at_fork(), and by default lets no thread of Python run."""
+    assert run_python("""
+        import os, signal, sys, types, decree
+
+        sys.modules["uwsgi"] = types.SimpleNamespace(has_threads=0)
+        try:
+            decree.Replicated()
+        except decree.MisuseError as error:
+            print("--enable-threads" in str(error), flush=True)
+        sys.modules["uwsgi"].has_threads = 1
+        with decree.Replicated() as cluster:
+            inherited = decree._session.sessions.copy()
+            if os.fork() == 0:
+                decree._session.sessions.update(inherited)  # undoes the hook
+                signal.alarm(50)
+                sys.exit(decree.Dict(cluster).add("n", 7))
+            print(os.waitstatus_to_exitcode(os.wait()[1]))
+    """) == "True\n7\n"
 
 
 def test_no_command_names_other_code(tmp_path):
