@@ -23,13 +23,17 @@
 #include "sqlite_machine.h"
 
 #define TIMEOUT_MS 60000
+#define USERS_OBJECTS \
+    "FROM sqlite_master WHERE name <> 'decree_position' AND name NOT GLOB 'sqlite_*'"
 #define HELP                                                                       \
     "usage: sqlite_shell NAME CLUSTER [join]\n"                                    \
     "  SQL;                  runs a statement\n"                                   \
+    "  .tables, .schema      list the tables; their definitions\n"                 \
     "  .members              lists the members\n"                                  \
     "  .add NAME=HOST:PORT   adds one; start it with `join`, and with a CLUSTER\n" \
     "                        of itself and a running member\n"                     \
-    "  .remove NAME          removes one\n"
+    "  .remove NAME          removes one\n"                                        \
+    "  .help, .quit          show this text; stop this member\n"
 
 struct shell {
     struct decree_node *node;
@@ -38,7 +42,7 @@ struct shell {
     char verb[16];            /* of the last one: BEGIN, COMMIT, ROLLBACK, SAVEPOINT, or empty */
     sqlite3_str *transaction; /* the statements since BEGIN; NULL: outside of one */
     int changed[2];           /* a pipe for the end of a change of members */
-    bool has_failed;
+    bool has_failed, quits;
 };
 
 static void say(struct shell *shell, const char *text)
@@ -168,14 +172,13 @@ static void on_changed(void *argument, int error, decree_node_id added, const ch
         abort();
 }
 
-static void run_dot_command(struct shell *shell, char *line)
+static void run_member_command(struct shell *shell, char *line)
 {
     static const char *const roles[] = {"", "voter", "learner", "joining", "leaving"};
     struct decree_change change = {.kind = DECREE_CHANGE_REMOVE};
     struct decree_member_list list;
     int error;
 
-    line[strcspn(line, "\r\n")] = '\0';
     decree_node_members(shell->node, &list);
     for (const struct decree_member *member = list.members; member < list.members + list.count;
          member++)
@@ -196,6 +199,21 @@ static void run_dot_command(struct shell *shell, char *line)
 
 /* ---- the program ---- */
 
+static void run_dot_command(struct shell *shell, char *line)
+{
+    line[strcspn(line, ";\r\n")] = '\0';
+    if (strcmp(line, ".tables") == 0)
+        run_alone(shell, "SELECT name " USERS_OBJECTS " AND type IN ('table', 'view') ORDER BY 1");
+    else if (strcmp(line, ".schema") == 0)
+        run_alone(shell, "SELECT sql || ';' " USERS_OBJECTS);
+    else if (strcmp(line, ".help") == 0)
+        say(shell, HELP);
+    else if (strcmp(line, ".quit") == 0 || strcmp(line, ".exit") == 0)
+        shell->quits = true;
+    else
+        run_member_command(shell, line);
+}
+
 /* Returns true if the text has only spaces and whole comments. */
 static bool has_no_sql(const char *text)
 {
@@ -212,7 +230,7 @@ static void read_input(struct shell *shell)
     char *line = NULL, *pending = sqlite3_mprintf("%s", ""), *text;
     size_t room = 0;
 
-    while (pending != NULL) {
+    while (pending != NULL && !shell->quits) {
         bool is_blank = has_no_sql(pending);
 
         if (isatty(STDIN_FILENO))

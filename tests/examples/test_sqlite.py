@@ -80,6 +80,7 @@ class SqliteTest(unittest.TestCase):
             ("CREATE TEMP TABLE u(v);", "cannot be replicated"),
             ("CREATE TABLE temp.u(v);", "cannot be replicated"),
             ("CREATE TEMP TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; END;", "cannot be replicated"),
+            (".tables\n.schema", ["t", "CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE);"]),
             ("DROP TABLE Decree_Position;", "private"),
             ("INSERT INTO t(v) SELECT owner FROM decree_position;", "private"),
             ("CREATE TABLE child(v REFERENCES decree_position);", "foreign key mismatch"),
@@ -98,6 +99,8 @@ class SqliteTest(unittest.TestCase):
                 else:
                     self.assertEqual(answer, expected)
         self.assertEqual(glob.glob(self.folder + "/**/other.db", recursive=True), [])
+        member.send(".quit")
+        self.assertEqual(member.process.wait(TIMEOUT), 1)  # because of the errors above
 
     def test_cluster(self):
         entries = [f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(free_ports(4))]
