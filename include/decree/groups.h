@@ -69,6 +69,8 @@ int decree_groups_open(struct decree_groups **ret_groups,
  * any script, digits and - _ . : @ + /. Blocks while it replays the group into the machine, but the other
  * groups continue. Any thread may call this, and several at once open many groups sooner.
  *
+ * After a crash during the first open, the group exists with its members, or not at all.
+ *
  * options.cluster lists the founders, in the same order at each of them; names alone are enough for those
  * in the cluster of the process. NULL stands for the members that the group has on disk, and for a new
  * group for the cluster of the process. A member that a change has added sets members.join, as a node does.

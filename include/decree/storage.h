@@ -31,8 +31,9 @@
 extern "C" {
 #endif
 
-/* All functions are required, and return 0 or a negative errno. After -ENOSPC from create or write, the node frees what
- * it can, and tries again. An error of sync ends the node with DECREE_FATE_FAILED. */
+/* All functions are required, and return 0 or a negative errno. After an error of create or write, the node logs it,
+ * stops voting, and tries again; after -ENOSPC it also frees what it can. An error of sync ends the node with
+ * DECREE_FATE_FAILED. */
 struct decree_storage { /* copied */
     size_t struct_size;
     void *context;
