@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -168,6 +169,33 @@ static void each_mistake_is_named(void **state)
     assert_int_equal(missed, 0);
 }
 
+static char first_folder[600];
+
+static void *make_with_subfolder(void *context, struct decree_sim *sim, uint32_t node,
+                                 const char *folder)
+{
+    static char paths[DECREE_SIM_NODES_MAX + 1][600];
+
+    if (first_folder[0] == '\0')
+        (void)snprintf(first_folder, sizeof(first_folder), "%s", folder);
+    (void)snprintf(paths[node], sizeof(paths[node]), "%s/sub", folder);
+    (void)mkdir(paths[node], 0700);
+    return make(context, sim, node, paths[node]);
+}
+
+static void a_subfolder_is_named_and_deleted(void **state)
+{
+    enum ledger_flaw flaw = LEDGER_SOUND;
+    struct decree_sim_options options = {
+        .context = &flaw, .close = release, .command = command, .digest = digest};
+
+    (void)state;
+    assert_int_equal(decree_sim_run_disk(&options, &ledger_machine, make_with_subfolder, &result),
+                     DECREE_CONFLICT);
+    assert_non_null(strstr(result.text, "has a subfolder"));
+    assert_int_not_equal(access(first_folder, F_OK), 0);
+}
+
 static void wrong_options_are_explained(void **state)
 {
     struct decree_sim_options options = {.command = command};
@@ -187,6 +215,7 @@ int main(void)
         cmocka_unit_test(a_sound_applier_waits_for_durable_votes),
         cmocka_unit_test(a_sound_machine_passes),
         cmocka_unit_test(each_mistake_is_named),
+        cmocka_unit_test(a_subfolder_is_named_and_deleted),
         cmocka_unit_test(wrong_options_are_explained),
     };
 

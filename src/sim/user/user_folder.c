@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,6 +17,8 @@
 #define SECTOR_BYTES 512u
 #define FILE_BYTES_MAX (64u << 20)
 #define FILE_PATH_BYTES (FOLDER_PATH_BYTES + FOLDER_NAME_BYTES)
+#define NO_FILE "the machine's folder has a subfolder or a link, which the simulator cannot follow"
+#define OPEN_FOLDERS_MAX 16
 
 static _Thread_local struct user_folder *folder_of_thread;
 
@@ -164,7 +167,7 @@ static void folder_note_name(struct user_folder *folder, const char *text)
 
     if (!folder_expect(
             folder, lstat(folder_path(folder, text, path), &facts) == 0 && S_ISREG(facts.st_mode),
-            "the machine's folder has a subfolder or a link, which the simulator cannot follow"))
+            NO_FILE))
         return;
     name.file = model_find(model, facts.st_ino);
     if (name.file == model->file_count) {
@@ -274,6 +277,13 @@ int decree_sim_fsync(int descriptor)
 
 /* ---- writing the folder ---- */
 
+static int remove_entry(const char *path, const struct stat *facts, int kind, struct FTW *walk)
+{
+    (void)facts, (void)kind, (void)walk;
+    (void)remove(path);
+    return 0;
+}
+
 static void folder_empty(struct user_folder *folder)
 {
     struct dirent **entries = NULL;
@@ -282,7 +292,9 @@ static void folder_empty(struct user_folder *folder)
 
     folder_model_release(&folder->model);
     for (int i = 0; i < count; i++) {
-        (void)remove(folder_path(folder, entries[i]->d_name, path));
+        if (!folder_expect(folder, unlink(folder_path(folder, entries[i]->d_name, path)) == 0,
+                           NO_FILE))
+            (void)nftw(path, remove_entry, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS);
         free(entries[i]);
     }
     free(entries);
