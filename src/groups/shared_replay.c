@@ -295,14 +295,13 @@ static int replay_drop_unfinished(struct replay *replay, const char *name)
 
 /* ---- all groups ---- */
 
-static int replay_groups(struct replay *replay,
-                         int (*each)(struct replay *replay, const char *name))
+static int replay_groups(struct replay *replay)
 {
     struct group_names names = {.count = 0};
     int result = group_folders_list(replay->options->folders, &names, replay->error);
 
     for (size_t i = 0; result == 0 && i < names.count; i++)
-        result = each(replay, names.names[i]);
+        result = replay_group(replay, names.names[i]);
     free(names.names);
     return result;
 }
@@ -317,8 +316,19 @@ static int replay_check_missing(struct replay *replay)
 
     replay->is_damaged = result == 0 && !has_identity;
     if (replay->is_damaged)
-        result = replay_groups(replay, replay_group);
+        result = replay_groups(replay);
     replay->is_damaged = false;
+    return result;
+}
+
+static int replay_drop_all_unfinished(struct replay *replay)
+{
+    struct group_names names = {.count = 0};
+    int result = group_folders_list(replay->options->folders, &names, replay->error);
+
+    for (size_t i = 0; result == 0 && i < names.count; i++)
+        result = replay_drop_unfinished(replay, names.names[i]);
+    free(names.names);
     return result;
 }
 
@@ -347,9 +357,9 @@ int shared_replay(const struct replay_options *options, struct disk_journal **re
     if (result == 0)
         result = replay_read(&replay);
     if (result == 0 && (replay.count > 0 || replay.is_damaged))
-        result = replay_groups(&replay, replay_group);
+        result = replay_groups(&replay);
     if (result == 0)
-        result = replay_groups(&replay, replay_drop_unfinished);
+        result = replay_drop_all_unfinished(&replay);
     if (result == 0 && replay.is_damaged)
         salvage_delete(replay.disk);
     if (result == 0 && replay.count > 0)

@@ -4,7 +4,6 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -18,7 +17,6 @@
 #define FILE_BYTES_MAX (64u << 20)
 #define FILE_PATH_BYTES (FOLDER_PATH_BYTES + FOLDER_NAME_BYTES)
 #define NO_FILE "the machine's folder has a subfolder or a link, which the simulator cannot follow"
-#define OPEN_FOLDERS_MAX 16
 
 static _Thread_local struct user_folder *folder_of_thread;
 
@@ -277,27 +275,36 @@ int decree_sim_fsync(int descriptor)
 
 /* ---- writing the folder ---- */
 
-static int remove_entry(const char *path, const struct stat *facts, int kind, struct FTW *walk)
+/* Deletes all within the folder, and follows no link. Returns false if it had a subfolder. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as a path is long */
+static bool remove_contents(const char *folder)
 {
-    (void)facts, (void)kind, (void)walk;
-    (void)remove(path);
-    return 0;
+    struct dirent **entries = NULL;
+    int count = scandir(folder, &entries, folder_is_file_name, NULL);
+    char path[FILE_PATH_BYTES];
+    bool is_flat = true;
+
+    for (int i = 0; i < count; i++) {
+        bool fits = snprintf(path, sizeof(path), "%s/%s", folder, entries[i]->d_name) <
+                    (int)sizeof(path);
+        struct stat facts;
+
+        if (fits && lstat(path, &facts) == 0 && S_ISDIR(facts.st_mode)) {
+            is_flat = false;
+            (void)remove_contents(path);
+        }
+        if (fits)
+            (void)remove(path);
+        free(entries[i]);
+    }
+    free(entries);
+    return is_flat;
 }
 
 static void folder_empty(struct user_folder *folder)
 {
-    struct dirent **entries = NULL;
-    int count = scandir(folder->path, &entries, folder_is_file_name, NULL);
-    char path[FILE_PATH_BYTES];
-
     folder_model_release(&folder->model);
-    for (int i = 0; i < count; i++) {
-        if (!folder_expect(folder, unlink(folder_path(folder, entries[i]->d_name, path)) == 0,
-                           NO_FILE))
-            (void)nftw(path, remove_entry, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS);
-        free(entries[i]);
-    }
-    free(entries);
+    (void)folder_expect(folder, remove_contents(folder->path), NO_FILE);
 }
 
 /* A second name of a file becomes a file of its own. */
