@@ -14,6 +14,7 @@
 #include "kv_mend.h"
 #include "os.h"
 #include "random_seed.h"
+#include "shown.h"
 #include "snapshot_file.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -202,12 +203,17 @@ void host_store_attach(struct host_store *store, struct host *host, struct etcd 
 
 /* ---- opening ---- */
 
+static void show_key(struct kv_bytes key, char ret_text[static SLAB_FILES_KEY_BYTES])
+{
+    (void)snprintf(ret_text, SLAB_FILES_KEY_BYTES, "%s", shown_bytes(key.data, key.size).text);
+}
+
 int host_store_init(struct host_store *store, const char *data_dir, struct member_memory *memory,
                     enum host_store_use use)
 {
     const struct kv_store_port port = {store, options_of_store, &store->folder};
     const struct slab_files_options files = {data_dir, memory->logger, memory->budget.cached,
-                                             use == HOST_STORE_IS_SCRATCH};
+                                             use == HOST_STORE_IS_SCRATCH, show_key};
     const struct slab_limits limits = store_limits(&memory->budget, use);
     struct slab_disk disk;
     int error;

@@ -152,12 +152,13 @@ static void memory_log_change(const struct member_memory *memory, uint64_t mappe
         memory->logger, "memory_full",
         "state_bytes=%" PRIu64 " state_bytes_max=%" PRIu64 " mapped_bytes=%" PRIu64
         " limit=%" PRIu64 " source=%s effect=\"%s\""
-        " hint=\"delete keys and compact, or restart the member with a higher limit\"",
+        " hint=\"%sdelete keys and compact, or restart the member with a higher limit\"",
         memory->state_bytes, memory->budget.state, mapped_bytes, memory->limit.bytes,
         memory->limit.source,
         memory->is_in_danger
             ? "files cannot take the rest, so the alarm NOSPACE stops the writes of all members"
-            : "this member refuses writes that add data");
+            : "this member refuses writes that add data",
+        memory->is_in_danger ? "if the disk is full, free space on it; else " : "");
 }
 
 /* Slabs above their part count as state: their files could not be written. A full member takes writes

@@ -140,6 +140,7 @@ def test_a_damaged_value_does_not_stop_the_only_member(make_cluster):
                  lambda: node.client.call("/etcdserverpb.KV/Txn", keep, messages.TxnResponse, 20)]:
         with pytest.raises(rpc.Failure, match="a file of this member is damaged"):
             call()
+    assert re.search('slab_damaged .* key="k007" ', node.text_of_log())
     assert swap(node.client, b"k008", value_of(8), value_of(8))
     node.client.put(b"k007", value_of(7))
     node.kill()

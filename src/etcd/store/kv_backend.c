@@ -254,9 +254,12 @@ static void stop_at_damage(const struct kv_backend *backend)
     struct slab_folder *folder = backend->stores.port.folder;
 
     (void)kv_damage_next(backend->stores.kv, 0, &damage);
-    folder->disk.report(folder->disk.context, &(struct slab_event){SLAB_TABLE_NEEDED, damage.file,
-                                                                   0, damage.range.first.main,
-                                                                   damage.range.last.main, NULL});
+    folder->disk.report(folder->disk.context, &(struct slab_event){SLAB_TABLE_NEEDED,
+                                                                   damage.file,
+                                                                   0,
+                                                                   damage.range.first.main,
+                                                                   damage.range.last.main,
+                                                                   {NULL, 0}});
 }
 
 /* The roster is known only after the journal is replayed. Commands are held until then. */
@@ -277,7 +280,7 @@ static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_
         folder->disk.report(folder->disk.context,
                             &(struct slab_event){.kind = SLAB_VALUE_NEEDED,
                                                  .file = folder->spoiled.slab->file->number,
-                                                 .key = key.text});
+                                                 .key = folder->spoiled.key});
     kv_apply_despite_damage(backend->stores.kv, data, size, &backend->result);
     log_warn(backend->stores.logger, "damage_accepted",
              "key=\"%s\" revision=%" PRId64

@@ -306,12 +306,16 @@ static uint64_t resident_file_bytes(void)
 static void report_damage(const struct slab_files *files, const struct slab_event *event,
                           const char *path, const char *effect)
 {
+    char key[SLAB_FILES_KEY_BYTES];
+
+    files->options.show_key(event->key, key);
     log_error(
         files->options.logger, "slab_damaged",
         "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
-        " reason=\"%s have a wrong checksum, or cannot be read\" effect=\"%s\""
+        "%s%s%s reason=\"%s have a wrong checksum, or cannot be read\" effect=\"%s\""
         " hint=\"peers repair it; without one, put back a copy of this file, or restore a snapshot\"",
-        path, event->first, event->last,
+        path, event->first, event->last, key[0] != '\0' ? " key=\"" : "", key,
+        key[0] != '\0' ? "\"" : "",
         event->kind == SLAB_VALUE_DAMAGED   ? "values"
         : event->kind == SLAB_TABLE_DAMAGED ? "keys"
                                             : "records",
@@ -327,7 +331,7 @@ static void files_report(void *context, const struct slab_event *event)
 {
     const struct slab_files *files = context;
     const struct logger *logger = files->options.logger;
-    char path[SLAB_FILES_PATH_BYTES];
+    char path[SLAB_FILES_PATH_BYTES], key[SLAB_FILES_KEY_BYTES];
 
     slab_files_path(files, event->file, path);
     switch (event->kind) {
@@ -361,12 +365,13 @@ static void files_report(void *context, const struct slab_event *event)
             path);
         _exit(EX_IOERR);
     case SLAB_VALUE_NEEDED:
+        files->options.show_key(event->key, key);
         (void)fprintf(
             stderr,
             "decree: %s has a damaged value of the key \"%s\", which a write in the journal needs, and "
             "there is no other member; put back a copy of this file, or start once with "
             "--accept-damaged-values, so that this write uses the damaged bytes\n",
-            path, event->key);
+            path, key);
         _exit(EX_IOERR);
     case SLAB_MENDED:
         log_info(logger, "slab_mended", "path=%s first_revision=%" PRId64 " last_revision=%" PRId64,

@@ -20,11 +20,15 @@
 
 struct slab_files;
 
+#define SLAB_FILES_KEY_BYTES 256u
+
 struct slab_files_options {
     const char *directory;       /* borrowed; it must exist when the first file is written */
     const struct logger *logger; /* borrowed; may be NULL */
     uint64_t resident_bytes;     /* of mapped files, the program's own text included */
     bool are_unnamed;            /* the files vanish with the process, and are in no list */
+    void (*show_key)(struct kv_bytes key,
+                     char ret_text[static SLAB_FILES_KEY_BYTES]); /* for the log */
 };
 
 /* Errors: NOMEM. */

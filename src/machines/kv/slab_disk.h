@@ -15,6 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "command.h"
+
 struct slab_job;
 
 #define SLAB_PUNCHES_MAX 4u /* jobs at a time: a file system may wait for the disk at each hole */
@@ -44,7 +46,7 @@ struct slab_event {
     uint64_t file;
     int error;
     int64_t first, last; /* revisions of the slab */
-    const char *key;     /* of a needed value, fit for a log */
+    struct kv_bytes key; /* of a damaged value; empty if it is not known */
 };
 
 struct slab_disk {

@@ -9,6 +9,8 @@
 #include "arithmetic.h"
 #include "store_files.h"
 
+#define REPORTED_VALUES_MAX 16u /* of a slab */
+
 static size_t filed_size(uint32_t count)
 {
     return sizeof(struct filed_slab) + slab_bits_size(count);
@@ -70,6 +72,35 @@ void store_detach(struct store *store, struct slab *slab)
     slab->filed = NULL;
 }
 
+/* Finds the next live record from *at on whose value is damaged, or its item. */
+static bool next_damaged(const struct filed_slab *filed, uint32_t *at, struct kv_bytes *ret_key)
+{
+    struct slab_item item;
+
+    for (; *at < filed->table.count; ++*at) {
+        if (slab_bit(filed->dead, *at))
+            continue;
+        if (!slab_table_read(&filed->table, *at, &item))
+            item.record.key = (struct kv_bytes){NULL, 0};
+        else if (slab_item_is_whole(&item))
+            continue;
+        *ret_key = item.record.key;
+        return true;
+    }
+    return false;
+}
+
+/* A damaged store gives no image to a peer, so its damage ends with the last damaged value. */
+static void forget_dead_damage(const struct store *store, const struct slab *slab,
+                               const struct slab_item *dead)
+{
+    struct kv_bytes key;
+
+    if (slab->filed->damage == SLAB_BAD_VALUE && !slab_item_is_whole(dead) &&
+        !next_damaged(slab->filed, &(uint32_t){0}, &key))
+        store_note_damage(store, slab, SLAB_UNDAMAGED);
+}
+
 void store_kill(struct store *store, struct slab *slab, uint32_t at, const struct slab_item *item)
 {
     struct filed_slab *filed = slab->filed;
@@ -86,9 +117,28 @@ void store_kill(struct store *store, struct slab *slab, uint32_t at, const struc
     if (slab_item_is_apart(item) && item->record.value.size >= store->folder->limits.block / 4)
         filed->file->unpunched_bytes += item->record.value.size;
     store->has_changed_files = true;
+    forget_dead_damage(store, slab, item);
 }
 
 /* ---- damage ---- */
+
+/* An operator without a whole copy needs the keys, to put or delete them. */
+static void report_values(const struct slab_folder *folder, const struct filed_slab *filed)
+{
+    struct slab_event event = {.kind = SLAB_VALUE_DAMAGED,
+                               .file = filed->file->number,
+                               .first = filed->first.main,
+                               .last = filed->last.main};
+    uint32_t count = 0;
+
+    for (uint32_t at = 0; count < REPORTED_VALUES_MAX && next_damaged(filed, &at, &event.key);
+         at++) {
+        folder->disk.report(folder->disk.context, &event);
+        count++;
+    }
+    if (count == 0) /* the disk has read it right this time */
+        folder->disk.report(folder->disk.context, &event);
+}
 
 void store_note_damage(const struct store *store, const struct slab *slab, enum slab_damage damage)
 {
@@ -96,10 +146,10 @@ void store_note_damage(const struct store *store, const struct slab *slab, enum 
     struct filed_slab *filed = slab->filed;
     bool was_damaged = filed->damage != SLAB_UNDAMAGED, is_damaged = damage != SLAB_UNDAMAGED;
 
-    if (damage > filed->damage)
-        slab_folder_report(store->folder,
-                           damage == SLAB_BAD_TABLE ? SLAB_TABLE_DAMAGED : SLAB_VALUE_DAMAGED,
-                           filed);
+    if (damage > filed->damage && damage == SLAB_BAD_TABLE)
+        slab_folder_report(store->folder, SLAB_TABLE_DAMAGED, filed);
+    else if (damage > filed->damage)
+        report_values(store->folder, filed);
     if (damage > filed->damage || !is_damaged)
         filed->damage = damage;
     if (was_damaged == is_damaged)

@@ -16,13 +16,15 @@ static bool others_are_a_quorum(const struct sim_options *options)
 }
 
 /* Rot must leave a way to mend it. Either a whole member has all records, or a later state. Or all other members are whole,
- * and get the last slots from this member's journal or from their own votes (abstention.h). */
+ * and get the last slots from this member's journal or from their own votes (abstention.h). Even seeds spare the first node,
+ * so that all others are often damaged at once. */
 static bool slabs_may_rot(const struct etcd_member *member)
 {
     const struct etcd_members *members = member->members;
-    bool are_all_whole = members->options->nodes > 1, has_keeper = false;
+    bool spares_first = members->cluster->world->seed % 2 == 0;
+    bool are_all_whole = !spares_first, has_keeper = false;
 
-    for (unsigned id = 1; id <= members->cluster->node_count; id++) {
+    for (unsigned id = 1; id <= (spares_first ? 1 : members->cluster->node_count); id++) {
         const struct sim_node *node = sim_cluster_node(members->cluster, id);
         bool is_whole = members->all[id].rotten.count == 0;
 

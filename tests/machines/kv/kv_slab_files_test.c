@@ -602,6 +602,37 @@ static void a_command_waits_for_a_damaged_value_and_a_copy_fails(void **state)
     member_free(member);
 }
 
+static void a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record(void **state)
+{
+    struct member *member = member_with_a_file();
+    uint8_t value[130];
+    struct command_compare compare = {
+        .target = COMPARE_VALUE, .key = text("key0000"), .value = {value, sizeof(value)}};
+    struct command txn = {.op = COMMAND_TXN, .u.txn = {.compares = &compare, .compare_count = 1}};
+    struct kv_damage damage;
+
+    (void)state;
+    cut_power(member);
+    only_file(member)->cache[only_file(member)->size - 1] ^= 1;
+    start(member);
+    for (unsigned i = 0; i < 4; i++) {
+        memset(value, 7, sizeof(value));
+        value[sizeof(value) - 1] ^= (uint8_t)(i / 2); /* as the damage has it */
+        compare.result = i % 2 == 0 ? COMPARE_EQUAL : COMPARE_NOT_EQUAL;
+        assert_int_equal(apply(member->kv, &txn).error, KV_OK);
+        assert_int_equal(apply(member->kv, &txn).succeeded, i == 0 || i == 3);
+    }
+    compare.result = COMPARE_LESS;
+    assert_int_equal(apply(member->kv, &txn).error, KV_DAMAGED);
+    assert_int_equal(put(member->kv, "key0000", "new").error, KV_OK);
+    assert_true(kv_damage_next(member->kv, 0, &damage));
+    (void)apply(member->kv, &(struct command){.op = COMMAND_COMPACT,
+                                              .u.compact = (uint64_t)kv_revision(member->kv)});
+    rest(member);
+    assert_false(kv_damage_next(member->kv, 0, &damage));
+    member_free(member);
+}
+
 static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void **state)
 {
     struct member *member = member_with_a_file(), *peer = member_with_a_file();
@@ -694,6 +725,7 @@ int main(void)
         cmocka_unit_test(a_failed_list_is_not_repeated_before_its_file_is_written),
         cmocka_unit_test(each_flipped_bit_is_harmless_or_found_and_mended),
         cmocka_unit_test(a_command_waits_for_a_damaged_value_and_a_copy_fails),
+        cmocka_unit_test(a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record),
         cmocka_unit_test(a_missing_file_leaves_the_store_incomplete_until_it_is_mended),
         cmocka_unit_test(no_slab_is_mended_while_the_index_is_built),
         cmocka_unit_test(a_list_of_any_bytes_is_refused_or_loaded),
