@@ -306,9 +306,10 @@ static uint64_t resident_file_bytes(void)
 static void report_damage(const struct slab_files *files, const struct slab_event *event,
                           const char *path, const char *effect)
 {
-    char key[SLAB_FILES_KEY_BYTES];
+    char key[SLAB_FILES_KEY_BYTES] = "";
 
-    files->options.show_key(event->key, key);
+    if (files->options.show_key != NULL)
+        files->options.show_key(event->key, key);
     log_error(
         files->options.logger, "slab_damaged",
         "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
