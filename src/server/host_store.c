@@ -16,6 +16,7 @@
 #include "random_seed.h"
 #include "shown.h"
 #include "snapshot_file.h"
+#include "unnamed_file.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define HELD_BYTES_MAX \
@@ -24,6 +25,10 @@
 #define FILE_BYTES_MAX (64 * MIB)
 #define SMALL_BYTES (4 * MIB)
 #define SLACK_BYTES (32 * MIB)
+#define GUARDED_BYTES_MIN \
+    (128 * MIB) /* in files; beside a smaller store, the journal has more to give up */
+#define SPARE_BYTES (32 * MIB) /* of the disk, for the journal of deletions and a checkpoint */
+#define LOW_DISK_CHECK_MS 200u
 #define MS_NS UINT64_C(1000000)
 
 /* ---- memory and files ---- */
@@ -76,6 +81,36 @@ static struct slab_limits store_limits(const struct memory_budget *budget, enum 
                                 .block = SLAB_FILES_BLOCK_BYTES};
 }
 
+/* Only a checkpoint frees the space of compacted values, and it needs files for the slabs in memory. So the store stops
+ * growing while the disk still has room for these. Before that, early checkpoints keep them few and the journal short. */
+static void guard_disk(struct host_store *store, const struct kv_stats *stats, uint64_t now_ns)
+{
+    const struct kv_stores *stores = &store->backend.stores;
+    bool was_low = store->backend.quota.is_disk_low, is_low;
+    uint64_t room;
+
+    if (was_low ? now_ns - store->measured_ns < LOW_DISK_CHECK_MS * MS_NS
+                : stores->applied_bytes - store->measured_bytes < MIB)
+        return;
+    store->measured_bytes = stores->applied_bytes;
+    store->measured_ns = now_ns;
+    room = stats->file_bytes < GUARDED_BYTES_MIN ? UINT64_MAX : unnamed_file_room(store->data_dir);
+    if (room < stats->slab_bytes + 3 * SPARE_BYTES && stats->slab_bytes > SPARE_BYTES / 2)
+        store->folder.wants_list = true;
+    /* A file that is being written has its space already. */
+    is_low = room < SPARE_BYTES + (store->folder.jobs > 0 && !was_low ? 0 : stats->slab_bytes);
+    store->backend.quota.is_disk_low = is_low;
+    if (is_low && !was_low) {
+        log_warn(stores->logger, "disk_low",
+                 "path=%s free_bytes=%" PRIu64
+                 " effect=\"this member refuses writes that add data\""
+                 " hint=\"free space on the disk, or delete keys and compact\"",
+                 store->data_dir, room);
+    } else if (was_low && !is_low) {
+        log_info(stores->logger, "disk_has_room", "path=%s", store->data_dir);
+    }
+}
+
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
 {
     struct kv_stores *stores = &store->backend.stores;
@@ -86,6 +121,9 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
     slab_files_set_calm(store->files, !is_burst);
     kv_stats(stores->kv, &stats);
     member_memory_follow(memory, &stats);
+    guard_disk(store, &stats, now_ns);
+    if (store->backend.quota.is_disk_low)
+        return LOW_DISK_CHECK_MS;
     return is_burst ? BURST_CHECK_NS / MS_NS : TASKS_NEVER;
 }
 

@@ -19,7 +19,8 @@ struct host_store {
     struct failpoints *failpoints; /* NULL: none */
     const char *data_dir;
     struct burst burst;
-    struct slab_files *files; /* NULL: the folder is not open */
+    uint64_t measured_bytes, measured_ns; /* applied bytes and time, at the last look at the disk */
+    struct slab_files *files;             /* NULL: the folder is not open */
     struct slab_folder folder;
     char leaderless_reason[HOST_STORE_REASON_BYTES]; /* printed when asked for */
     char catching_up[HOST_STORE_REASON_BYTES];       /* likewise */

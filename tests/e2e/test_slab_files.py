@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -12,6 +13,7 @@ from etcd_operator import join, metric, restore
 from nodes import DECREE
 from rpc import messages
 from test_checkpoint import MIB, compact, last_values, value_of, values, write
+from test_full_disk import small_disk  # noqa: F401, a fixture
 from test_takeover import member, swap  # noqa: F401, a fixture
 from wait import wait_until
 
@@ -126,6 +128,36 @@ def test_a_copy_without_holes_gets_them_again_and_a_linked_one_stays_whole(make_
     wait_until(lambda: slab_bytes(node.data) < live, 60, "the copy has holes")
     for number in range(0, count, 3):
         assert node.client.range(b"%d" % number).kvs[0].value == bytes([number % 256]) * MIB
+
+
+def test_a_store_that_outgrows_its_disk_can_be_emptied(make_cluster, small_disk):  # noqa: F811
+    def room():
+        return shutil.disk_usage(small_disk).free
+
+    def puts(key):
+        try:
+            return node.client.put(key, bytes(MIB // 4), timeout=20)
+        except rpc.Failure as failure:
+            assert "database space exceeded" in str(failure)
+            return None
+
+    subprocess.run(["mount", "-o", "remount,size=500m", small_disk], check=True)
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    node.data = str(small_disk / "data")
+    cluster.started()
+    count = 0
+    while room() > 56 * MIB:
+        wait_until(lambda: puts(b"k%04d" % count) or room() <= 56 * MIB, 60, "a checkpoint makes room")
+        count += 1
+    while puts(b"last"):
+        pass
+    assert "journal_stuck" not in node.text_of_log() and "disk_low" in node.text_of_log()
+    node.kill()
+    cluster.started()
+    compact(node, node.client.delete(b"k0000", b"k0500").header.revision)
+    wait_until(lambda: slab_bytes(node.data) < (count - 400) * MIB // 4, 60, "the values are gone")
+    wait_until(lambda: puts(b"after"), 60, "the member takes writes again")
 
 
 def test_a_damaged_value_does_not_stop_the_only_member(make_cluster):

@@ -69,7 +69,7 @@ static void raise_alarm(struct kv_quota *quota)
 bool kv_quota_room(struct kv_quota *quota, size_t size)
 {
     if (fits(quota, size))
-        return true;
+        return !quota->is_disk_low;
     raise_alarm(quota);
     return false;
 }

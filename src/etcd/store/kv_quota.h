@@ -18,7 +18,8 @@ struct kv_quota {
     struct backend *backend;
     int64_t bytes;           /* negative: no quota */
     uint64_t register_bytes; /* count too; the owner keeps them up to date */
-    bool raising;            /* the alarm is on its way through the log */
+    bool is_disk_low; /* set by the owner: this member refuses what takes room, without an alarm */
+    bool raising;     /* the alarm is on its way through the log */
 };
 
 /* bytes: 0 takes the default. backend is borrowed. */
