@@ -15,6 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "command.h"
+
 struct slab_job;
 
 #define SLAB_CHORES_MAX 16u /* jobs that punch or remove, at a time */
@@ -44,7 +46,7 @@ struct slab_event {
     uint64_t file;
     int error;
     int64_t first, last; /* revisions of the slab */
-    const char *key;     /* of a needed value, fit for a log */
+    struct kv_bytes key; /* of a damaged value; empty if it is not known */
 };
 
 struct slab_disk {
