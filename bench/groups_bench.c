@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* groups_bench.c -- the groups of decree/groups.h in three processes, over tcp.
  *
- *     groups_bench GROUPS OUTSTANDING SECONDS DIR
+ *     groups_bench GROUPS OUTSTANDING SECONDS DIR [slow|kill|kill-and-ask]
  *
  * Each group has OUTSTANDING commands of 64 bytes under way, at its leader. With 0, each gets one command, and then the
  * program measures the sleeping groups. With 0 GROUPS it runs an ordinary node instead. A second run in the same DIR
  * measures a restart.
+ *
+ *     slow           there are two more groups: an idle one, and one that sleeps for half a second in each apply
+ *     kill           the first process is killed at the end. The others find new leaders, and then it starts again.
+ *     kill-and-ask   the same, but each group gets a command at once
  */
 #include <netinet/in.h>
 #include <pthread.h>
@@ -26,25 +30,30 @@
 #define OPENERS 8 /* threads, whose syncs overlap */
 #define GROUPS_MAX 20000u
 #define PATIENCE_S 120
+#define SLOW_APPLY_US 500000u
 
-enum phase { OPENING = 1, FIRST_COMMANDS, RUNNING };
+enum phase { OPENING = 1, FIRST_COMMANDS, RUNNING, LED_AGAIN, ASLEEP };
 
 struct board { /* in memory that all processes share */
     atomic_uint reached[RUNNING + 1];
     atomic_uint working; /* groups that have applied a command */
     atomic_uint awake[PROCESSES];
     atomic_ulong done[PROCESSES];
+    atomic_ulong journal_bytes; /* the most that the first process's shared journal has had */
+    atomic_bool has_killed, is_led_again;
     atomic_bool is_loaded[GROUPS_MAX];
 };
 
 struct shard {
     struct decree_node *node;
     atomic_ulong done; /* only one thread at a time counts */
+    bool is_slow, is_idle;
 };
 
 static struct board *board;
 static pid_t parent;
 static unsigned group_count, outstanding;
+static const char *trial = "";
 static const uint8_t command[64];
 
 static double clock_seconds(clockid_t clock)
@@ -68,7 +77,11 @@ static void check(int error, const char *why)
 
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
-    (void)context, (void)slot, (void)data, (void)size;
+    const struct shard *shard = context;
+
+    (void)slot, (void)data, (void)size;
+    if (shard != NULL && shard->is_slow)
+        usleep(SLOW_APPLY_US);
     return NULL;
 }
 
@@ -97,7 +110,7 @@ static void done(void *argument, int error, decree_slot slot, void *result)
     if (error == 0 && shard->done == 0)
         board->working++;
     atomic_store_explicit(&shard->done, shard->done + (error == 0), memory_order_relaxed);
-    if (outstanding > 0 || error != 0)
+    if ((outstanding > 0 && !shard->is_idle) || error != 0)
         check(decree_node_propose(shard->node, command, sizeof(command), done, shard), NULL);
 }
 
@@ -124,11 +137,11 @@ struct openers {
 
 static void *open_some(void *context)
 {
-    struct decree_node_options options = {.machine = empty_machine(NULL)};
     struct openers *openers = context;
     char *why = NULL, name[32];
 
     for (unsigned i; (i = openers->next++) < group_count;) {
+        struct decree_node_options options = {.machine = empty_machine(&openers->shards[i])};
         int error;
 
         (void)snprintf(name, sizeof(name), "shard-%u", i);
@@ -173,13 +186,35 @@ static bool begin_loads(struct shard *shards, unsigned count)
 
         decree_node_status(shards[i].node, &status);
         if (status.leading && !atomic_exchange(&board->is_loaded[i], true))
-            for (unsigned j = 0; j == 0 || j < outstanding; j++)
+            for (unsigned j = 0; j == 0 || (j < outstanding && !shards[i].is_slow); j++)
                 check(
                     decree_node_propose(shards[i].node, command, sizeof(command), done, &shards[i]),
                     NULL);
         all = all && board->is_loaded[i];
     }
     return all;
+}
+
+/* Returns when each group has a leader that lives, or has decided a command. */
+static void outlive_first(struct shard *shards)
+{
+    bool asks = strcmp(trial, "kill-and-ask") == 0;
+
+    for (unsigned i = 0; asks && i < group_count; i++) {
+        shards[i].done = 0;
+        check(decree_node_propose(shards[i].node, command, sizeof(command), done, &shards[i]),
+              NULL);
+    }
+    for (unsigned i = 0; i < group_count;) {
+        struct decree_status status;
+
+        decree_node_status(shards[i].node, &status);
+        if (asks ? shards[i].done > 0 : status.leader > 1)
+            i++;
+        else
+            pause_for(10000);
+    }
+    board->is_led_again = true;
 }
 
 static void run_process(int index, const char *cluster, const char *root)
@@ -193,6 +228,8 @@ static void run_process(int index, const char *cluster, const char *root)
     (void)snprintf(name, sizeof(name), "n%d", index + 1);
     (void)snprintf(folder, sizeof(folder), "%s/%s", root, name);
     check(shards == NULL ? DECREE_NOMEM : 0, NULL);
+    if (strcmp(trial, "slow") == 0)
+        shards[0].is_slow = shards[1].is_idle = true;
     groups = open_all(shards, name, cluster, folder);
     meet(OPENING);
     while (!begin_loads(shards, count))
@@ -207,7 +244,11 @@ static void run_process(int index, const char *cluster, const char *root)
         board->done[index] = sum;
         if (groups != NULL && decree_groups_measure(groups, &metrics) == 0)
             board->awake[index] = (unsigned)metrics.awake;
-        pause_for(outstanding == 0 ? 200000 : 10000);
+        if (index == 0 && metrics.journal_bytes > board->journal_bytes)
+            board->journal_bytes = (unsigned long)metrics.journal_bytes;
+        if (index == 1 && board->has_killed && !board->is_led_again)
+            outlive_first(shards);
+        pause_for(outstanding == 0 ? 100000 : 10000);
     }
 }
 
@@ -265,10 +306,13 @@ static unsigned long all_done(void)
 
 static bool is_ready(enum phase phase)
 {
-    if (phase != RUNNING)
-        return board->reached[phase] == PROCESSES;
-    return board->working >= (group_count == 0 ? 1 : group_count) &&
-           (outstanding > 0 || board->awake[0] + board->awake[1] + board->awake[2] == 0);
+    bool all_sleep = board->awake[0] + board->awake[1] + board->awake[2] == 0;
+
+    if (phase < RUNNING)
+        return board->reached[phase] >= PROCESSES;
+    if (phase > RUNNING)
+        return phase == ASLEEP ? all_sleep : board->is_led_again;
+    return board->working >= (group_count == 0 ? 1 : group_count) && (outstanding > 0 || all_sleep);
 }
 
 static bool await(enum phase phase)
@@ -315,24 +359,56 @@ static bool measure(const pid_t children[PROCESSES], double seconds)
         peak = most > peak ? most : peak;
     }
     printf("per_second %.0f cpu_us %.2f core_percent %.2f megabytes %.1f peak_megabytes %.1f "
-           "opening_s %.2f settling_s %.2f\n",
+           "opening_s %.2f settling_s %.2f journal_megabytes %.1f\n",
            (double)count / seconds, count == 0 ? 0 : cpu_sum * 1e6 / (double)count,
-           cpu_max * 100 / seconds, megabytes, peak, opening, settling);
+           cpu_max * 100 / seconds, megabytes, peak, opening, settling,
+           (double)board->journal_bytes / 1e6);
     return waitpid(-1, NULL, WNOHANG) == 0;
+}
+
+static bool measure_kill(pid_t children[PROCESSES], const char *cluster, const char *root)
+{
+    double began = clock_seconds(CLOCK_MONOTONIC), leading;
+
+    if (fflush(stdout) != 0 || kill(children[0], SIGKILL) != 0 || waitpid(children[0], NULL, 0) < 0)
+        return false;
+    board->awake[0] = 0;
+    board->has_killed = true;
+    if (!await(LED_AGAIN))
+        return false;
+    leading = clock_seconds(CLOCK_MONOTONIC) - began;
+    usleep(200000); /* the counts of those that are awake follow */
+    if (!await(ASLEEP))
+        return false;
+    began = clock_seconds(CLOCK_MONOTONIC);
+    board->awake[0] = 1;
+    if ((children[0] = fork()) == 0)
+        run_process(0, cluster, root);
+    if (children[0] < 0 || !await(ASLEEP))
+        return false;
+    printf("leading_s %.2f returning_s %.2f survivor_peak_megabytes %.1f\n", leading,
+           clock_seconds(CLOCK_MONOTONIC) - began, megabytes_of(children[1], "VmHWM:"));
+    return true;
 }
 
 int main(int argc, char **argv)
 {
     pid_t children[PROCESSES];
     char cluster[128];
-    bool has_worked;
+    bool has_worked, kills;
 
-    if (argc == 5) {
+    if (argc == 5 || argc == 6) {
         group_count = (unsigned)strtoul(argv[1], NULL, 10);
         outstanding = (unsigned)strtoul(argv[2], NULL, 10);
     }
-    if (group_count > GROUPS_MAX || group_count + outstanding == 0) {
-        fprintf(stderr, "usage: %s GROUPS OUTSTANDING SECONDS DIR\n", argv[0]);
+    trial = argc == 6 ? argv[5] : "";
+    kills = strcmp(trial, "kill") == 0 || strcmp(trial, "kill-and-ask") == 0;
+    if (strcmp(trial, "slow") == 0)
+        group_count += 2;
+    if (group_count > GROUPS_MAX || group_count + outstanding == 0 ||
+        (kills ? outstanding > 0 : argc == 6 && strcmp(trial, "slow") != 0)) {
+        fprintf(stderr, "usage: %s GROUPS OUTSTANDING SECONDS DIR [slow|kill|kill-and-ask]\n",
+                argv[0]);
         return 64;
     }
     board = mmap(NULL, sizeof(*board), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -344,7 +420,8 @@ int main(int argc, char **argv)
         if ((children[i] = fork()) == 0)
             run_process(i, cluster, argv[4]);
     has_worked = children[0] > 0 && children[1] > 0 && children[2] > 0 &&
-                 measure(children, strtod(argv[3], NULL));
+                 measure(children, strtod(argv[3], NULL)) &&
+                 (!kills || measure_kill(children, cluster, argv[4]));
     for (int i = 0; i < PROCESSES; i++)
         if (children[i] > 0 && waitpid(children[i], NULL, WNOHANG) == 0 &&
             kill(children[i], SIGKILL) == 0)

@@ -10,6 +10,7 @@ benchmarks = [
   executable('etcd_file', 'etcd_file.c', dependencies: server_dep, build_by_default: false),
   executable('floor', 'floor.c', 'floor_disk.c', build_by_default: false),
   executable('floor_bandwidth', 'floor_bandwidth.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),
+  executable('floor_rate', 'floor_rate.c', 'floor_disk.c', dependencies: dependency('threads'), build_by_default: false),
   executable('log_lines', 'log_lines.c', build_by_default: false),
   executable('watch_load', 'watch_load.c', raw_http2, dependencies: ssl_dep, build_by_default: false),
   executable('kube_load', 'kube_load.c', 'kube_objects.c', 'kube_traffic.c', raw_http2, dependencies: [base_dep, ssl_dep],

@@ -61,8 +61,8 @@ CASES = {
     "watch_puts": Case(watches.watch_puts, False, "puts while 10,000 watches wait for other keys", 6, 4),
     "floods": Case(floods.floods, False, "the longest put during floods of handshakes and logins", 0, 32),
     "tls_cost": Case(calls.tls_cost, False, "puts of one client with and without TLS", 2, 4),
-    "library_rate": Case(library.library_rate, False, "64 bytes at fixed rates; the highest at a p99 of 5 ms", 14, 0, 8),
+    "library_rate": Case(library.library_rate, False, "64 bytes at fixed rates; the highest at a p99 of 5 ms", 18, 0, 18),
     "log": Case(library.log, False, "the ordered log, by library and by lines, beside libraft", 3, 20),
-    "groups": Case(groups.groups, False, "1,000 idle groups in a process; 100 busy ones beside one", 35, 0, 6),
+    "groups": Case(groups.groups, False, "1,000 idle groups in a process; 100 busy ones beside one", 80),
     "register_gaps": Case(registers.register_gaps, False, "the gap in sets while other members fail in turn", 2, 46),
 }

@@ -1,36 +1,54 @@
 # SPDX-License-Identifier: MIT
-"""Many groups in each of three processes: 1,000 idle ones, and 100 busy ones beside one group and beside a node."""
-from harness.bench import Bench, Figure, Turn
+"""Many groups in each of three processes: 1,000 idle ones, 100 busy ones beside one, and the same beside a slow one."""
+from functools import partial
+
+from harness.bench import Bench, Figure
 from harness.loads import CPU, RATE
 from harness.generator import values_of
 
 IDLE_GROUPS = 1000
 BUSY_GROUPS = 100
+BUSY_SECONDS_MIN = 2  # so that cuts of the shared journal count
 
 
-def run(bench: Bench, count: int, outstanding: int, seconds: float) -> dict[str, float]:
+def run(bench: Bench, count: int, outstanding: int, seconds: float, *trial: str) -> dict[str, float]:
     return values_of(bench.workspace.output(bench.built("bench/groups_bench"), count, outstanding, seconds,
-                                            bench.workspace.new_folder()))
+                                            bench.workspace.new_folder(), *trial))
 
 
-def busy_turn(bench: Bench, count: int, outstanding: int) -> Turn:
-    """The groups share the outstanding commands; 0 groups stand for a node."""
-    def turn() -> list[Figure]:
-        values = run(bench, count, outstanding // max(count, 1), bench.options.seconds)
-        return [Figure(RATE, values["per_second"], "/s"), Figure(CPU, values["cpu_us"], "us")]
-    return turn
+def idle(bench: Bench) -> list[Figure]:
+    values = run(bench, IDLE_GROUPS, 0, 3, "kill")
+    return [Figure("memory of a process", values["megabytes"] * 1e6, "bytes"),
+            Figure("at its peak", values["peak_megabytes"] * 1e6, "bytes"),
+            Figure("its share of a core", values["core_percent"], "%"),
+            Figure("making them", values["opening_s"], "s"),
+            Figure("until all sleep", values["settling_s"], "s"),
+            Figure("after kill -9 of a process, until all have a leader", values["leading_s"], "s"),
+            Figure("after its restart, until all sleep", values["returning_s"], "s")]
+
+
+def busy(bench: Bench, count: int, outstanding: int, *trial: str) -> dict[str, float]:
+    """Each group has so many commands under way."""
+    return run(bench, count, outstanding, max(bench.options.seconds, BUSY_SECONDS_MIN), *trial)
+
+
+def beside_one(bench: Bench, each: int, alone: int) -> list[Figure]:
+    many, one = busy(bench, BUSY_GROUPS, each), busy(bench, 1, alone)
+    return [Figure(RATE, many["per_second"], "/s"), Figure(CPU, many["cpu_us"], "us"),
+            Figure(f"one group with {alone}", one["per_second"], "/s"),
+            Figure("share of that", 100 * many["per_second"] / max(one["per_second"], 1), "%")]
+
+
+def beside_slow(bench: Bench) -> list[Figure]:
+    slow, usual = busy(bench, BUSY_GROUPS, 100, "slow"), busy(bench, BUSY_GROUPS, 100)
+    return [Figure(RATE, slow["per_second"], "/s"), Figure("without these two", usual["per_second"], "/s"),
+            Figure("largest shared journal", slow["journal_megabytes"] * 1e6, "bytes"),
+            Figure("the same without them", usual["journal_megabytes"] * 1e6, "bytes")]
 
 
 def groups(bench: Bench) -> None:
-    def idle() -> list[Figure]:
-        values = run(bench, IDLE_GROUPS, 0, 3)
-        return [Figure("memory of a process", values["megabytes"] * 1e6, "bytes"),
-                Figure("at its peak", values["peak_megabytes"] * 1e6, "bytes"),
-                Figure("its share of a core", values["core_percent"], "%"),
-                Figure("making them", values["opening_s"], "s"),
-                Figure("until all sleep", values["settling_s"], "s")]
-    bench.compare(f"{IDLE_GROUPS} idle groups", {"decree": idle}, rounds=1)
-    for outstanding in (100, 4000):
-        bench.compare(f"groups, {outstanding} outstanding in all",
-                      {f"{BUSY_GROUPS} groups": busy_turn(bench, BUSY_GROUPS, outstanding),
-                       "1 group": busy_turn(bench, 1, outstanding), "a node": busy_turn(bench, 0, outstanding)}, rounds=1)
+    bench.compare(f"{IDLE_GROUPS} idle groups", {"decree": partial(idle, bench)}, rounds=1)
+    for each, alone in ((1, 100), (40, 4000), (400, 4000)):
+        bench.compare(f"{BUSY_GROUPS} groups with {each} outstanding each, beside {alone}",
+                      {"decree": partial(beside_one, bench, each, alone)}, rounds=1)
+    bench.compare(f"{BUSY_GROUPS} busy groups, a slow and an idle one", {"decree": partial(beside_slow, bench)}, rounds=1)

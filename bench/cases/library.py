@@ -6,7 +6,7 @@ import socket
 from harness.bench import Bench, Figure, Turn
 from harness.cluster import ELECTION_MS, HEARTBEAT_MS, Cluster, running
 from harness.generator import values_of
-from harness.loads import CPU, Speed, at_leader, floor_turn, headline, program_turn
+from harness.loads import CPU, RATE, Speed, at_leader, floor_turn, headline, program_turn
 from harness.workspace import Failure
 
 
@@ -24,17 +24,20 @@ def library(bench: Bench) -> None:
 
 def library_rate(bench: Bench) -> None:
     """Goes on after a rate that misses the limit, because one stall of the disk can cause that."""
-    highest = 0
-    for thousands in (10, 100, 250, 500, 750, 1000, 1250, 1500):
-        got = values_of(bench.workspace.output(bench.built("bench/rate_bench"), thousands, bench.options.seconds,
-                                               bench.workspace.new_folder()))
-        figures = [Figure(name, got[f"{name}_us"], "us") for name in ("p50", "p99", "p999")]
-        bench.record(f"library, 64 bytes at {thousands * 1000:,}/s", "decree", [*figures, Figure(CPU, got["cpu_us"], "us")])
-        if got["p99_us"] <= 5000:
-            highest = thousands * 1000
-        if got["p50_us"] >= 1_000_000:  # The members cannot keep up, and a higher rate would outlast the program's limit.
-            break
-    bench.record("library, 64 bytes", "decree", [Figure("highest rate with a p99 of 5 ms", highest, "/s")])
+    for system, program in (("decree", "rate_bench"), ("floor", "floor_rate")):
+        highest = 0
+        for thousands in (10, 50, 100, 250, 400, 500, 750, 1000, 1250):
+            got = values_of(bench.workspace.output(bench.built(f"bench/{program}"), thousands, bench.options.seconds,
+                                                   bench.workspace.new_folder()))
+            figures = [Figure(name, got[f"{name}_us"], "us") for name in ("p50", "p99", "p999")]
+            if system == "decree":
+                figures += [Figure(RATE, got["per_second"], "/s"), Figure(CPU, got["cpu_us"], "us")]
+            bench.record(f"library, 64 bytes at {thousands * 1000:,}/s", system, figures)
+            if got["p99_us"] <= 5000:
+                highest = thousands * 1000
+            if got["p50_us"] >= 1_000_000:  # The members cannot keep up, and a higher rate would outlast the program's limit.
+                break
+        bench.record("library, 64 bytes", system, [Figure("highest rate with a p99 of 5 ms", highest, "/s")])
 
 
 class LogMembers(Cluster):

@@ -11,6 +11,8 @@
 #include "user_transport.h"
 
 #define CHANGES_MAX 32u
+#define GROUP_PROGRESS_NS \
+    UINT64_C(20000000) /* to note it takes a tenth of a turn of a busy group */
 
 struct node_change {
     struct node_change *next;
@@ -59,8 +61,12 @@ static void node_members_publish(void *context)
 
 void node_members_turn(struct node_members *members)
 {
-    if (members->host == NULL)
+    uint64_t now_ns = members->carrier != NULL ? uv_hrtime() : 0;
+
+    if (members->host == NULL || (now_ns < members->progress_ns && !members->has_new_checks))
         return;
+    if (members->carrier != NULL)
+        members->progress_ns = now_ns + GROUP_PROGRESS_NS;
     uv_mutex_lock(&members->lock);
     member_list_note_progress(&members->list, members->host);
     if (members->has_new_checks && host_engine(members->host) != NULL)

@@ -18,6 +18,7 @@ struct node_members {
     struct host *host;                  /* NULL while it opens or closes */
     uv_async_t wake;
     struct host_carrier *carrier;  /* of a group, instead of wake */
+    uint64_t progress_ns;          /* a group does not note its progress again before that */
     atomic_bool has_ended;         /* the node takes no more changes */
     _Atomic enum decree_fate fate; /* 0: none; set once, after the next two */
     int fate_errno;
@@ -27,7 +28,7 @@ struct node_members {
     struct decree_member_list list;
     struct node_change *changes; /* not completed yet, oldest first */
     struct engine_checks checks;
-    bool has_new_checks;
+    atomic_bool has_new_checks; /* also read without it */
 };
 
 /* Enters its callbacks in host_options. Errors: NOMEM. */

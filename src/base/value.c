@@ -7,21 +7,12 @@
 
 struct decree_value *decree_value_ref(struct decree_value *value)
 {
-    if (value == NULL)
-        return NULL;
-    assert(value->refs > 0);
-    assert(value->refs < UINT32_MAX);
-    value->refs++;
-    return value;
+    return value_ref(value);
 }
 
 void decree_value_unref(struct decree_value *value)
 {
-    if (value == NULL)
-        return;
-    assert(value->refs > 0);
-    if (--value->refs == 0)
-        value->release(value);
+    value_unref(value);
 }
 
 struct decree_value *decree_value_copy(const void *data, uint32_t size)

@@ -3,9 +3,29 @@
 #ifndef DECREE_BASE_VALUE_H
 #define DECREE_BASE_VALUE_H
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include <decree/paxos.h>
+
+/* decree_value_ref() and decree_value_unref(), for the loops that each command passes. */
+static inline struct decree_value *value_ref(struct decree_value *value)
+{
+    if (value == NULL)
+        return NULL;
+    assert(value->refs > 0 && value->refs < UINT32_MAX);
+    value->refs++;
+    return value;
+}
+
+static inline void value_unref(struct decree_value *value)
+{
+    if (value == NULL)
+        return;
+    assert(value->refs > 0);
+    if (--value->refs == 0)
+        value->release(value);
+}
 
 static inline void value_free(struct decree_value *value)
 {

@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "ballot.h"
 #include "engine_members.h"
 #include "engine_rest.h"
 #include "group_journal.h"
@@ -32,20 +33,54 @@ static bool message_is_pulse(const struct peer_message *message)
                                                message->u.paxos->type == DECREE_HEARTBEAT_ACK);
 }
 
-/* The bundle has a checksum, so only the type stays of the frame's header. It moves to the header's last byte. */
-static void group_send(struct transport *transport, const struct peer_message *message)
+/* A leader sends the same to each member. The pvalues cannot change before the flush. */
+static bool message_repeats_p2a(const struct peer_message *message,
+                                const struct decree_message *last)
 {
-    struct group *group = (struct group *)transport;
-    struct route *route = tenant_route(&group->tenant, peer_message_to(message));
+    const struct decree_message *next = message->protocol == PEER_PAXOS ? message->u.paxos : NULL;
+
+    return next != NULL && next->type == DECREE_P2A && last->type == DECREE_P2A &&
+           next->pvalues == last->pvalues && next->pvalue_count == last->pvalue_count &&
+           ballot_equal(next->ballot, last->ballot) && next->slot == last->slot &&
+           next->last == last->last && next->decided == last->decided &&
+           next->round == last->round && next->age_ns == last->age_ns && next->count == last->count;
+}
+
+static void group_drop_frame(struct group *group)
+{
+    frame_free(group->frame);
+    group->frame = NULL;
+}
+
+/* The bundle has a checksum, so only the type stays of the frame's header. It moves to the header's last byte. */
+static const struct frame *group_encode(struct group *group, const struct peer_message *message)
+{
     struct frame *frame;
     uint8_t *header;
 
-    if (route == NULL || encoder_encode(&group->encoder, message, &frame) != 0)
-        return;
+    if (group->frame != NULL && message_repeats_p2a(message, &group->framed))
+        return group->frame;
+    group_drop_frame(group);
+    group->encoder.omits_checksum = true;
+    if (encoder_encode(&group->encoder, message, &frame) != 0)
+        return NULL;
     header = frame->pieces[0].iov_base;
     header[FRAME_HEADER_BYTES - 1] = header[FRAME_TYPE_AT];
     frame->pieces[0].iov_base = header + FRAME_HEADER_BYTES - 1;
     frame->pieces[0].iov_len -= FRAME_HEADER_BYTES - 1;
+    group->framed = message->protocol == PEER_PAXOS ? *message->u.paxos
+                                                    : (struct decree_message){0};
+    return group->frame = frame;
+}
+
+static void group_send(struct transport *transport, const struct peer_message *message)
+{
+    struct group *group = (struct group *)transport;
+    struct route *route = tenant_route(&group->tenant, peer_message_to(message));
+    const struct frame *frame = route == NULL ? NULL : group_encode(group, message);
+
+    if (frame == NULL)
+        return;
     sharing_lock(group->sharing);
     shared_links_post(
         &group->sharing->links, route,
@@ -56,12 +91,12 @@ static void group_send(struct transport *transport, const struct peer_message *m
                           .piece_count = frame->piece_count,
                           .size = frame->size - (FRAME_HEADER_BYTES - 1)});
     group_unlock_to_send(group);
-    frame_free(frame);
 }
 
+/* The centre flushes the links, for all groups at once. */
 static void group_flush(struct transport *transport)
 {
-    (void)transport; /* the centre does, for all groups at once */
+    group_drop_frame((struct group *)transport);
 }
 
 static void group_close_transport(struct transport *transport, void (*closed)(void *context),
@@ -346,6 +381,7 @@ bool group_begin_turn(struct group *group, uint64_t now_ns)
 
 static void group_free_buffers(struct group *group)
 {
+    group_drop_frame(group);
     encoder_release(&group->encoder);
     encoder_init(&group->encoder, FRAME_BYTES_MAX_DEFAULT);
     decoder_release(&group->decoder);

@@ -29,6 +29,8 @@ struct group {
     struct engine *engine;
     struct group_journal *journal;
     struct encoder encoder;
+    struct frame *frame;          /* the last one since the flush; NULL: none ... */
+    struct decree_message framed; /* ... and its message, if that is of the log */
     struct decoder decoder;
     struct byte_buffer mail;
     struct group_sleep sleep;

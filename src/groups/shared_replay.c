@@ -3,6 +3,7 @@
 #include "shared_replay.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 #include "array.h"
@@ -25,6 +26,13 @@ struct replay {
     struct found_entry *entries; /* once all are read, by key and then in their order */
     size_t count, room;
     bool is_damaged;
+};
+
+struct replay_round { /* threads share it; they only read the replay */
+    const struct replay *replay;
+    struct group_names names;
+    atomic_size_t next;
+    atomic_int result; /* the first error; its thread writes the text */
 };
 
 struct record_pile {
@@ -261,15 +269,33 @@ static int replay_group(struct replay *replay, const char *name)
 
 /* ---- all groups ---- */
 
-static int replay_groups(struct replay *replay)
+static void replay_some(void *context)
 {
-    struct group_names names = {.count = 0};
-    int result = group_folders_list(replay->options->folders, &names, replay->error);
+    struct replay_round *round = context;
+    struct replay own = *round->replay;
+    struct store_error error = {.code = 0};
+    int result = 0, none = 0;
 
-    for (size_t i = 0; result == 0 && i < names.count; i++)
-        result = replay_group(replay, names.names[i]);
-    free(names.names);
-    return result;
+    own.error = &error;
+    for (size_t i; result == 0 && round->result == 0 && (i = round->next++) < round->names.count;)
+        result = replay_group(&own, round->names.names[i]);
+    if (result != 0 && atomic_compare_exchange_strong(&round->result, &none, result))
+        *round->replay->error = error;
+}
+
+static int replay_groups(const struct replay *replay)
+{
+    struct replay_round round = {.replay = replay};
+    int result = group_folders_list(replay->options->folders, &round.names, replay->error);
+
+    if (result != 0)
+        return result;
+    if (replay->options->run_together != NULL && round.names.count > 1)
+        replay->options->run_together(replay_some, &round);
+    else
+        replay_some(&round);
+    free(round.names.names);
+    return round.result;
 }
 
 /* A new journal would hide that the old one is gone, so this comes first. */

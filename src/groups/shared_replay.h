@@ -23,6 +23,8 @@ struct replay_options {
     const char *name, *token;                /* of the process */
     struct disk_journal_options shared, own; /* only the sizes */
     const struct logger *logger;             /* may be NULL */
+    /* Calls work on several threads at once, so that the syncs of the groups overlap, and waits for them. May be NULL. */
+    void (*run_together)(void (*work)(void *context), void *context);
 };
 
 /* Returns the shared journal, open and recovered. Errors: those of disk_journal_open(). */

@@ -510,9 +510,10 @@ void disk_journal_close(struct disk_journal *journal)
     if (journal == NULL)
         return;
     if (journal->recovered && !journal->dead && disk_journal_sync(journal, &ignored) == 0) {
-        if (disk_journal_write_seal(journal) == 0)
+        if (disk_journal_write_seal(journal) == 0 && !journal->spares_syncs)
             disk_journal_sync_file(journal, &ignored);
-        end_mark_write_durably(&journal->end_mark, disk_journal_end_mark(journal));
+        end_mark_write_both(&journal->end_mark, disk_journal_end_mark(journal),
+                            !journal->spares_syncs);
     }
     end_mark_close(&journal->end_mark);
     journal_drop_appender(journal);

@@ -37,6 +37,9 @@ struct disk_journal_options {  /* strings are copied; 0 and NULL take the defaul
     uint64_t first_segment_bytes;
     /* Of a usual record; default 2 MiB; a segment must hold it. A larger one gets a larger segment. */
     uint32_t value_bytes_max;
+    /* For one of many journals. An open and a close then leave seal and end mark to the page cache, as a journal
+     * in use does. */
+    bool spares_syncs;
 };
 
 /* Locks the directory and checks its identity; a new directory gets its first segment and its

@@ -32,7 +32,7 @@ struct disk_journal {
     struct fs *fs;
     char *directory;
     struct identity identity;
-    bool is_new;
+    bool is_new, spares_syncs;
     uint64_t segment_bytes, first_segment_bytes;
     uint32_t value_bytes_max;
     int lock_file;

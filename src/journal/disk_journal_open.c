@@ -80,10 +80,14 @@ int disk_journal_erase(struct fs *fs, const char *directory, struct store_error 
 static int lock_directory(struct disk_journal *journal, struct store_error *error)
 {
     struct fs *fs = journal->fs;
+    struct directory directory = disk_journal_directory(journal, error);
     char path[FS_PATH_MAX];
-    int result = fs_make_directories(fs, journal->directory);
+    bool is_made = false; /* an identity is written only into a directory that is durable */
+    int result;
 
-    if (result != 0)
+    if (journal->spares_syncs && directory_has(&directory, IDENTITY_NAME, &is_made) != 0)
+        is_made = false;
+    if (!is_made && (result = fs_make_directories(fs, journal->directory)) != 0)
         return fs_fail(error, result, "make directory", journal->directory);
     fs_path(path, journal->directory, LOCK_NAME);
     result = fs->ops->lock(fs, path, &journal->lock_file);
@@ -233,6 +237,7 @@ int disk_journal_open(struct disk_journal **ret_journal, const struct disk_journ
     journal->lock_file = FILE_NONE;
     journal->file = FILE_NONE;
     journal->needed_lsn = 1;
+    journal->spares_syncs = options->spares_syncs;
     result = open_steps(journal, options, ret_error);
     if (result != 0) {
         disk_journal_close(journal);

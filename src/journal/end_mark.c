@@ -76,7 +76,7 @@ void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *direct
         *file = (struct end_mark_file){.fs = fs, .file = opened, .incarnation = incarnation};
 }
 
-void end_mark_write_durably(struct end_mark_file *file, struct end_mark mark)
+void end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs)
 {
     uint8_t data[FILE_BYTES] = {0};
 
@@ -85,7 +85,7 @@ void end_mark_write_durably(struct end_mark_file *file, struct end_mark mark)
     end_mark_encode(mark, file->incarnation, data);
     end_mark_encode(mark, file->incarnation, data + FS_SECTOR_BYTES);
     if (fs_write_all(file->fs, file->file, data, sizeof(data), 0) == 0 &&
-        file->fs->ops->sync(file->fs, file->file) == 0)
+        (!syncs || file->fs->ops->sync(file->fs, file->file) == 0))
         file->durable_segment = position_segment(mark.synced);
 }
 
@@ -96,7 +96,7 @@ void end_mark_write(struct end_mark_file *file, struct end_mark mark)
     if (file->fs == NULL)
         return;
     if (position_segment(mark.synced) != file->durable_segment) {
-        end_mark_write_durably(file, mark);
+        end_mark_write_both(file, mark, true);
         return;
     }
     end_mark_encode(mark, file->incarnation, data);

@@ -29,7 +29,7 @@ struct end_mark_file { /* all zero: not open; writes then do nothing */
     struct fs *fs;
     int file;
     uint64_t incarnation;
-    uint64_t durable_segment; /* of the last mark that was synced */
+    uint64_t durable_segment; /* of the last mark that was written twice */
 };
 
 /* Returns the later of the whole marks in a file, or zeros. Errors: IO, NOMEM. */
@@ -42,7 +42,7 @@ void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *direct
 
 /* Syncs the mark if it is the first one since the open or in its segment. */
 void end_mark_write(struct end_mark_file *file, struct end_mark mark);
-void end_mark_write_durably(struct end_mark_file *file, struct end_mark mark);
+void end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs);
 
 void end_mark_close(struct end_mark_file *file);
 

@@ -13,6 +13,7 @@
 #include "record.h"
 
 #define COPIED_VALUE_MAX 1024u
+#define AHEAD_RECORDS 16u
 
 void frame_release(struct frame *frame)
 {
@@ -32,6 +33,8 @@ void frame_plan(struct frame *frame, const struct decree_record *records, uint32
     for (; planned < count; planned++) {
         uint64_t size = record_size(&records[planned]);
 
+        if (count - planned > AHEAD_RECORDS) /* another thread has made the values */
+            __builtin_prefetch(records[planned + AHEAD_RECORDS].pvalue.command.value);
         if (planned > 0 && bytes + size > bytes_max)
             break;
         bytes += size;

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "value.h"
+
 #define MS_NS UINT64_C(1000000)
 
 static uint64_t driver_now_ns(struct journal_driver *driver)
@@ -128,7 +130,7 @@ static void held_release(struct journal_driver *driver, decree_lsn up_to)
     size_t count = 0;
 
     while (count < driver->held_count && driver->held[count].lsn <= up_to)
-        decree_value_unref(driver->held[count++].value);
+        value_unref(driver->held[count++].value);
     driver->held_count -= count;
     if (count > 0 && driver->held_count > 0)
         memmove(driver->held, driver->held + count, driver->held_count * sizeof(*driver->held));
@@ -154,7 +156,7 @@ static void port_append(struct journal *journal, const struct decree_record *rec
     for (uint32_t i = 0; is_queued && i < count; i++)
         if (records[i].pvalue.command.value != NULL)
             driver->held[driver->held_count++] = (struct held_value){
-                lsn + 1 + i, decree_value_ref(records[i].pvalue.command.value)};
+                lsn + 1 + i, value_ref(records[i].pvalue.command.value)};
 }
 
 /* After a call for the owner's write; returns the time. */

@@ -82,6 +82,7 @@ void schedule_init(struct journal_schedule *schedule, const struct schedule_limi
     schedule->is_direct = start->is_direct;
     schedule->is_flushed = start->is_flushed;
     schedule->appended = schedule->written = schedule->synced = start->lsn;
+    schedule->pace.lsn = start->lsn;
     schedule->needed_lsn = start->needed_lsn;
     schedule->segment.state = SEGMENT_WANTED;
     schedule->cut_ns = NEVER;
@@ -279,6 +280,21 @@ static void note_written(struct journal_schedule *schedule, const struct job_out
     }
 }
 
+static void note_pace(struct journal_schedule *schedule, uint64_t now_ns)
+{
+    const struct schedule_limits *limits = &schedule->limits;
+    uint64_t passed_ns = now_ns - schedule->pace.ns,
+             records = schedule->synced - schedule->pace.lsn;
+
+    if (limits->hasty_records == 0 ||
+        (passed_ns < limits->idle_ns && records < limits->hasty_records))
+        return;
+    schedule->pace.is_hasty = records / limits->hasty_records >=
+                              (passed_ns + limits->idle_ns / 2) / limits->idle_ns;
+    schedule->pace.lsn = schedule->synced;
+    schedule->pace.ns = now_ns;
+}
+
 /* (2) */
 static void note_synced(struct journal_schedule *schedule, const struct job_outcome *outcome,
                         uint64_t now_ns)
@@ -287,6 +303,7 @@ static void note_synced(struct journal_schedule *schedule, const struct job_outc
     schedule->synced_ns = now_ns;
     schedule->is_unsealed = true;
     schedule->state.sizes = outcome->sizes;
+    note_pace(schedule, now_ns);
 }
 
 static void done_write(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
@@ -387,11 +404,12 @@ static void done_direct(struct journal_schedule *schedule, const struct job *job
  * The zeros make later syncs quicker, but they double the journal's writes. So the rest of the segment is only reserved
  * if the journal waits for it, or if it writes at a quarter of the maker's speed: then clients wait for the disk's
  * bandwidth, and not for single syncs. A reused segment needs no zeros. It is read for its edges instead (format.h),
- * which ends early for the same reasons. */
+ * which ends early for the same reasons. When records come very quickly, there is no first step to compare with either: it
+ * would delay thousands of them. */
 
 static bool segment_hurries(const struct journal_schedule *schedule)
 {
-    return schedule->segment.is_awaited ||
+    return schedule->segment.is_awaited || schedule->pace.is_hasty ||
            (schedule->segment.filled >= COMPARED_STEPS_MIN * schedule->limits.fill_bytes &&
             schedule->segment.journal_bytes > schedule->segment.filled / BUSY_PART);
 }

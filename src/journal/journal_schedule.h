@@ -51,6 +51,7 @@ struct schedule_limits {       /* a simulation is short and small, so it has sma
     uint64_t tail_bytes;       /* of replaced segments stay, for members that are a little behind */
     uint64_t spare_bytes;      /* more of them stay until they are reused; 0: none is reused */
     uint64_t fill_bytes;       /* of zeros in one step */
+    uint32_t hasty_records;    /* in idle_ns; then segments get no zeros; 0: no number is so high */
     uint32_t fetch_slots;      /* in one answer, at most */
     bool may_go_back;          /* see journal_thread.h */
 };
@@ -184,6 +185,11 @@ struct journal_schedule {
     uint64_t queued_ns, unsynced_ns; /* the arrival of the oldest queued and unsynced record */
     uint64_t batch_ns, synced_ns;
     bool is_unsealed;
+    struct {
+        decree_lsn lsn; /* was synced ... */
+        uint64_t ns;    /* ... at this time */
+        bool is_hasty;  /* before that */
+    } pace;
 
     struct {
         struct store_error error; /* of the last write; code 0: it has succeeded */

@@ -134,6 +134,7 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .tail_bytes = chosen != 0 && chosen < CHECKPOINT_DUE_BYTES ? chosen : CHECKPOINT_DUE_BYTES,
         .spare_bytes = chosen != 0 && chosen < SPARE_BYTES / 2 ? 2 * chosen : SPARE_BYTES,
         .fill_bytes = SEGMENT_STEP_BYTES,
+        .hasty_records = 1500, /* 75,000 in a second */
         .fetch_slots = 4096,
         .may_go_back = options->may_go_back};
     struct journal_thread *thread = calloc(1, sizeof(*thread));

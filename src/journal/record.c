@@ -9,7 +9,7 @@
 #define RECORD_FIELDS_KNOWN \
     (RECORD_FIELD_BALLOT | RECORD_FIELD_SLOT | RECORD_FIELD_COMMAND | RECORD_FIELD_VALUE)
 
-static uint8_t record_fields(const struct decree_pvalue *pvalue)
+static inline uint8_t record_fields(const struct decree_pvalue *pvalue)
 {
     const struct decree_command *command = &pvalue->command;
     unsigned fields = 0;
@@ -29,7 +29,7 @@ static uint64_t varint_size(uint64_t number)
 {
     unsigned bits = 64u - (unsigned)__builtin_clzll(number | 1);
 
-    return (bits + 6) / 7;
+    return (9 * bits + 64) / 64; /* a byte for each 7 bits */
 }
 
 uint64_t record_size(const struct decree_record *record)
@@ -51,28 +51,48 @@ uint64_t record_size(const struct decree_record *record)
     return size;
 }
 
-void record_write_header(struct writer *writer, const struct decree_record *record)
+static inline uint8_t *put_varint(uint8_t *at, uint64_t number)
+{
+    for (; number >= 0x80; number >>= 7)
+        *at++ = (uint8_t)(number | 0x80);
+    *at = (uint8_t)number;
+    return at + 1;
+}
+
+/* header has room for RECORD_HEADER_BYTES_MAX. Returns the size. */
+static size_t record_put_header(uint8_t *restrict header, const struct decree_record *record)
 {
     const struct decree_pvalue *pvalue = &record->pvalue;
-    uint8_t fields = record_fields(pvalue);
+    uint8_t fields = record_fields(pvalue), *at = header;
 
     assert(record->type >= DECREE_RECORD_BOOT);
     assert(record->type <= DECREE_RECORD_FOREIGN);
-    write_u8(writer, (uint8_t)record->type);
-    write_u8(writer, fields);
+    *at++ = (uint8_t)record->type;
+    *at++ = fields;
     if (fields & RECORD_FIELD_BALLOT) {
-        write_varint(writer, pvalue->ballot.round);
-        write_varint(writer, pvalue->ballot.node);
+        at = put_varint(at, pvalue->ballot.round);
+        at = put_varint(at, pvalue->ballot.node);
     }
     if (fields & RECORD_FIELD_SLOT)
-        write_varint(writer, pvalue->slot);
+        at = put_varint(at, pvalue->slot);
     if (fields & RECORD_FIELD_COMMAND) {
-        write_varint(writer, pvalue->command.origin);
-        write_varint(writer, pvalue->command.incarnation);
-        write_varint(writer, pvalue->command.sequence);
+        at = put_varint(at, pvalue->command.origin);
+        at = put_varint(at, pvalue->command.incarnation);
+        at = put_varint(at, pvalue->command.sequence);
     }
     if (fields & RECORD_FIELD_VALUE)
-        write_varint(writer, pvalue->command.value->size);
+        at = put_varint(at, pvalue->command.value->size);
+    return (size_t)(at - header);
+}
+
+void record_write_header(struct writer *writer, const struct decree_record *record)
+{
+    uint8_t header[RECORD_HEADER_BYTES_MAX];
+
+    if (!writer->failed && (size_t)(writer->end - writer->at) >= sizeof(header))
+        writer->at += record_put_header(writer->at, record);
+    else
+        write_bytes(writer, header, record_put_header(header, record));
 }
 
 uint64_t record_checksum_bytes(const uint8_t *header, size_t header_size, const uint8_t *value,

@@ -422,6 +422,7 @@ static int open_last(struct recovery *recovery)
 static int mend(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
+    bool is_durable = journal->spares_syncs && journal->is_new; /* this open has made all files */
     int result;
 
     if ((result = open_last(recovery)) != 0)
@@ -432,20 +433,20 @@ static int mend(struct recovery *recovery)
             return result;
     if ((result = mend_last(recovery)) != 0)
         return result;
-    if ((result = disk_journal_sync_file(journal, recovery->error)) != 0)
+    if (!is_durable && (result = disk_journal_sync_file(journal, recovery->error)) != 0)
         return result;
     end_mark_open(&journal->end_mark, journal->fs, journal->directory,
                   journal->identity.incarnation);
-    result = journal->fs->ops->sync_directory(journal->fs, journal->directory);
+    result = is_durable ? 0 : journal->fs->ops->sync_directory(journal->fs, journal->directory);
     if (result != 0)
         return fs_fail(recovery->error, result, "sync directory", journal->directory);
     journal->written_lsn = recovery->next_lsn - 1;
     journal->synced_lsn = journal->written_lsn;
     journal->synced = recovery->end;
-    end_mark_write_durably(&journal->end_mark, disk_journal_end_mark(journal));
+    end_mark_write_both(&journal->end_mark, disk_journal_end_mark(journal), !journal->spares_syncs);
     if ((result = disk_journal_write_seal(journal)) != 0)
         return fs_fail(recovery->error, result, "write the seal in", journal->directory);
-    return disk_journal_sync_file(journal, recovery->error);
+    return journal->spares_syncs ? 0 : disk_journal_sync_file(journal, recovery->error);
 }
 
 /* Reads the header of a segment's first frame. Returns false if there is none: the segment is not in

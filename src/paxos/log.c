@@ -6,8 +6,11 @@
 #include <string.h>
 
 #include "arithmetic.h"
-#include "ballot.h"
 #include "configuration.h"
+#include "value.h"
+
+#define SMALL_RING_SLOTS 32u
+#define AHEAD_SLOTS 12u
 
 static uint32_t log_value_size(const struct decree_pvalue *pvalue)
 {
@@ -16,7 +19,7 @@ static uint32_t log_value_size(const struct decree_pvalue *pvalue)
 
 static void log_clear(struct decree_pvalue *pvalue)
 {
-    decree_value_unref(pvalue->command.value);
+    value_unref(pvalue->command.value);
     memset(pvalue, 0, sizeof(*pvalue));
 }
 
@@ -24,8 +27,11 @@ void log_init(struct log *log, struct decree_pvalue *pvalues, uint32_t capacity)
 {
     assert(capacity >= 2);
     assert((capacity & (capacity - 1)) == 0);
-    *log = (struct log){
-        .pvalues = pvalues, .capacity = capacity, .window = capacity / 2, .first = 1};
+    *log = (struct log){.pvalues = pvalues,
+                        .capacity = capacity,
+                        .ring = capacity,
+                        .window = capacity / 2,
+                        .first = 1};
 }
 
 void log_release(struct log *log)
@@ -34,16 +40,10 @@ void log_release(struct log *log)
         log_clear(log_at(log, slot));
 }
 
-struct decree_pvalue *log_at(const struct log *log, decree_slot slot)
+void log_shrink(struct log *log)
 {
-    assert(slot >= log->first);
-    assert(slot < log->first + log->capacity);
-    return &log->pvalues[slot & (log->capacity - 1)];
-}
-
-bool log_has(const struct log *log, decree_slot slot)
-{
-    return slot >= log->first && slot <= log->last && !ballot_is_bottom(log_at(log, slot)->ballot);
+    assert(log->first > log->last);
+    log->ring = log->capacity < SMALL_RING_SLOTS ? log->capacity : SMALL_RING_SLOTS;
 }
 
 /* Invariant R5. */
@@ -63,6 +63,31 @@ static void log_forget_first(struct log *log)
     log->kept_bytes -= log_value_size(oldest);
     log_clear(oldest);
     log->first++;
+    /* Old slots and their values have left the processor's cache. */
+    __builtin_prefetch(&log->pvalues[(log->first + 2 * AHEAD_SLOTS) & (log->ring - 1)], 1);
+    __builtin_prefetch(log->pvalues[(log->first + AHEAD_SLOTS) & (log->ring - 1)].command.value, 1);
+}
+
+static void log_double_ring(struct log *log)
+{
+    for (decree_slot slot = log->first; slot <= log->last; slot++) {
+        struct decree_pvalue *old = log_at(log, slot);
+
+        if ((slot & log->ring) == 0)
+            continue;
+        old[log->ring] = *old;
+        memset(old, 0, sizeof(*old));
+    }
+    log->ring *= 2;
+}
+
+static void log_make_room(struct log *log)
+{
+    if (log->ring < log->capacity &&
+        log->first + log->ring / 2 > min_u64(log->settled, log->delivered))
+        log_double_ring(log);
+    else
+        log_forget_first(log);
 }
 
 /* Invariant A3: a slot loses its pvalue only to that of a later ballot, or when it is decided and
@@ -74,12 +99,12 @@ void log_accept(struct log *log, const struct decree_pvalue *pvalue)
     assert(log_fits(log, pvalue->slot));
     assert(pvalue->slot > log->decided);
     assert(!ballot_is_bottom(pvalue->ballot));
-    while (pvalue->slot >= log->first + log->capacity)
-        log_forget_first(log);
+    while (pvalue->slot >= log->first + log->ring)
+        log_make_room(log);
     held = log_at(log, pvalue->slot);
     log->ahead_bytes = log->ahead_bytes - log_value_size(held) + log_value_size(pvalue);
-    decree_value_ref(pvalue->command.value);
-    decree_value_unref(held->command.value);
+    value_ref(pvalue->command.value);
+    value_unref(held->command.value);
     *held = *pvalue;
     if (pvalue->slot > log->last)
         log->last = pvalue->slot;
@@ -88,12 +113,14 @@ void log_accept(struct log *log, const struct decree_pvalue *pvalue)
 /* Invariant R4: decided and delivered only grow. */
 void log_decide(struct log *log, uint64_t epoch)
 {
+    const struct decree_command *command;
     struct membership next;
 
     assert(log_may_decide(log));
     log->decided++;
     assert(log->decided <= log->last);
-    if (configuration_of(&log_at(log, log->decided)->command, epoch, 0, &next))
+    command = &log_at(log, log->decided)->command;
+    if (configuration_is(command) && configuration_of(command, epoch, 0, &next))
         log->end = log->decided;
 }
 
@@ -136,7 +163,7 @@ void log_load(struct log *log, decree_slot slot)
 
 decree_slot log_run(const struct log *log, decree_slot slot, decree_slot last, uint64_t bytes_max)
 {
-    decree_slot wrap = slot | (log->capacity - 1);
+    decree_slot wrap = slot | (log->ring - 1);
     decree_slot end = slot - 1;
     uint64_t bytes = 0;
 

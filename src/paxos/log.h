@@ -24,16 +24,24 @@
  * is decided before, because other members govern it.
  *
  * Pvalues of successive slots are adjacent in memory, so a message can point to a run of them.
+ *
+ * A ring may begin with a small part of its capacity. It then doubles only when more than half of it is not settled and
+ * delivered. So a log with few commands under way touches little memory.
  */
 #ifndef DECREE_PAXOS_LOG_H
 #define DECREE_PAXOS_LOG_H
 
+#include <assert.h>
+
 #include <decree/paxos.h>
+
+#include "ballot.h"
 
 struct log {
     struct decree_pvalue *pvalues;
     uint32_t capacity; /* slots, a power of two */
-    uint32_t window;   /* slots, half of it */
+    uint32_t ring;     /* the slots of it that are in use, a power of two */
+    uint32_t window;   /* slots, half of the capacity */
     decree_slot first, loaded, settled, delivered, decided, recorded, last;
     decree_slot end;      /* 0: none */
     uint64_t kept_bytes;  /* of values in [first, delivered] */
@@ -43,11 +51,21 @@ struct log {
 void log_init(struct log *log, struct decree_pvalue *pvalues, uint32_t capacity);
 void log_release(struct log *log);
 
-/* The pvalue of a slot in [first, first + capacity). */
-struct decree_pvalue *log_at(const struct log *log, decree_slot slot);
+/* Lets the ring of an empty log begin small. */
+void log_shrink(struct log *log);
+
+/* The pvalue of a slot in [first, first + ring). */
+static inline struct decree_pvalue *log_at(const struct log *log, decree_slot slot)
+{
+    assert(slot - log->first < log->ring);
+    return &log->pvalues[slot & (log->ring - 1)];
+}
 
 /* Returns true if the slot is in memory and not empty. */
-bool log_has(const struct log *log, decree_slot slot);
+static inline bool log_has(const struct log *log, decree_slot slot)
+{
+    return slot >= log->first && slot <= log->last && !ballot_is_bottom(log_at(log, slot)->ballot);
+}
 
 /* Returns true if there is room to accept a pvalue for the slot. */
 bool log_fits(const struct log *log, decree_slot slot);

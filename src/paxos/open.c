@@ -217,6 +217,8 @@ static int core_open(struct decree_paxos **ret_paxos, const struct decree_config
     paxos->config.members = paxos->outbox.members.ids;
     core_connect_roles(paxos);
     core_place_requests(paxos);
+    if (pages != NULL)
+        log_shrink(&paxos->log);
     if (!core_take_tables(paxos)) {
         decree_paxos_close(paxos);
         return DECREE_NOMEM;
@@ -322,6 +324,7 @@ void paxos_rest(struct decree_paxos *paxos)
     log_release(&paxos->log);
     paxos->log.first = paxos->log.last + 1;
     paxos->log.kept_bytes = 0;
+    log_shrink(&paxos->log);
     core_give_tables(paxos);
 }
 

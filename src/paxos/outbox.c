@@ -6,15 +6,16 @@
 #include <string.h>
 
 #include "ballot.h"
+#include "value.h"
 
 void outbox_begin(struct outbox *outbox)
 {
     if (!outbox->taken)
         return;
     for (uint32_t i = 0; i < outbox->record_count; i++)
-        decree_value_unref(outbox->records[i].pvalue.command.value);
+        value_unref(outbox->records[i].pvalue.command.value);
     for (uint32_t i = 0; i < outbox->scratch_count; i++)
-        decree_value_unref(outbox->scratch[i].command.value);
+        value_unref(outbox->scratch[i].command.value);
     outbox->record_count = outbox->message_count = outbox->scratch_count = 0;
     outbox->decision_count = outbox->read_count = outbox->fetch_count = 0;
     outbox->taken = false;
@@ -57,7 +58,7 @@ void outbox_record(struct outbox *outbox, enum decree_record_type type,
 {
     assert(!outbox->taken);
     assert(outbox->record_count < outbox->records_max);
-    decree_value_ref(pvalue->command.value);
+    value_ref(pvalue->command.value);
     outbox->records[outbox->record_count++] = (struct decree_record){
         .lsn = ++outbox->appended, .type = type, .pvalue = *pvalue};
     if (pvalue->command.value == NULL)
@@ -89,7 +90,7 @@ const struct decree_pvalue *outbox_keep(struct outbox *outbox, const struct decr
         return NULL;
     for (uint32_t i = 0; i < count; i++) {
         kept[i] = pvalues[i];
-        decree_value_ref(kept[i].command.value);
+        value_ref(kept[i].command.value);
     }
     outbox->scratch_count += count;
     return kept;
@@ -165,6 +166,9 @@ const struct held *outbox_next_leaving(struct outbox *outbox)
         if (next->to != outbox->config->self)
             return next;
     }
+    if (outbox->held_first ==
+        outbox->held_end) /* so a ring that is seldom full touches little memory */
+        outbox->held_first = outbox->held_released = outbox->held_end = 0;
     return NULL;
 }
 

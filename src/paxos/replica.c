@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "ballot.h"
+#include "value.h"
 
 static struct decree_pvalue *replica_proposal_at(const struct replica *replica, uint64_t sequence)
 {
@@ -40,7 +41,7 @@ int replica_propose(struct replica *replica, struct decree_value *value, uint64_
     proposal->command = (struct decree_command){.origin = config->self,
                                                 .incarnation = replica->incarnation | configures,
                                                 .sequence = replica->next++,
-                                                .value = decree_value_ref(value)};
+                                                .value = value_ref(value)};
     replica->bytes += value->size;
     if (outbox->timers_ns[TIMER_PROPOSE] == UINT64_MAX)
         replica_set_retry(replica, outbox);
@@ -152,7 +153,7 @@ static void replica_complete(struct replica *replica, const struct decree_comman
     if (proposal->command.value == NULL)
         return;
     replica->bytes -= proposal->command.value->size;
-    decree_value_unref(proposal->command.value);
+    value_unref(proposal->command.value);
     proposal->command.value = NULL;
     while (replica->first < replica->next &&
            replica_proposal_at(replica, replica->first)->command.value == NULL)
@@ -181,7 +182,7 @@ static void replica_perform(struct replica *replica, const struct decree_pvalue 
     uint32_t origin = membership_index(&outbox->members, decided->command.origin);
 
     if (decided->slot == replica->log->end)
-        replica->configured = decree_value_ref(decided->command.value);
+        replica->configured = value_ref(decided->command.value);
     *decision = *decided;
     if (decided->command.origin == outbox->config->self)
         replica_look_for_twin(replica, requests_incarnation(&decided->command),
@@ -231,7 +232,7 @@ void replica_drop_performed(struct replica *replica, struct outbox *outbox)
 
 void replica_release(struct replica *replica, uint32_t proposals_max)
 {
-    decree_value_unref(replica->configured);
+    value_unref(replica->configured);
     for (uint32_t i = 0; i < proposals_max; i++)
-        decree_value_unref(replica->proposals[i].command.value);
+        value_unref(replica->proposals[i].command.value);
 }

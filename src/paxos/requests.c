@@ -36,12 +36,20 @@ bool requests_seen(const struct requests *requests, uint32_t member,
     return requests_bit(requests, window, command->sequence);
 }
 
+/* The pages of members that do not exist take no memory as long as nobody writes to them. */
+static void requests_store(uint64_t *word, uint64_t bits)
+{
+    if (*word != bits)
+        *word = bits;
+}
+
 static void requests_reset(const struct requests *requests, struct request_window *window,
                            uint64_t incarnation)
 {
     window->incarnation = incarnation;
     window->low = 0;
-    memset(window->bits, 0, requests->width / 8);
+    for (uint32_t i = 0; i < requests->width / 64; i++)
+        requests_store(&window->bits[i], 0);
 }
 
 static void requests_advance(const struct requests *requests, struct request_window *window)
@@ -56,6 +64,13 @@ void requests_mark(struct requests *requests, uint32_t member, const struct decr
 {
     struct request_window *window = &requests->windows[member];
 
+    if (requests_incarnation(command) == window->incarnation &&
+        command->sequence == window->low + 1 && window->low != UINT64_MAX &&
+        !requests_bit(requests, window, command->sequence)) { /* the usual case */
+        window->low++;
+        requests_advance(requests, window);
+        return;
+    }
     if (requests_seen(requests, member, command))
         return;
     if (requests_incarnation(command) > window->incarnation)
@@ -103,7 +118,8 @@ void requests_copy(struct requests *requests, const struct requests *from)
             continue;
         to->incarnation = from->windows[i].incarnation;
         to->low = from->windows[i].low;
-        memcpy(to->bits, from->windows[i].bits, from->width / 8);
+        for (uint32_t j = 0; j < from->width / 64; j++)
+            requests_store(&to->bits[j], from->windows[i].bits[j]);
     }
 }
 

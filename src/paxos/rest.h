@@ -2,8 +2,8 @@
 /* rest.h -- a core that costs little memory while it has nothing to do; in open.c.
  *
  * The tables of a core take 9 MB with the default limits. Such a core has them in one block of fresh pages, and can
- * give that block back while all tables are empty. Neither changes what the core does, except that a peer then gets
- * decided slots from the journal.
+ * give that block back while all tables are empty. Its log keeps few slots (log.h). None of this changes what the core
+ * does, except that a peer gets more of the decided slots from the journal.
  */
 #ifndef DECREE_PAXOS_REST_H
 #define DECREE_PAXOS_REST_H

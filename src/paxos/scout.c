@@ -16,9 +16,12 @@ void scout_forget(struct scout *scout)
 {
     if (!scout->holding)
         return;
-    for (uint32_t i = 0; i < scout->window; i++)
-        decree_value_unref(scout->pvalues[i].command.value);
-    memset(scout->pvalues, 0, scout->window * sizeof(*scout->pvalues));
+    for (uint32_t i = 0; i < scout->window && i <= scout->highest - scout->lowest; i++) {
+        struct decree_pvalue *pvalue = scout_pvalue_at(scout, scout->lowest + i);
+
+        decree_value_unref(pvalue->command.value);
+        memset(pvalue, 0, sizeof(*pvalue));
+    }
     scout->holding = false;
 }
 
@@ -89,6 +92,10 @@ static void scout_pmax(struct scout *scout, const struct decree_pvalue *pvalue)
     decree_value_ref(pvalue->command.value);
     decree_value_unref(best->command.value);
     *best = *pvalue;
+    if (!scout->holding || pvalue->slot < scout->lowest)
+        scout->lowest = pvalue->slot;
+    if (!scout->holding || pvalue->slot > scout->highest)
+        scout->highest = pvalue->slot;
     scout->holding = true;
 }
 

@@ -26,7 +26,8 @@
 struct scout {
     bool running;
     bool claimed; /* this node's own promise is complete, so the others may be asked */
-    bool holding; /* pvalues has entries */
+    bool holding; /* pvalues has entries, ... */
+    decree_slot lowest, highest; /* ... and none outside of these slots */
     struct decree_ballot ballot;
     decree_slot base;                     /* highest slot that is known to be decided */
     decree_slot last;                     /* highest slot accepted by any */

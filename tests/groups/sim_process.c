@@ -34,6 +34,8 @@ static const struct sharing_limits limits = {.log = {.entry_bytes = 2000,
                                              .waking_places = 2};
 static const struct disk_journal_options small_files = {.segment_bytes = 16384,
                                                         .value_bytes_max = 1};
+static const struct disk_journal_options own_files = {
+    .segment_bytes = 16384, .value_bytes_max = 1, .spares_syncs = true};
 
 static void wake_within(uint64_t *due_ns, uint64_t delay_ns)
 {
@@ -153,8 +155,26 @@ static decree_node_id member_id(const struct sim_group *member)
     return (decree_node_id)(member->process - world.processes) + 1;
 }
 
+static void *take_zeros(size_t size)
+{
+    return calloc(1, size);
+}
+
+static void give_zeros(void *memory, size_t size)
+{
+    (void)size;
+    free(memory);
+}
+
+static void trim_nothing(void *memory, size_t size)
+{
+    (void)memory, (void)size;
+}
+
+/* With pages, the log's ring begins small, and a sleeping core gives its tables back. */
 static int open_engine(void *context)
 {
+    static const struct pages pages = {take_zeros, give_zeros, trim_nothing};
     static const decree_node_id ids[PROCESSES] = {1, 2, 3};
     struct opening *opening = context;
     struct sim_group *member = opening->member;
@@ -177,6 +197,7 @@ static int open_engine(void *context)
                                             .suspect_after_ns = ELECTION_NS,
                                             .seed = prng_next(&world.prng)},
                                    .members = &members,
+                                   .pages = &pages,
                                    .machine = tally_machine(member)};
 
     cluster_member_contact(&opening->cluster.members[member_id(member) - 1], &contact);
@@ -240,7 +261,7 @@ static bool member_read(struct sim_group *member, struct opening *opening)
                                                  .folder = member->path,
                                                  .quorums = {2, 2},
                                                  .can_change = true},
-                                    .files = small_files,
+                                    .files = own_files,
                                     .port = &port,
                                     .context = opening,
                                     .can_load = true,
@@ -340,8 +361,8 @@ void process_start(struct sim_process *process)
                                                      wake_group, wake_disk, on_trouble};
     static const struct journal_executor writer = {driver_needs_no_lock, driver_needs_no_lock,
                                                    driver_now, driver_wake};
-    struct replay_options replay = {&process->folders, process->name, "token",
-                                    small_files,       small_files,   NULL};
+    struct replay_options replay = {&process->folders, process->name, "token", small_files,
+                                    own_files,         NULL,          NULL};
     struct journal_thread_options options = {.sink = sharing_journal_sink(&process->sharing)};
     struct disk_journal *disk;
     struct store_error error;

@@ -172,6 +172,32 @@ static void test_a_run_ends_at_a_gap_at_the_wrap_and_at_the_bytes(void **state)
     log_release(log);
 }
 
+static void test_a_small_ring_grows_only_for_slots_under_way(void **state)
+{
+    static struct decree_pvalue slots[1024];
+    struct log log;
+
+    (void)state;
+    log_init(&log, slots, 1024);
+    log_shrink(&log);
+    for (decree_slot slot = 1; slot <= 1000; slot++) {
+        accept(&log, slot, 1);
+        decide_and_deliver(&log, slot);
+    }
+    assert_int_equal(log.ring, 32);
+    assert_int_equal(log.first, 969);
+    accept(&log, 1002, 1);
+    accept(&log, 1300, 1);
+    assert_int_equal(log.ring, 512);
+    for (decree_slot slot = 985; slot <= 1300; slot++) {
+        assert_int_equal(log_has(&log, slot), slot <= 1000 || slot == 1002 || slot == 1300);
+        assert_int_equal(log_at(&log, slot)->slot, log_has(&log, slot) ? slot : 0);
+    }
+    log_release(&log);
+    for (uint32_t i = 0; i < 1024; i++)
+        assert_int_equal(slots[i].slot, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -181,6 +207,7 @@ int main(void)
         cmocka_unit_test(test_a_full_ring_forgets_the_oldest),
         cmocka_unit_test(test_trim_keeps_what_is_not_delivered_or_not_settled),
         cmocka_unit_test(test_a_run_ends_at_a_gap_at_the_wrap_and_at_the_bytes),
+        cmocka_unit_test(test_a_small_ring_grows_only_for_slots_under_way),
     };
 
     return cmocka_run_group_tests_name("log", tests, NULL, NULL);

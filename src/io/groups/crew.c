@@ -16,7 +16,8 @@
 #define TAKE_OVER_NS (10 * MS_NS)
 #define QUIET_WATCHES 20u /* then the watcher sleeps until the next turn */
 #define HELPERS_MAX 8u
-#define FAR_STEPS 4u /* of the grid */
+#define SLOW_DISK_NS (20 * MS_NS) /* for one run of a writer's task */
+#define FAR_STEPS 4u              /* of the grid */
 
 /* The system may stop any turn for some milliseconds. So a group is slow only if one of eight turns is long, or one is very long. */
 #define LONG_TURN_NS (2 * MS_NS)
@@ -337,6 +338,17 @@ static void crew_add_turner(struct crew *crew)
     crew->idle++;
 }
 
+static void crew_run_writer(void *argument);
+
+static bool crew_add_writer(struct crew *crew)
+{
+    if (crew->is_stopping || crew->writer_count == CREW_WRITERS_MAX ||
+        uv_thread_create(&crew->writers[crew->writer_count], crew_run_writer, crew) != 0)
+        return false;
+    crew->writer_count++;
+    return true;
+}
+
 static void crew_run_writer(void *argument)
 {
     struct crew *crew = argument;
@@ -355,9 +367,38 @@ static void crew_run_writer(void *argument)
         }
         task = crew_take(&crew->disks.ready);
         next_ns = task->run(task, now_ns);
+        if (!list_alone(&crew->disks.ready) && uv_hrtime() - now_ns >= SLOW_DISK_NS)
+            (void)crew_add_writer(crew);
         crew_finish(crew, task, next_ns, uv_hrtime());
     }
     crew_unlock(crew);
+}
+
+struct shared_work {
+    void (*work)(void *context);
+    void *context;
+};
+
+static void crew_run_shared(void *argument)
+{
+    const struct shared_work *shared = argument;
+
+    block_signals();
+    shared->work(shared->context);
+}
+
+void crew_run_together(void (*work)(void *context), void *context)
+{
+    struct shared_work shared = {work, context};
+    uv_thread_t threads[CREW_WRITERS_MAX];
+    unsigned count = 0;
+
+    while (count < CREW_WRITERS_MAX &&
+           uv_thread_create(&threads[count], crew_run_shared, &shared) == 0)
+        count++;
+    work(context);
+    while (count > 0)
+        uv_thread_join(&threads[--count]);
 }
 
 void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t grid_ns)
@@ -380,10 +421,9 @@ int crew_start(struct crew *crew)
     bool has_started;
 
     crew_lock(crew);
-    while (crew->writer_count < CREW_WRITERS &&
-           uv_thread_create(&crew->writers[crew->writer_count], crew_run_writer, crew) == 0)
-        crew->writer_count++;
-    for (unsigned i = 0; i < 2 && crew->writer_count == CREW_WRITERS; i++)
+    while (crew->writer_count < CREW_WRITERS_FIRST && crew_add_writer(crew))
+        continue;
+    for (unsigned i = 0; i < 2 && crew->writer_count == CREW_WRITERS_FIRST; i++)
         crew_add_turner(crew);
     has_started = crew->turner_count > 0;
     crew_unlock(crew);

@@ -4,7 +4,7 @@
  *     the lead    polls the network and the shared journal, runs the turns that are due, and flushes
  *     a watcher   becomes the lead if a turn takes long; the former lead finishes that turn
  *     helpers     run the turns of groups that are often slow
- *     writers     do the work on the groups' own files
+ *     writers     do the work on the groups' own files; more start if the disk is slow, so that their syncs overlap
  *
  * So a command crosses no more threads than in a node, and an apply that blocks still stops only its own group. Lead, watcher
  * and helpers are the same threads in changing roles; further ones start when a group needs them.
@@ -19,7 +19,8 @@
 #include "linked_list.h"
 #include "timer_heap.h"
 
-#define CREW_WRITERS 4u
+#define CREW_WRITERS_FIRST 4u
+#define CREW_WRITERS_MAX 16u
 #define CREW_TURNERS_MAX 32u
 
 struct crew_task {           /* one thread at a time runs it */
@@ -62,7 +63,7 @@ struct crew {
     bool is_polling, is_centre_due, owes_interrupt, is_stopping;
     bool has_watcher, watcher_sleeps;
     uint32_t idle, helping, turner_count, writer_count;
-    uv_thread_t turners[CREW_TURNERS_MAX], writers[CREW_WRITERS];
+    uv_thread_t turners[CREW_TURNERS_MAX], writers[CREW_WRITERS_MAX];
 };
 
 /* crew is all zero. Tasks may be added before the start. */
@@ -74,6 +75,9 @@ int crew_start(struct crew *crew);
 /* The tasks of all groups have ended. The lead closes the centre. */
 void crew_stop(struct crew *crew);
 void crew_release(struct crew *crew);
+
+/* Calls work on this thread and on as many others as a crew has writers at most, and waits for them. */
+void crew_run_together(void (*work)(void *context), void *context);
 
 void crew_lock(struct crew *crew);
 void crew_unlock(struct crew *crew);

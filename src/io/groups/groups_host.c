@@ -370,8 +370,11 @@ static int host_open_journal(struct groups_host *host, char *sentence)
         .name = options->name,
         .token = options->token,
         .shared = {.segment_bytes = 8 * MIB, .first_segment_bytes = MIB},
-        .own = {.segment_bytes = 4 * GROUP_FIRST_SEGMENT_BYTES, .value_bytes_max = KIB},
-        .logger = options->logger};
+        .own = {.segment_bytes = 4 * GROUP_FIRST_SEGMENT_BYTES,
+                .value_bytes_max = KIB,
+                .spares_syncs = true},
+        .logger = options->logger,
+        .run_together = crew_run_together};
     struct journal_thread_options thread = {.sink = sharing_journal_sink(&host->sharing),
                                             .wake = host_wake,
                                             .wake_context = host,

@@ -101,7 +101,7 @@ static int carrier_start(struct host_carrier *carrier, const struct host_carried
     options.logger = &group->journal_logger.logger;
     group_journal_start(&group->journal, &group->shared->sharing, &group->group, &group->fs,
                         carried->disk, &options);
-    parked_fs_park(&group->fs, false); /* the writers may be far behind the openers */
+    parked_fs_park(&group->fs, true); /* the writers may be far behind the openers */
     crew_lock(crew_of(group));
     group->has_journal = true;
     pages_trim(pages_system(), group, sizeof(*group)); /* no other thread writes to it now */

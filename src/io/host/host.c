@@ -8,6 +8,9 @@
 #define ROUNDS_PER_TURN_MAX \
     16u /* completions that ask for more are served at once, but not for ever */
 
+/* The first commands of a long queue then travel and are written while the engine takes the next. */
+#define REQUESTS_PER_ROUND_MAX 512u
+
 static int ask(struct engine *engine, struct request *request)
 {
     switch (request->kind) {
@@ -16,18 +19,20 @@ static int ask(struct engine *engine, struct request *request)
     case REQUEST_READ:
         return engine_read(engine, request->done, request->argument);
     case REQUEST_REGISTER:
-        return engine_register(engine, &request->of_register, request->answered, request->argument);
+        return engine_register(engine, request_of_register(request), request->answered,
+                               request->argument);
     }
     return DECREE_MISUSE;
 }
 
-/* Moves requests into the engine until it has no room. Returns true if it took at least one. */
+/* Moves some requests into the engine, if it has room. Returns true if it took at least one. */
 static bool feed(struct host *host)
 {
     struct request *request;
-    bool moved = false;
+    uint32_t moved = 0;
 
-    while ((request = request_queue_first(&host->requests)) != NULL) {
+    while (moved < REQUESTS_PER_ROUND_MAX &&
+           (request = request_queue_first(&host->requests)) != NULL) {
         int error = ask(host->engine, request);
 
         if (error == DECREE_FULL)
@@ -37,9 +42,9 @@ static bool feed(struct host *host)
         if (error != 0)
             request_fail(request, error);
         request_drop(request_queue_pop(&host->requests));
-        moved = true;
+        moved++;
     }
-    return moved;
+    return moved > 0;
 }
 
 void host_lose_requests(struct host *host)
@@ -153,7 +158,7 @@ void host_turn(struct host *host)
 
 static int check(const struct host *host, const struct request *request)
 {
-    uint32_t key_bytes = request->of_register.key.size;
+    uint32_t key_bytes;
 
     if (atomic_load_explicit(&host->closing, memory_order_acquire))
         return DECREE_CLOSED;
@@ -161,6 +166,7 @@ static int check(const struct host *host, const struct request *request)
         return request->value.size > host->value_bytes_max ? DECREE_TOO_LARGE : 0;
     if (host->register_value_bytes_max == 0)
         return DECREE_MISUSE;
+    key_bytes = request_of_register(request)->key.size;
     if (key_bytes == 0 || key_bytes > DECREE_REGISTER_KEY_BYTES_MAX)
         return DECREE_INVALID;
     return request->value.size > host->register_value_bytes_max ? DECREE_TOO_LARGE : 0;

@@ -267,7 +267,8 @@ static void describe_start(struct host *host, struct host_start *start)
         start->run.files = (struct disk_journal_options){
             .fs = host->fs,
             .segment_bytes = options->carrier->first_segment_bytes,
-            .value_bytes_max = 1};
+            .value_bytes_max = 1,
+            .spares_syncs = true};
 }
 
 static void log_plan(const struct host *host, const struct start_plan *plan)

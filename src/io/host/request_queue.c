@@ -11,9 +11,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "value.h"
+
 static size_t charge_of(const struct request *request)
 {
-    return sizeof(*request) + request->size;
+    size_t bytes = sizeof(*request) + request->value.size;
+
+    if (request->kind == REQUEST_REGISTER)
+        bytes += sizeof(struct decree_register_request) + request_of_register(request)->key.size;
+    return bytes;
 }
 
 static void release_request(struct decree_value *value)
@@ -30,7 +36,6 @@ static struct request *allocate(enum request_kind kind, size_t size, uint32_t va
         return NULL;
     request->next = NULL;
     request->kind = kind;
-    request->size = size;
     request->value = (struct decree_value){
         .refs = 1, .size = value_size, .data = request->bytes, .release = release_request};
     return request;
@@ -53,21 +58,23 @@ struct request *request_new_register(const struct decree_register_request *given
                                      decree_register_done *answered, void *argument)
 {
     uint32_t value_size = given->value == NULL ? 0 : given->value->size;
-    size_t size = (size_t)value_size + given->key.size;
+    size_t size = sizeof(*given) + value_size + given->key.size;
     struct request *request = allocate(REQUEST_REGISTER, size, value_size);
     struct decree_register_request *copy;
+    uint8_t *bytes;
 
     assert(answered != NULL);
     if (request == NULL)
         return NULL;
     request->answered = answered;
     request->argument = argument;
+    copy = (struct decree_register_request *)(void *)request->bytes;
+    request->value.data = bytes = (uint8_t *)(copy + 1);
     if (value_size > 0)
-        memcpy(request->bytes, given->value->data, value_size);
-    memcpy(request->bytes + value_size, given->key.data, given->key.size);
-    copy = &request->of_register;
+        memcpy(bytes, given->value->data, value_size);
+    memcpy(bytes + value_size, given->key.data, given->key.size);
     *copy = *given;
-    copy->key.data = request->bytes + value_size;
+    copy->key.data = bytes + value_size;
     copy->value = given->value == NULL ? NULL : &request->value;
     return request;
 }
@@ -85,7 +92,7 @@ void request_fail(const struct request *request, int error)
 
 void request_drop(struct request *request)
 {
-    decree_value_unref(&request->value);
+    value_unref(&request->value);
 }
 
 void request_queue_init(struct request_queue *queue, size_t bytes_max)

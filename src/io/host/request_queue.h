@@ -19,18 +19,23 @@ enum request_kind { REQUEST_PROPOSE = 1, REQUEST_READ, REQUEST_REGISTER };
 
 struct request {
     struct request *next;
-    enum request_kind kind;
     union {
         decree_done *done;
         decree_register_done *answered; /* of a register */
     };
     void *argument;
-    struct decree_register_request of_register;
     /* A reference of it belongs to the request as long as it is queued. */
     struct decree_value value;
-    size_t size;     /* of bytes */
-    uint8_t bytes[]; /* of the value; then those of a register's key */
+    enum request_kind kind;
+    /* The value's. For a register: its struct, the value's, and the key's. */
+    _Alignas(struct decree_register_request) uint8_t bytes[];
 };
+
+static inline const struct decree_register_request *request_of_register(
+    const struct request *request)
+{
+    return (const struct decree_register_request *)(const void *)request->bytes;
+}
 
 struct request_queue {
     _Atomic(struct request *) shared; /* newest first */

@@ -109,6 +109,7 @@ struct encoder {
     uint8_t *fields; /* the bytes before the values */
     size_t fields_size_max;
     uint32_t frame_bytes_max;
+    bool omits_checksum; /* the frames travel inside of another one */
 };
 
 struct decoder {

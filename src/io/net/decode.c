@@ -11,6 +11,7 @@
 
 #include "bytes.h"
 #include "codec_fields.h"
+#include "value.h"
 #include "value_block.h"
 
 #define PVALUES_FIRST 16u
@@ -138,7 +139,8 @@ static int read_runs(struct decoder *decoder, struct reader *reader,
     struct decree_pvalue first;
     uint64_t count;
 
-    run_expected_init(&expected, message->ballot, message->slot);
+    if (message->pvalue_count > 0)
+        run_expected_init(&expected, message->ballot, message->slot);
     for (uint32_t i = 0; i < message->pvalue_count; i += (uint32_t)count) {
         unsigned bits = read_run_head(reader, &expected, &first, &count);
 
@@ -314,13 +316,13 @@ void decoder_drop(struct decoder *decoder, const struct peer_letter *decoded)
     case PEER_PAXOS:
         assert(paxos->pvalues == NULL || paxos->pvalues == decoder->pvalues);
         for (uint32_t i = 0; i < paxos->pvalue_count; i++)
-            decree_value_unref(decoder->pvalues[i].command.value);
+            value_unref(decoder->pvalues[i].command.value);
         break;
     case PEER_SYNOD:
-        decree_value_unref(decoded->u.synod.value);
+        value_unref(decoded->u.synod.value);
         break;
     case PEER_REGISTER:
-        decree_value_unref(decoded->u.reg.value);
+        value_unref(decoded->u.reg.value);
         break;
     }
 }

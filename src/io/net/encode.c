@@ -220,7 +220,7 @@ static struct decree_value *value_at(const struct peer_message *message, uint32_
 static void place_values(struct frame *frame, const struct peer_message *message, uint8_t *begin,
                          uint8_t *at)
 {
-    for (uint32_t i = 0; i < value_count(message); i++) {
+    for (uint32_t i = 0, count = value_count(message); i < count; i++) {
         struct decree_value *value = value_at(message, i);
 
         if (value == NULL || value->size == 0)
@@ -331,7 +331,8 @@ int encoder_encode(struct encoder *encoder, const struct peer_message *message,
     memcpy(bytes + FRAME_HEADER_BYTES, encoder->fields, layout.fields_size);
     place_values(frame, message, bytes, bytes + FRAME_HEADER_BYTES + layout.fields_size);
     assert(frame->value_count == layout.kept_count);
-    frame_checksum_write(bytes, pieces_checksum(frame, frame_seed(bytes)));
+    if (!encoder->omits_checksum)
+        frame_checksum_write(bytes, pieces_checksum(frame, frame_seed(bytes)));
     *ret_frame = frame;
     return 0;
 }

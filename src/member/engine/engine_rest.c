@@ -2,6 +2,8 @@
 /* engine_rest.c -- see engine_rest.h. */
 #include "engine_rest.h"
 
+#include <string.h>
+
 #include "engine_inside.h"
 #include "rest.h"
 
@@ -120,5 +122,8 @@ bool engine_rise(struct engine *engine)
 void engine_trim(struct engine *engine)
 {
     paxos_trim(engine->log.paxos);
+    memset(&engine->scratch, 0,
+           offsetof(struct roster, members) +
+               engine->view.standing.roster.count * sizeof(struct roster_member));
     pages_trim(engine->log.pages, engine, sizeof(*engine));
 }

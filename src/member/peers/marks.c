@@ -59,18 +59,20 @@ static decree_lsn marks_append(struct marks *marks, enum memo_kind kind)
 {
     struct decree_status status;
     struct writer writer;
-    struct decree_value *value = roster_value_begin(
-        1 + (kind == MEMO_LINEAGE ? LINEAGE_BYTES_MAX : PEERS_BYTES_MAX), &writer);
+    uint8_t bytes[1 + LINEAGE_BYTES_MAX + PEERS_BYTES_MAX];
+    struct decree_value *value; /* of its exact size, because a journal may hold it for long */
     bool is_appended;
 
-    if (value == NULL)
-        return 0;
+    writer_init(&writer, bytes, sizeof(bytes));
     write_varint(&writer, kind);
     if (kind == MEMO_LINEAGE)
         lineage_write(&marks->lineage, &writer);
     else
         marks_write_peers(marks, &writer);
-    is_appended = paxos_append_memo(marks->log->paxos, roster_value_end(value, &writer));
+    assert(!writer.failed);
+    if ((value = decree_value_copy(bytes, (uint32_t)(writer.at - bytes))) == NULL)
+        return 0;
+    is_appended = paxos_append_memo(marks->log->paxos, value);
     decree_value_unref(value);
     marks->log->stepped = true;
     decree_paxos_status(marks->log->paxos, &status);
