@@ -75,6 +75,20 @@ static void executor_wake(struct journal_driver *driver, enum worker worker)
 
 /* ---- the port ---- */
 
+/* With the lock. Records that wait long take new memory, and are cold when they are written. So a busy group writes them early,
+ * and its file stays open until the next sync. */
+static void journal_write_if_due(struct group_journal *journal)
+{
+    struct journal_schedule *schedule = &journal->driver.schedule;
+
+    if (schedule->queued.count < journal->sharing->limits.write_records ||
+        schedule->write_wanted > schedule->written ||
+        (schedule->synced == schedule->written && !parked_fs_has_room(journal->fs)))
+        return;
+    schedule_write(schedule);
+    journal_wake_disk(journal);
+}
+
 static void port_append_twice(struct journal *port, const struct decree_record *records,
                               uint32_t count, decree_lsn sync_lsn)
 {
@@ -86,6 +100,7 @@ static void port_append_twice(struct journal *port, const struct decree_record *
     if (journal->driver.schedule.failure.code == 0)
         shared_log_append(&sharing->log, &journal->share, records, count,
                           sync_lsn > journal->share.durable);
+    journal_write_if_due(journal);
     sharing->executor->wake_centre(sharing);
     sharing_unlock(sharing);
 }
@@ -193,6 +208,8 @@ static bool journal_run_job(struct group_journal *journal, enum worker worker)
     struct journal_schedule *schedule = &journal->driver.schedule;
     struct sharing *sharing = journal->sharing;
     struct job *job = schedule_next(schedule, worker, sharing->executor->now_ns(sharing));
+    decree_lsn written = schedule->written;
+    bool is_early = schedule->write_wanted > written;
     uint32_t cut_waits;
 
     if (job == NULL)
@@ -201,7 +218,8 @@ static bool journal_run_job(struct group_journal *journal, enum worker worker)
         job->u.fill.hurries = true;
     (void)driver_work(&journal->driver, worker);
     disk_journal_grow_slowly(journal->driver.jobs.disk, sharing->limits.segment_bytes);
-    schedule->sync_wanted = max_u64(schedule->sync_wanted, schedule->written);
+    if (schedule->written > written && !is_early)
+        schedule->sync_wanted = max_u64(schedule->sync_wanted, schedule->written);
     cut_waits = sharing->log.cut_waits;
     shared_log_on_own(&sharing->log, &journal->share,
                       min_u64(schedule->synced, journal->share.appended));

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define LOCK_FILE ((int)PARKED_FILES_MAX)
-#define CROWDED_FILES 128u
+#define CROWDED_FILES 192u
 #define UNFINISHED_ENDING ".new" /* see format.h */
 
 static struct parked_fs *parked_of(struct fs *fs)
@@ -59,6 +59,11 @@ static bool file_is_unfinished(const struct parked_file *file)
     const char *ending = strrchr(file->path, '.');
 
     return ending != NULL && strcmp(ending, UNFINISHED_ENDING) == 0;
+}
+
+bool parked_fs_has_room(const struct parked_fs *parked)
+{
+    return atomic_load_explicit(parked->open_count, memory_order_relaxed) < CROWDED_FILES * 3 / 4;
 }
 
 void parked_fs_park(struct parked_fs *parked, bool is_synced)

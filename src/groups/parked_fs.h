@@ -32,6 +32,9 @@ struct parked_fs {
 
 void parked_fs_init(struct parked_fs *parked, struct fs *inner, atomic_uint *open_count);
 
+/* Any thread. Returns true if one more file with writes may stay open. */
+bool parked_fs_has_room(const struct parked_fs *parked);
+
 /* is_synced: the journal has synced all its records. Files with writes that still matter stay open, because the system might
  * forget their errors. If the groups have many open files, those are synced and closed too. */
 void parked_fs_park(struct parked_fs *parked, bool is_synced);

@@ -40,6 +40,7 @@ struct sharing_limits {
     struct schedule_limits
         own;                /* of the groups' own journals; checkpoint_bytes is the least default */
     uint64_t segment_bytes; /* their segments grow to this size */
+    uint32_t write_records; /* a group's own journal writes so many, without a sync */
     uint32_t waking_places; /* see waking_line.h */
 };
 

@@ -340,9 +340,9 @@ bool driver_poll(struct journal_driver *driver)
 
     if (news.has_trouble && news.trouble.fatal)
         driver->failure = news.trouble;
+    held_release(driver, news.released);
     if (news.synced > driver->delivered) {
         driver->delivered = news.synced;
-        held_release(driver, news.synced);
         sink->persisted(sink->context, news.synced);
     }
     deliver_answers(sink, answers);

@@ -220,12 +220,19 @@ bool schedule_append(struct journal_schedule *schedule, const struct decree_reco
     return true;
 }
 
+void schedule_write(struct journal_schedule *schedule)
+{
+    schedule->write_wanted = schedule->appended;
+}
+
 static uint64_t write_due_ns(const struct journal_schedule *schedule)
 {
     if (schedule->batch.count > 0) /* (1) */
         return due_if(!schedule->segment.is_awaited, schedule->trouble.again_ns);
     if (schedule->queued.count == 0)
         return NEVER;
+    if (schedule->write_wanted > schedule->written)
+        return 0;
     if (schedule->sync_wanted > schedule->written ||
         (schedule->fetch_count > 0 && schedule->fetches[0].after > schedule->written))
         return 0;
@@ -314,6 +321,8 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
         schedule->segment.is_awaited = true;
         wake(schedule, WORKER_SEGMENTS);
     } else if (outcome->result == 0) {
+        if (schedule->write_wanted > schedule->written)
+            wake_owner(schedule);
         note_written(schedule, outcome, now_ns);
         schedule->is_direct = outcome->is_direct;
         schedule->segment.journal_bytes += outcome->bytes;
@@ -920,6 +929,7 @@ void schedule_take_news(struct journal_schedule *schedule, struct schedule_news 
 
     schedule->policy.state = schedule->state;
     ret_news->synced = schedule->synced;
+    ret_news->released = schedule->write_wanted != 0 ? schedule->written : schedule->synced;
     ret_news->has_trouble = schedule->trouble.is_news;
     ret_news->has_report = schedule->checkpoint.is_news;
     if (ret_news->has_trouble)

@@ -182,6 +182,7 @@ struct journal_schedule {
     struct record_list queued, batch;
     uint32_t batch_written; /* so many of its records */
     decree_lsn appended, written, synced, sync_wanted;
+    decree_lsn write_wanted;         /* without a sync; see schedule_write() */
     uint64_t queued_ns, unsynced_ns; /* the arrival of the oldest queued and unsynced record */
     uint64_t batch_ns, synced_ns;
     bool is_unsealed;
@@ -242,7 +243,7 @@ struct schedule_start { /* a journal that is open, with all records durable */
 };
 
 struct schedule_news {
-    decree_lsn synced;
+    decree_lsn synced, released; /* the values up to released are no longer borrowed */
     bool has_trouble, has_report;
     struct store_error trouble; /* code 0: the journal writes again; fatal: it has failed */
     struct store_error report;  /* of the last order for a checkpoint; code 0: it is carried out */
@@ -259,6 +260,10 @@ void schedule_release(struct journal_schedule *schedule);
 /* The values stay borrowed until the news reports their records. Returns false if the journal has failed. */
 bool schedule_append(struct journal_schedule *schedule, const struct decree_record *records,
                      uint32_t count, decree_lsn sync_lsn, uint64_t now_ns);
+
+/* Has the queued records written, to release their values, although nobody waits for a sync. The caller wakes the writer. */
+void schedule_write(struct journal_schedule *schedule);
+
 void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch);
 void schedule_send(struct journal_schedule *schedule, const struct send_order *order);
 void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes);

@@ -31,6 +31,7 @@ static const struct sharing_limits limits = {.log = {.entry_bytes = 2000,
                                                      .fill_bytes = 4096,
                                                      .fetch_slots = 16},
                                              .segment_bytes = 32768,
+                                             .write_records = 4,
                                              .waking_places = 2};
 static const struct disk_journal_options small_files = {.segment_bytes = 16384,
                                                         .value_bytes_max = 1};

@@ -281,6 +281,45 @@ static void test_the_writer_awaits_no_maker_that_has_ended(void **state)
     assert_true(schedule_has_ended(&schedule, WORKER_WRITER));
 }
 
+static void test_an_early_write_releases_values_and_reports_nothing(void **state)
+{
+    (void)state;
+    append(false);
+    schedule_write(&schedule);
+    assert_int_equal(reported(), 1);
+    assert_int_equal(news.released, 1);
+    succeed(JOB_WRITE);
+    assert_int_equal(reported(), 1);
+    assert_int_equal(news.released, 2);
+    assert_int_equal(sleeps(WORKER_WRITER), now_ns + IDLE_NS);
+}
+
+/* Syncs so many records after this time. Returns true if the maker of segments then hurries. */
+static bool hurries_after(uint64_t duration_ns, unsigned records)
+{
+    bool hurries;
+
+    now_ns += duration_ns;
+    while (records-- > 0)
+        append(true);
+    succeed(JOB_WRITE);
+    succeed(JOB_SYNC);
+    hurries = take(WORKER_SEGMENTS, JOB_FILL)->u.fill.hurries;
+    done(WORKER_SEGMENTS);
+    return hurries;
+}
+
+static void test_segments_get_no_zeros_while_records_come_quickly(void **state)
+{
+    (void)state;
+    schedule.limits.hasty_records = 100;
+    schedule.segment.state = SEGMENT_FILLING;
+    assert_false(hurries_after(IDLE_NS, 100)); /* the first in a second */
+    assert_true(hurries_after(IDLE_NS, 100));
+    assert_true(hurries_after(IDLE_NS / 2, 1));
+    assert_false(hurries_after(IDLE_NS / 2, 1));
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -295,6 +334,8 @@ int main(void)
         STORY(test_a_failed_checkpoint_brings_no_cut),
         STORY(test_a_checkpoint_that_a_peer_reads_keeps_its_bytes_and_the_tail),
         STORY(test_the_writer_awaits_no_maker_that_has_ended),
+        STORY(test_an_early_write_releases_values_and_reports_nothing),
+        STORY(test_segments_get_no_zeros_while_records_come_quickly),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,7 +20,7 @@
 #define MIB (UINT64_C(1) << 20)
 #define GRID_STEPS 8u   /* in a heartbeat */
 #define TRIM_GROUPS 32u /* when so many have fallen asleep, and they were most */
-#define CUT_BYTES (16 * MIB)
+#define CUT_BYTES (32 * MIB)
 #define MEASURED_BYTES (256 * KIB) /* a link that may have more to do is asked */
 
 static struct groups_host *host_of(struct sharing *sharing)
@@ -402,7 +402,7 @@ static int host_open_journal(struct groups_host *host, char *sentence)
     return 0;
 }
 
-/* A group's own journal writes when 2 MiB of memory wait for it, for a cut, or after half a minute. */
+/* A group's own journal syncs when records for 2 MiB of memory wait for that, for a cut, or after half a minute. */
 static struct sharing_limits host_limits(const struct groups_host_options *options)
 {
     return (struct sharing_limits){.log = {.entry_bytes = 512 * KIB,
@@ -425,6 +425,7 @@ static struct sharing_limits host_limits(const struct groups_host_options *optio
                                            .fill_bytes = 32 * KIB,
                                            .fetch_slots = 4096},
                                    .segment_bytes = 2 * MIB,
+                                   .write_records = 384,
                                    .waking_places = 96};
 }
 
