@@ -28,6 +28,15 @@ bool kv_is_complete(const struct kv *kv)
     return !kv->is_incomplete;
 }
 
+void kv_apply_despite_damage(struct kv *kv, const uint8_t *data, size_t size,
+                             struct kv_result *ret_result)
+{
+    assert(!kv->is_incomplete);
+    kv->accepts_damage = true;
+    kv_apply(kv, data, size, ret_result);
+    kv->accepts_damage = false;
+}
+
 bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_damage)
 {
     for (uint32_t i = from; kv->store.damaged_slabs > 0 && i < kv->store.slab_count; i++) {
@@ -325,7 +334,7 @@ static void install(struct kv *kv, uint32_t number, const struct choices *chosen
 
 static enum kv_mend_result mend_with(struct kv *kv, uint32_t number, struct choices *chosen)
 {
-    bool is_indexed = !kv->is_incomplete || number < kv->index_at >> 32;
+    bool is_indexed = !kv->is_incomplete;
     uint64_t **marks = NULL;
 
     if (chosen->failed || !choices_settle(chosen, &kv->store.slabs[number]))
@@ -355,8 +364,7 @@ enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv)
     assert(kv->sub == 0);
     if (!kv_damage_next(kv, number, &now) || now.slab != number || now.file != mender->damage.file)
         return KV_MENDED;
-    if (kv->pins > 0 || kv->deletions != NULL ||
-        (kv->is_incomplete && kv->index_at >> 32 == number && (uint32_t)kv->index_at != 0))
+    if (kv->pins > 0 || kv->deletions != NULL || kv->reindex != NULL)
         return KV_MEND_WAITS;
     (void)mender_read(mender, &chooser.offers);
     if (chooser.offers.count > 1)
