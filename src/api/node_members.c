@@ -65,8 +65,11 @@ void node_members_turn(struct node_members *members)
 
     if (members->host == NULL || (now_ns < members->progress_ns && !members->has_new_checks))
         return;
-    if (members->carrier != NULL)
+    if (members->carrier != NULL &&
+        host_latest_status(members->host)->decided != members->decided) {
+        members->decided = host_latest_status(members->host)->decided;
         members->progress_ns = now_ns + GROUP_PROGRESS_NS;
+    }
     uv_mutex_lock(&members->lock);
     member_list_note_progress(&members->list, members->host);
     if (members->has_new_checks && host_engine(members->host) != NULL)

@@ -18,7 +18,8 @@ struct node_members {
     struct host *host;                  /* NULL while it opens or closes */
     uv_async_t wake;
     struct host_carrier *carrier;  /* of a group, instead of wake */
-    uint64_t progress_ns;          /* a group does not note its progress again before that */
+    decree_slot decided;           /* when a group finds that this has grown, ... */
+    uint64_t progress_ns;          /* ... it notes no further progress before this time */
     atomic_bool has_ended;         /* the node takes no more changes */
     _Atomic enum decree_fate fate; /* 0: none; set once, after the next two */
     int fate_errno;
