@@ -32,6 +32,12 @@ bool kv_files_lag(struct kv *kv)
     return false;
 }
 
+bool kv_outruns_disk(const struct kv *kv)
+{
+    return kv->store.folder != NULL &&
+           slab_folder_is_outrun(kv->store.folder, kv->store.memory_bytes);
+}
+
 static bool has_damaged_value(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end)
 {
     struct key_index *key_index;

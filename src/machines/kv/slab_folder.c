@@ -10,6 +10,8 @@
 
 #define FREEABLE_PART 32u /* of the live bytes: so much is worth a checkpoint, or holes in a file */
 #define HASTE_PER_FILE 2u /* that is owed */
+#define OWED_SLACKS 10u   /* writers wait if more is owed, ... */
+#define OWED_PART 16u     /* ... and more than this part of the live bytes */
 #define PLANNED_SLABS 1024u /* in one call */
 
 void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
@@ -204,7 +206,7 @@ static bool file_has_twin(const struct slab_folder *folder, const struct slab_fi
  *
  * A file system may wait for the disk at each hole, and at each piece of a deleted file. One chore at a time then hardly delays
  * the journal if it rests, but falls behind writers that keep the disk busy. So while the folder grows in spite of the chores,
- * their haste rises: first the rests end, and then more of them run. */
+ * their haste rises: first the rests end, then more of them run, and at last the writers wait. */
 
 static uint64_t folder_haste(const struct slab_folder *folder)
 {
@@ -221,6 +223,13 @@ static uint32_t folder_chores_max(const struct slab_folder *folder)
     uint64_t haste = max_u64(folder_haste(folder), SLAB_RESTS_MAX);
 
     return (uint32_t)min_u64(1 + haste - SLAB_RESTS_MAX, SLAB_CHORES_MAX - 1);
+}
+
+bool slab_folder_is_outrun(const struct slab_folder *folder, uint64_t memory_bytes)
+{
+    return folder->chore_count > 0 && folder_rests(folder) == 0 &&
+           folder->owed_bytes + memory_bytes >
+               max_u64(OWED_SLACKS * folder->limits.slack, folder->live_bytes / OWED_PART);
 }
 
 static void folder_begin_chore(struct slab_folder *folder, struct slab_job *job)

@@ -472,9 +472,12 @@ static uint32_t most_chores(unsigned puts)
         most = member->bed.folder.chore_count > most ? member->bed.folder.chore_count : most;
         assert_true(sim_slabs_run(&member->bed.slabs, false));
     }
+    assert_false(kv_outruns_disk(member->kv));
+    member->bed.folder.limits.slack = 4096;
+    assert_int_equal(kv_outruns_disk(member->kv), puts > 0);
     assert_true(member->bed.slabs.punched_bytes > 0);
     rest(member);
-    assert_int_equal(member->bed.folder.owed_bytes, 0);
+    assert_false(kv_outruns_disk(member->kv));
     member_free(member);
     return most;
 }
