@@ -3,10 +3,12 @@
 #include "shared_replay.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 #include "array.h"
 #include "aside.h"
+#include "directory.h"
 #include "disk_journal_small.h"
 #include "identity.h"
 #include "salvage.h"
@@ -25,6 +27,13 @@ struct replay {
     struct found_entry *entries; /* once all are read, by key and then in their order */
     size_t count, room;
     bool is_damaged;
+};
+
+struct replay_round { /* threads share it; they only read the replay */
+    const struct replay *replay;
+    struct group_names names;
+    atomic_size_t next;
+    atomic_int result; /* the first error; its thread writes the text */
 };
 
 struct record_pile {
@@ -226,10 +235,25 @@ static bool error_ends_replay(int error)
     return error == DECREE_IO || error == DECREE_NOMEM || error == DECREE_LOCKED;
 }
 
+/* Also after an error, the caller closes the journal. */
+static int replay_open_group(struct replay *replay, const char *path,
+                             const struct identity *identity, struct disk_journal **ret_disk)
+{
+    struct disk_journal_options options = replay->options->own;
+    int result;
+
+    options.fs = replay->options->folders->fs;
+    options.directory = path;
+    options.cluster_token = identity->cluster_token;
+    options.member_name = identity->member_name;
+    options.member_id = identity->member_id;
+    result = disk_journal_open(ret_disk, &options, replay->error);
+    return result != 0 ? result : disk_read(*ret_disk, skip_record, NULL, replay->error);
+}
+
 static int replay_group(struct replay *replay, const char *name)
 {
     const struct group_folders *folders = replay->options->folders;
-    struct disk_journal_options options = replay->options->own;
     struct disk_journal *disk = NULL;
     struct identity identity;
     char path[FS_PATH_MAX];
@@ -245,31 +269,67 @@ static int replay_group(struct replay *replay, const char *name)
     replay_find(replay, identity.incarnation, &first, &end);
     if (first == end && !replay->is_damaged)
         return 0;
-    options.fs = folders->fs;
-    options.directory = path;
-    options.cluster_token = identity.cluster_token;
-    options.member_name = identity.member_name;
-    options.member_id = identity.member_id;
-    result = disk_journal_open(&disk, &options, replay->error);
-    if (result == 0)
-        result = disk_read(disk, skip_record, NULL, replay->error);
+    result = replay_open_group(replay, path, &identity, &disk);
     if (!error_ends_replay(result))
         result = replay_move(replay, path, identity.incarnation, result == 0 ? disk : NULL);
     disk_journal_close(disk);
     return result;
 }
 
+/* A group whose first open was interrupted has neither members nor records. Only the options of that open could start it. */
+static int replay_drop_unfinished(struct replay *replay, const char *name)
+{
+    const struct group_folders *folders = replay->options->folders;
+    char path[FS_PATH_MAX];
+    struct directory folder = {folders->fs, path, replay->error};
+    struct disk_journal *disk = NULL;
+    struct identity identity;
+    bool has_members, is_unfinished;
+    int result;
+
+    group_folder_path(folders, name, path);
+    result = directory_has(&folder, MEMBERS_NAME, &has_members);
+    if (result != 0 || has_members)
+        return result;
+    result = identity_read(folders->fs, path, &identity, replay->error);
+    if (result == 0 && identity.version == IDENTITY_VERSION)
+        result = replay_open_group(replay, path, &identity, &disk);
+    is_unfinished = result == 0 && disk != NULL && disk_journal_written_lsn(disk) == 0;
+    disk_journal_close(disk);
+    if (is_unfinished)
+        result = disk_journal_erase(folders->fs, path, replay->error);
+    return error_ends_replay(result) ? result : 0;
+}
+
 /* ---- all groups ---- */
 
-static int replay_groups(struct replay *replay)
+static void replay_some(void *context)
 {
-    struct group_names names = {.count = 0};
-    int result = group_folders_list(replay->options->folders, &names, replay->error);
+    struct replay_round *round = context;
+    struct replay own = *round->replay;
+    struct store_error error = {.code = 0};
+    int result = 0, none = 0;
 
-    for (size_t i = 0; result == 0 && i < names.count; i++)
-        result = replay_group(replay, names.names[i]);
-    free(names.names);
-    return result;
+    own.error = &error;
+    for (size_t i; result == 0 && round->result == 0 && (i = round->next++) < round->names.count;)
+        result = replay_group(&own, round->names.names[i]);
+    if (result != 0 && atomic_compare_exchange_strong(&round->result, &none, result))
+        *round->replay->error = error;
+}
+
+static int replay_groups(const struct replay *replay)
+{
+    struct replay_round round = {.replay = replay};
+    int result = group_folders_list(replay->options->folders, &round.names, replay->error);
+
+    if (result != 0)
+        return result;
+    if (replay->options->run_together != NULL && round.names.count > 1)
+        replay->options->run_together(replay_some, &round);
+    else
+        replay_some(&round);
+    free(round.names.names);
+    return round.result;
 }
 
 /* A new journal would hide that the old one is gone, so this comes first. */
@@ -284,6 +344,17 @@ static int replay_check_missing(struct replay *replay)
     if (replay->is_damaged)
         result = replay_groups(replay);
     replay->is_damaged = false;
+    return result;
+}
+
+static int replay_drop_all_unfinished(struct replay *replay)
+{
+    struct group_names names = {.count = 0};
+    int result = group_folders_list(replay->options->folders, &names, replay->error);
+
+    for (size_t i = 0; result == 0 && i < names.count; i++)
+        result = replay_drop_unfinished(replay, names.names[i]);
+    free(names.names);
     return result;
 }
 
@@ -313,6 +384,8 @@ int shared_replay(const struct replay_options *options, struct disk_journal **re
         result = replay_read(&replay);
     if (result == 0 && (replay.count > 0 || replay.is_damaged))
         result = replay_groups(&replay);
+    if (result == 0)
+        result = replay_drop_all_unfinished(&replay);
     if (result == 0 && replay.is_damaged)
         salvage_delete(replay.disk);
     if (result == 0 && replay.count > 0)

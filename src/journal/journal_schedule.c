@@ -82,6 +82,7 @@ void schedule_init(struct journal_schedule *schedule, const struct schedule_limi
     schedule->is_direct = start->is_direct;
     schedule->is_flushed = start->is_flushed;
     schedule->appended = schedule->written = schedule->synced = start->lsn;
+    schedule->pace.lsn = start->lsn;
     schedule->needed_lsn = start->needed_lsn;
     schedule->segment.state = SEGMENT_WANTED;
     schedule->cut_ns = NEVER;
@@ -219,12 +220,19 @@ bool schedule_append(struct journal_schedule *schedule, const struct decree_reco
     return true;
 }
 
+void schedule_write(struct journal_schedule *schedule)
+{
+    schedule->write_wanted = schedule->appended;
+}
+
 static uint64_t write_due_ns(const struct journal_schedule *schedule)
 {
     if (schedule->batch.count > 0) /* (1) */
         return due_if(!schedule->segment.is_awaited, schedule->trouble.again_ns);
     if (schedule->queued.count == 0)
         return NEVER;
+    if (schedule->write_wanted > schedule->written)
+        return 0;
     if (schedule->sync_wanted > schedule->written ||
         (schedule->fetch_count > 0 && schedule->fetches[0].after > schedule->written))
         return 0;
@@ -279,6 +287,21 @@ static void note_written(struct journal_schedule *schedule, const struct job_out
     }
 }
 
+static void note_pace(struct journal_schedule *schedule, uint64_t now_ns)
+{
+    const struct schedule_limits *limits = &schedule->limits;
+    uint64_t passed_ns = now_ns - schedule->pace.ns,
+             records = schedule->synced - schedule->pace.lsn;
+
+    if (limits->hasty_records == 0 ||
+        (passed_ns < limits->idle_ns && records < limits->hasty_records))
+        return;
+    schedule->pace.is_hasty = records / limits->hasty_records >=
+                              (passed_ns + limits->idle_ns / 2) / limits->idle_ns;
+    schedule->pace.lsn = schedule->synced;
+    schedule->pace.ns = now_ns;
+}
+
 /* (2) */
 static void note_synced(struct journal_schedule *schedule, const struct job_outcome *outcome,
                         uint64_t now_ns)
@@ -287,6 +310,7 @@ static void note_synced(struct journal_schedule *schedule, const struct job_outc
     schedule->synced_ns = now_ns;
     schedule->is_unsealed = true;
     schedule->state.sizes = outcome->sizes;
+    note_pace(schedule, now_ns);
 }
 
 static void done_write(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
@@ -297,6 +321,8 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
         schedule->segment.is_awaited = true;
         wake(schedule, WORKER_SEGMENTS);
     } else if (outcome->result == 0) {
+        if (schedule->write_wanted > schedule->written)
+            wake_owner(schedule);
         note_written(schedule, outcome, now_ns);
         schedule->is_direct = outcome->is_direct;
         schedule->segment.journal_bytes += outcome->bytes;
@@ -387,11 +413,12 @@ static void done_direct(struct journal_schedule *schedule, const struct job *job
  * The zeros make later syncs quicker, but they double the journal's writes. So the rest of the segment is only reserved
  * if the journal waits for it, or if it writes at a quarter of the maker's speed: then clients wait for the disk's
  * bandwidth, and not for single syncs. A reused segment needs no zeros. It is read for its edges instead (format.h),
- * which ends early for the same reasons. */
+ * which ends early for the same reasons. When records come very quickly, there is no first step to compare with either: it
+ * would delay thousands of them. */
 
 static bool segment_hurries(const struct journal_schedule *schedule)
 {
-    return schedule->segment.is_awaited ||
+    return schedule->segment.is_awaited || schedule->pace.is_hasty ||
            (schedule->segment.filled >= COMPARED_STEPS_MIN * schedule->limits.fill_bytes &&
             schedule->segment.journal_bytes > schedule->segment.filled / BUSY_PART);
 }
@@ -902,6 +929,7 @@ void schedule_take_news(struct journal_schedule *schedule, struct schedule_news 
 
     schedule->policy.state = schedule->state;
     ret_news->synced = schedule->synced;
+    ret_news->released = schedule->write_wanted != 0 ? schedule->written : schedule->synced;
     ret_news->has_trouble = schedule->trouble.is_news;
     ret_news->has_report = schedule->checkpoint.is_news;
     if (ret_news->has_trouble)
