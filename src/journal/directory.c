@@ -84,10 +84,10 @@ static int read_open_file(struct fs *fs, int file, size_t bytes_max, uint8_t **r
         return result;
     if (bytes > bytes_max)
         bytes = bytes_max;
-    data = malloc(bytes > 0 ? bytes : 1);
+    data = malloc(bytes > 0 ? (size_t)bytes : 1);
     if (data == NULL)
         return -ENOMEM;
-    got = fs_read_around(fs, file, data, bytes, 0);
+    got = fs_read_around(fs, file, data, (size_t)bytes, 0);
     if (got < 0) {
         free(data);
         return (int)got;

@@ -106,7 +106,7 @@ static struct reader window_reader(const struct fetch_window *window, uint64_t o
 
     assert(offset >= window->offset);
     assert(skip <= window->size);
-    reader_init(&reader, window->data + skip, window->size - skip);
+    reader_init(&reader, window->data + skip, window->size - (size_t)skip);
     return reader;
 }
 

@@ -101,14 +101,14 @@ static int read_segment(struct recovery *recovery, int file, const char *path, u
     if (bytes > recovery->capacity) {
         free(recovery->data);
         recovery->capacity = 0;
-        recovery->data = malloc(bytes);
+        recovery->data = malloc((size_t)bytes);
         if (recovery->data == NULL)
             return store_error_set(recovery->error, DECREE_NOMEM, 0, "out of memory for reading %s",
                                    path);
         recovery->capacity = bytes;
     }
-    got = fs_read_all(fs, file, recovery->data, bytes, 0);
-    if (fs_is_bad_sector(fs, file, got, recovery->data, bytes, 0))
+    got = fs_read_all(fs, file, recovery->data, (size_t)bytes, 0);
+    if (fs_is_bad_sector(fs, file, got, recovery->data, (size_t)bytes, 0))
         return store_error_set(recovery->error, DECREE_CORRUPT, EIO,
                                "%s is damaged: the disk cannot read a part of it", path);
     if (got < 0)
@@ -388,8 +388,8 @@ static int mend_last(struct recovery *recovery)
     if ((result = load_segment(recovery, journal->segment)) != 0)
         return result;
     if (start < end) {
-        result = fs_write_all(journal->fs, journal->file, recovery->data + start, end - start,
-                              start);
+        result = fs_write_all(journal->fs, journal->file, recovery->data + start,
+                              (size_t)(end - start), start);
         if (result != 0) {
             disk_journal_path(journal, journal->segment, path);
             return fs_fail(recovery->error, result, "write to", path);

@@ -70,7 +70,7 @@ static bool candidate_at(const struct salvage_scan *scan, uint64_t at, uint64_t 
     assert(limit <= scan->segment.bytes);
     if (at >= limit)
         return false;
-    reader_init(&reader, scan->segment.data + at, limit - at);
+    reader_init(&reader, scan->segment.data + at, (size_t)(limit - at));
     if (!record_read_header(&reader, &image))
         return false;
     image.value = read_bytes(&reader, image.value_size);
@@ -231,7 +231,7 @@ static struct run run_after_damaged_header(const struct salvage_scan *scan, uint
 {
     const struct segment_scan *segment = &scan->segment;
     uint64_t body = at + FRAME_HEADER_BYTES, sum_at = body - RECORD_CHECKSUM_BYTES;
-    uint64_t computed = checksum(segment->data + at, sum_at - at,
+    uint64_t computed = checksum(segment->data + at, (size_t)(sum_at - at),
                                  segment->incarnation ^ position_make(segment->number, at));
     struct run run = run_forward(scan, body, limit, computed);
 

@@ -29,10 +29,10 @@ static bool slot_index_grow(struct slot_index *index, uint64_t place)
         return false;
     while (count <= place)
         count *= 2;
-    chunks = realloc(index->chunks, count * sizeof(*chunks));
+    chunks = realloc(index->chunks, (size_t)count * sizeof(*chunks));
     if (chunks == NULL)
         return false;
-    memset(chunks + index->chunk_count, 0, (count - index->chunk_count) * sizeof(*chunks));
+    memset(chunks + index->chunk_count, 0, (size_t)(count - index->chunk_count) * sizeof(*chunks));
     index->chunks = chunks;
     index->chunk_count = count;
     return true;
@@ -121,5 +121,6 @@ void slot_index_cut(struct slot_index *index, uint64_t position)
         return;
     index->chunk_count -= gone;
     index->first_chunk += gone;
-    memmove(index->chunks, index->chunks + gone, index->chunk_count * sizeof(*index->chunks));
+    memmove(index->chunks, index->chunks + gone,
+            (size_t)index->chunk_count * sizeof(*index->chunks));
 }

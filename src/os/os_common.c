@@ -90,6 +90,13 @@ ssize_t os_receive_now(int socket, void *bytes, size_t size)
     return recv(socket, bytes, size, MSG_DONTWAIT);
 }
 
+bool os_tcp_is_reset(int socket)
+{
+    struct sockaddr_storage peer;
+
+    return getpeername(socket, (struct sockaddr *)&peer, &(socklen_t){sizeof(peer)}) != 0;
+}
+
 void os_tcp_probes(int socket, int interval_s, int count)
 {
     (void)setsockopt(socket, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));

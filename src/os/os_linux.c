@@ -237,7 +237,7 @@ int os_socket(int family, int type, bool blocks)
 /* The beginning of what the kernel tells. glibc's struct tcp_info does not reach so far, and the kernel's own
  * header does not go with glibc's. */
 struct told {
-    uint8_t state, others[119];
+    uint8_t others[120];
     uint64_t bytes_acked;
 };
 
@@ -254,14 +254,6 @@ uint64_t os_tcp_waiting(int socket)
     int waiting = 0;
 
     return ioctl(socket, SIOCOUTQ, &waiting) == 0 && waiting > 0 ? (uint64_t)waiting : 0;
-}
-
-bool os_tcp_is_reset(int socket)
-{
-    struct told told = {0};
-    socklen_t size = sizeof(told);
-
-    return getsockopt(socket, IPPROTO_TCP, TCP_INFO, &told, &size) == 0 && told.state == TCP_CLOSE;
 }
 
 /* ---- the rest ---- */

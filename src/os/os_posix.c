@@ -251,13 +251,6 @@ uint64_t os_tcp_waiting(int socket)
     return waiting > 0 ? (uint64_t)waiting : 0;
 }
 
-bool os_tcp_is_reset(int socket)
-{
-    struct sockaddr_storage peer;
-
-    return getpeername(socket, (struct sockaddr *)&peer, &(socklen_t){sizeof(peer)}) != 0;
-}
-
 int os_event_open(struct os_event *ret_event)
 {
     int ends[2], error;

@@ -20,7 +20,7 @@ static size_t hash_table_after(const struct hash_table *table, size_t slot)
 
 static void hash_table_place(struct hash_table *table, struct hash_entry *entry)
 {
-    size_t slot = entry->hash & (table->slot_count - 1);
+    size_t slot = (size_t)entry->hash & (table->slot_count - 1);
 
     while (table->slots[slot] != NULL)
         slot = hash_table_after(table, slot);
@@ -62,7 +62,7 @@ static void hash_table_close_hole(struct hash_table *table, size_t hole)
 
     for (size_t slot = hash_table_after(table, hole); table->slots[slot] != NULL;
          slot = hash_table_after(table, slot)) {
-        size_t home = table->slots[slot]->hash & mask;
+        size_t home = (size_t)table->slots[slot]->hash & mask;
 
         if (((slot - home) & mask) < ((slot - hole) & mask))
             continue;
@@ -74,7 +74,7 @@ static void hash_table_close_hole(struct hash_table *table, size_t hole)
 
 void hash_table_remove(struct hash_table *table, struct hash_entry *entry)
 {
-    size_t slot = entry->hash & (table->slot_count - 1);
+    size_t slot = (size_t)entry->hash & (table->slot_count - 1);
 
     while (table->slots[slot] != entry) {
         assert(table->slots[slot] != NULL); /* the entry is missing */
@@ -87,7 +87,7 @@ void hash_table_remove(struct hash_table *table, struct hash_entry *entry)
 
 size_t hash_table_begin(const struct hash_table *table, uint64_t hash)
 {
-    return table->slot_count == 0 ? 0 : hash & (table->slot_count - 1);
+    return table->slot_count == 0 ? 0 : (size_t)hash & (table->slot_count - 1);
 }
 
 struct hash_entry *hash_table_next(const struct hash_table *table, uint64_t hash, size_t *place)

@@ -12,7 +12,7 @@ test('machine_states', executable('test_machine_states', 'test_machine_states.c'
     dependencies: [broadcast_dep, log_dep, uv_dep, thread_dep, cmocka_dep]),
   suite: ['api', 'threads'], timeout: 60)
 test('node_failures', executable('test_node_failures', 'test_failures.c', dependencies: [node_dep, cmocka_dep],
-    link_args: '-Wl,--wrap=fdatasync,--wrap=statfs64,--wrap=malloc,--wrap=calloc,--wrap=realloc'),
+    link_args: '-Wl,--wrap=fdatasync,--wrap=statfs,--wrap=statfs64,--wrap=malloc,--wrap=calloc,--wrap=realloc'),
   suite: ['api', 'threads'], timeout: 60)
 test('node_tls', executable('test_node_tls', 'test_node_tls.c', 'member_bed.c', include_directories: '..',
   dependencies: [node_dep, tls_fixture_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180)

@@ -35,6 +35,7 @@ static _Thread_local bool reallocs_fail;
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker demands these names */
 int __real_fdatasync(int file);
 int __wrap_fdatasync(int file);
+int __wrap_statfs(const char *path, struct statfs *status);
 int __wrap_statfs64(const char *path, struct statfs *status);
 void *__real_malloc(size_t size);
 void *__wrap_malloc(size_t size);
@@ -50,11 +51,17 @@ int __wrap_fdatasync(int file)
     return errno != 0 ? -1 : __real_fdatasync(file);
 }
 
-int __wrap_statfs64(const char *path, struct statfs *status)
+int __wrap_statfs(const char *path, struct statfs *status)
 {
     (void)path;
     *status = (struct statfs){.f_type = FUSE_MAGIC};
     return 0;
+}
+
+/* glibc gives the call this name if offsets have 64 bits; musl does not. */
+int __wrap_statfs64(const char *path, struct statfs *status)
+{
+    return __wrap_statfs(path, status);
 }
 
 void *__wrap_malloc(size_t size)

@@ -9,6 +9,7 @@ powerpc                       only the digests, with 32 bits and big-endian
 headers                       compiles the library against the headers of macOS and FreeBSD; nothing runs
 headers-quick                 the same for the files that include headers of POSIX
 
+A second run continues in the folders of the first. It uses all processors that `taskset` leaves it.
 The exit status is 69 if nothing has failed but something could not run. The last line then says why.
 """
 import argparse
@@ -24,14 +25,13 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 
 import toolchains
+import units
 from debian import Archive, Unavailable, output
 from folders import pass_folder
 from toolchains import CCACHE, JOBS, ROOT, Toolchain, quietly
 
 WHOLE = ["aarch64", "armhf", "s390x", "musl", "posix"]
 DIGESTS = "tests/cross/digests"
-# The digests stand for the simulator's many seeds. The others start programs, which an emulator cannot follow.
-LEFT_OUT_SUITES = {"sim", "processes", "fuzz", "lab", "model", "mutants", "slow"}
 SYSTEMS = {"arm64-apple-macos12": ["any-macos-any"], "x86_64-unknown-freebsd14": ["x86_64-freebsd-none", "generic-freebsd"]}
 # A file that includes only these asks nothing of the system that differs. tests/tidy/ keeps other names out of it.
 ISO_C = re.compile(r"(assert|ctype|errno|inttypes|limits|math|std\w+|strings?|uv|jansson"
@@ -144,15 +144,23 @@ def version(build: Path) -> str:
     return str(json.loads((build / "meson-info/intro-projectinfo.json").read_text())["version"])
 
 
-def unit_tests(build: Path, suites: list[str]) -> dict[str, str]:
-    """The tests that are programs of the build, each with its program."""
-    found = {}
-    for test in json.loads((build / "meson-info/intro-tests.json").read_text()):
-        own = {suite.split(":")[-1] for suite in test["suite"]}
-        is_unit = Path(test["cmd"][0]).is_relative_to(build / "tests") and not own & LEFT_OUT_SUITES
-        if is_unit and (not suites or own & set(suites)):
-            found[test["name"]] = str(Path(test["cmd"][0]).relative_to(build))
-    return found
+def run_unit_tests(options: argparse.Namespace, build: Path) -> None:
+    tests, left_out = units.split(build, options.suite)
+    for reason, names in left_out.items():
+        print(f"left out: {len(names)} {reason}")
+    (build / "left-out.txt").write_text("".join(f"{name}: {reason}\n" for reason, names in left_out.items() for name in names))
+    print(f"their names are in {build}/left-out.txt")
+    if not tests:
+        raise Failure("no unit test is in such a suite")
+    if subprocess.run(["ninja", "-C", build, "-j", JOBS, "-k0", *{file for test in tests for file in test.files}]).returncode:
+        raise Failure("the unit tests do not build")
+    # An emulated test works more than it waits, so more tests than processors would only miss their deadlines.
+    result = subprocess.run(["meson", "test", "-C", build, "--no-rebuild", "--print-errorlogs", "--num-processes", JOBS,
+                             "--timeout-multiplier", "20", *(f"--suite={suite}" for suite in options.suite),
+                             *(test.name for test in tests)])
+    subprocess.run([ROOT / "scripts/test-results", build])
+    if result.returncode != 0:
+        raise Failure(f"unit tests have failed; see {build}/meson-logs/")
 
 
 def check_whole(options: argparse.Namespace, name: str) -> None:
@@ -162,20 +170,17 @@ def check_whole(options: argparse.Namespace, name: str) -> None:
         toolchain = toolchains.musl(options.cache)
     else:
         toolchain = toolchains.foreign(options.cache, "arm64" if name == "aarch64" else name)
-    build = options.cache / name / "build"
+    build = (options.cache / name / "build").resolve()
     if not (build / "build.ninja").exists():
         shutil.rmtree(build, ignore_errors=True)
         quietly("meson", "setup", build, ROOT, "-Dtests=enabled", "-Ddebug=false", f"-Doptimization={options.optimization}",
                 *toolchain.options)
-    subprocess.run(["ninja", "-C", build, "-k0", "installed", DIGESTS], check=True)
+    subprocess.run(["ninja", "-C", build, "-j", JOBS, "-k0", "installed", DIGESTS], check=True)
     native = Native(options.build, DIGESTS, "decree")
     compare_digests(native, [*toolchain.runner, build / DIGESTS], options.seeds)
     pass_folder([str(native.folder / "decree")], [*toolchain.runner, str(build / "decree")])
     print("a data folder and a snapshot have gone there and back")
-    tests = unit_tests(build, options.suite)
-    subprocess.run(["ninja", "-C", build, "-k0", *set(tests.values())], check=True)
-    subprocess.run(["meson", "test", "-C", build, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "20", *tests],
-                   check=True)
+    run_unit_tests(options, build)
 
 
 def main() -> int:
@@ -185,7 +190,7 @@ def main() -> int:
     parser.add_argument("--cache", help="for compilers and builds (default: BUILD-cross)")
     parser.add_argument("--seeds", type=int, default=20, help="of each kind of run (default: 20)")
     parser.add_argument("--suite", action="append", default=[], help="only the unit tests of this suite")
-    parser.add_argument("--optimization", default="g", help="of a new build (default: g)")
+    parser.add_argument("--optimization", default="2", help="of a new build (default: 2; the emulators need more time for less)")
     options = parser.parse_args()
     options.cache = Path(options.cache or options.build + "-cross").resolve()
     options.build = Path(options.build).resolve()

@@ -165,7 +165,7 @@ def build_cmake(cc: list[str], prefix: Path, package: str, tree: Path) -> None:
     folder = prefix / "objects" / package
     quietly("cmake", "-GNinja", "-S", tree, "-B", folder, f"-DCMAKE_C_COMPILER={cc[0]}", f"-DCMAKE_INSTALL_PREFIX={prefix}",
             "-DCMAKE_INSTALL_LIBDIR=lib", "-DCMAKE_POSITION_INDEPENDENT_CODE=ON", *CMAKE_LIBRARIES[package])
-    quietly("ninja", "-C", folder, "install")
+    quietly("ninja", "-C", folder, "-j", JOBS, "install")
 
 
 def build_openssl(cc: list[str], prefix: Path, package: str, tree: Path) -> None:
@@ -173,8 +173,9 @@ def build_openssl(cc: list[str], prefix: Path, package: str, tree: Path) -> None
     folder.mkdir(parents=True, exist_ok=True)
     unused = ("shared tests asm engine legacy module cms ct ts srp cmp sm2 sm3 sm4 aria bf camellia cast idea md4 mdc2 rc2 rc4 "
               "seed whirlpool ec2m dtls comp")
-    quietly(tree / "Configure", f"CC={cc[0]}", "CFLAGS=-O0", f"--prefix={prefix}", "--libdir=lib",
-            *(f"no-{name}" for name in unused.split()), cwd=folder)
+    if not (folder / "Makefile").exists():
+        quietly(tree / "Configure", f"CC={cc[0]}", "CFLAGS=-O0", f"--prefix={prefix}", "--libdir=lib",
+                *(f"no-{name}" for name in unused.split()), cwd=folder)
     quietly("make", "-j" + JOBS, "install_dev", cwd=folder)
 
 

@@ -218,13 +218,13 @@ static int load_text(struct chat_load *load, struct reader *input)
         return DECREE_CORRUPT;
     head_size = available - reader_left(input);
     if (reader_left(input) < size) {
-        load->state.wanted = head_size + size;
+        load->state.wanted = head_size + (size_t)size;
         return STATE_MORE;
     }
-    text = read_bytes(input, size);
+    text = read_bytes(input, (size_t)size);
     state_sum(&load->state, head, head_size);
-    state_sum(&load->state, text, size);
-    if (chat_log_find(load->log, text, size) != 0)
+    state_sum(&load->state, text, (size_t)size);
+    if (chat_log_find(load->log, text, (size_t)size) != 0)
         return DECREE_CORRUPT;
     if (!chat_log_add(load->log, (decree_slot)slot, text, (uint32_t)size))
         return DECREE_NOMEM;

@@ -201,7 +201,7 @@ static struct listed *list_leases(struct grpc_call *call, size_t *ret_count)
     size_t at = 0, count = 0;
 
     kv_stats(kv, &stats);
-    list = malloc((stats.leases + 1) * sizeof(*list));
+    list = malloc((size_t)(stats.leases + 1) * sizeof(*list));
     if (list == NULL)
         return NULL;
     while (kv_next_lease(kv, &at, &lease))

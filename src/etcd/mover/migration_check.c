@@ -171,12 +171,13 @@ static void check_requests(struct migration_check *check)
         ops = check->members[i].room->txn_ops < ops->room->txn_ops ? &check->members[i] : ops;
     }
     if (bytes->room->request_bytes < PROBED_BYTES_MAX &&
-        takes_txn(check->remote, bytes->room->request_bytes + 1, 1))
+        takes_txn(check->remote, (size_t)bytes->room->request_bytes + 1, 1))
         report(check, FINDING_OBSTACLE,
                "etcd takes requests above the %" PRIu64 " bytes that %s takes; give decree etcd's "
                "--max-request-bytes",
                bytes->room->request_bytes, bytes->name);
-    if (ops->room->txn_ops < PROBED_OPS_MAX && takes_txn(check->remote, 1, ops->room->txn_ops + 1))
+    if (ops->room->txn_ops < PROBED_OPS_MAX &&
+        takes_txn(check->remote, 1, (size_t)ops->room->txn_ops + 1))
         report(check, FINDING_OBSTACLE,
                "etcd takes txns above the %" PRIu64 " ops that %s takes; give decree etcd's "
                "--max-txn-ops",

@@ -190,7 +190,7 @@ static uint64_t count_grants(const struct kv *kv, uint64_t *ret_users)
     struct kv_user user;
     uint64_t grants = 0;
 
-    for (*ret_users = 0; kv_user_at(kv, *ret_users, &user); ++*ret_users)
+    for (*ret_users = 0; kv_user_at(kv, (size_t)*ret_users, &user); ++*ret_users)
         grants += user.role_count;
     return grants;
 }

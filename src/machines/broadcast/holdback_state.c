@@ -211,14 +211,14 @@ static int load_held(struct holdback_load *load, struct reader *input)
         return DECREE_CORRUPT;
     head_size = available - reader_left(input);
     if (reader_left(input) < size) {
-        load->state.wanted = head_size + size;
+        load->state.wanted = head_size + (size_t)size;
         return STATE_MORE;
     }
     message.sequence = origin->next + distance;
-    message.message = read_bytes(input, size);
+    message.message = read_bytes(input, (size_t)size);
     message.size = (uint32_t)size;
     state_sum(&load->state, head, head_size);
-    state_sum(&load->state, message.message, size);
+    state_sum(&load->state, message.message, message.size);
     load->distance = distance;
     if (distance == 0)
         load->phase = LOAD_ORIGIN;

@@ -164,7 +164,7 @@ static bool copy_small(struct snapshot_writer *writer)
 /* Room for so many bytes more; NULL: no memory. */
 static uint8_t *chunk_room(struct chunk *chunk, size_t size)
 {
-    size_t needed = SNAPSHOT_CHUNK_HEAD_BYTES + chunk->entries + size;
+    size_t needed = SNAPSHOT_CHUNK_HEAD_BYTES + (size_t)chunk->entries + size;
 
     if (needed > chunk->capacity) {
         size_t capacity = needed < 2 * SNAPSHOT_CHUNK_BYTES ? 2 * SNAPSHOT_CHUNK_BYTES : needed;
@@ -204,7 +204,7 @@ static void close_chunk(struct snapshot_writer *writer)
         snapshot_chunk_write(chunk->data, (uint32_t)chunk->entries, chunk->count, writer->kind,
                              writer->checksum);
         writer->checksum = snapshot_chunk_checksum(chunk->data, writer->checksum);
-        chunk->size = SNAPSHOT_CHUNK_HEAD_BYTES + chunk->entries;
+        chunk->size = SNAPSHOT_CHUNK_HEAD_BYTES + (size_t)chunk->entries;
         chunk->sent = 0;
     }
     chunk->entries = chunk->count = 0;

@@ -78,7 +78,7 @@ struct decree_log_value log_command_next(struct log_command *command)
 {
     struct decree_log_value value;
 
-    value.size = read_varint(&command->values);
+    value.size = (size_t)read_varint(&command->values);
     value.data = read_bytes(&command->values, value.size);
     assert(!command->values.failed);
     return value;

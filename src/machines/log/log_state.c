@@ -238,14 +238,14 @@ static int load_item(struct log_load *load, struct reader *input)
         return DECREE_CORRUPT;
     head_size = available - reader_left(input);
     if (reader_left(input) < size) {
-        load->state.wanted = head_size + size;
+        load->state.wanted = head_size + (size_t)size;
         return STATE_MORE;
     }
-    command = read_bytes(input, size);
+    command = read_bytes(input, (size_t)size);
     state_sum(&load->state, head, head_size);
-    state_sum(&load->state, command, size);
+    state_sum(&load->state, command, (size_t)size);
     load->next++;
-    return ordered_log_restore(load->log, command, size);
+    return ordered_log_restore(load->log, command, (size_t)size);
 }
 
 static int load_element(void *context, struct reader *input)

@@ -57,7 +57,7 @@ static void chain(struct ordered_log *log, uint64_t index)
 static bool add_buckets(struct ordered_log *log)
 {
     uint64_t count = log->bucket_count == 0 ? BUCKETS_FIRST : 2 * log->bucket_count;
-    uint64_t *buckets = calloc(count, sizeof(*buckets));
+    uint64_t *buckets = calloc((size_t)count, sizeof(*buckets));
 
     if (buckets == NULL)
         return false;

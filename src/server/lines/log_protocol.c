@@ -122,7 +122,7 @@ void log_form_parse(const uint8_t *bytes, size_t size, struct log_form *ret_form
             log_complain(ret_complaint, LOG_ERROR_TOO_LARGE, "a value may have at most %u bytes",
                          LOG_COUNTED_BYTES_MAX);
         }
-        *ret_form = (struct log_form){.counted = true, .size = counted};
+        *ret_form = (struct log_form){.counted = true, .size = (size_t)counted};
     }
 }
 

@@ -47,7 +47,7 @@ void agreement_on_decision(struct agreement *agreement, uint64_t now_ns, unsigne
     struct agreement_slot seen = slot_of(node, command), *first;
 
     assert(slot > 0);
-    ARRAY_EXTEND(agreement->slots, agreement->capacity, slot + 1);
+    ARRAY_EXTEND(agreement->slots, agreement->capacity, (size_t)slot + 1);
     first = &agreement->slots[slot];
     if (slot > agreement->highest)
         agreement->highest = slot;
@@ -148,7 +148,7 @@ void durability_on_acknowledged(struct durability *durability, uint64_t now_ns, 
                                 decree_slot slot)
 {
     assert(operation > 0);
-    ARRAY_EXTEND(durability->slots, durability->capacity, slot + 1);
+    ARRAY_EXTEND(durability->slots, durability->capacity, (size_t)slot + 1);
     if (slot == 0 || durability->slots[slot].acknowledged != 0) {
         verdict_fail(durability->verdict, "durability", now_ns,
                      "operation %" PRIu64 " is acknowledged at slot %" PRIu64
@@ -174,7 +174,7 @@ void durability_on_decision(struct durability *durability, unsigned node, decree
 {
     assert(node >= 1 && node <= SIM_NODES_MAX);
     assert(slot > 0);
-    ARRAY_EXTEND(durability->slots, durability->capacity, slot + 1);
+    ARRAY_EXTEND(durability->slots, durability->capacity, (size_t)slot + 1);
     durability->slots[slot].found[node] = operation;
 }
 

@@ -22,7 +22,7 @@ void register_history_release(struct register_history *history)
 
 static struct register_moments *moments_of(struct register_history *history, uint64_t version)
 {
-    ARRAY_EXTEND(history->versions, history->room, version + 1);
+    ARRAY_EXTEND(history->versions, history->room, (size_t)version + 1);
     return &history->versions[version];
 }
 

@@ -50,7 +50,7 @@ static struct message_entry *find(struct message_entry *entries, uint64_t capaci
 static void grow(struct message_table *table)
 {
     uint64_t capacity = table->capacity == 0 ? 1024 : 2 * table->capacity;
-    struct message_entry *entries = calloc(capacity, sizeof(*entries));
+    struct message_entry *entries = calloc((size_t)capacity, sizeof(*entries));
 
     assert(entries != NULL);
     for (uint64_t i = 0; i < table->capacity; i++)

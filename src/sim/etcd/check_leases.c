@@ -146,7 +146,7 @@ void check_lease_renewed(struct etcd_checks *checks, const struct check_call *ca
     }
     while (step > 0 && checks->model.steps[step].at_ns + PROOF_NS > call->sent_ns)
         step--;
-    check_may_renew(checks, call, id, later(step, call->own_step));
+    check_may_renew(checks, call, id, (size_t)later(step, call->own_step));
     count = find_since(&checks->model, id, step, &lease);
     if (count == 0 || (count == 1 && seconds != lease->granted))
         etcd_checks_fail(checks, "leases",

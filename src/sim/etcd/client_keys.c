@@ -95,7 +95,7 @@ static void draw_txn(struct etcd_client *client, struct txn_plan *plan, struct m
     struct model_heap *heap = &client_model(client)->heap;
 
     op->kind = COMMAND_TXN;
-    op->compare_count = random_magnitude(&client->prng, 0, 2);
+    op->compare_count = (size_t)random_magnitude(&client->prng, 0, 2);
     op->success_count = draw_count(client, plan, 4);
     op->failure_count = op->compare_count > 0 ? draw_count(client, plan, 2) : 0;
     op->compares = model_new(heap, op->compare_count * sizeof(*op->compares));
@@ -123,7 +123,7 @@ static void draw_fill(struct etcd_client *client, struct model_op *op)
     uint64_t keys = client->clients->options->keys, first = prng_below(&client->prng, keys);
 
     op->kind = COMMAND_TXN;
-    op->success_count = keys < TXN_OPS_MAX ? keys : TXN_OPS_MAX;
+    op->success_count = keys < TXN_OPS_MAX ? (size_t)keys : TXN_OPS_MAX;
     op->ops = model_new(&client_model(client)->heap, op->success_count * sizeof(*op->ops));
     for (size_t i = 0; i < op->success_count; i++)
         op->ops[i] = (struct model_op){.kind = COMMAND_PUT,

@@ -55,8 +55,8 @@ void client_draw_range(struct etcd_client *client, const char **ret_key, const c
 struct kv_bytes client_draw_value(struct etcd_client *client)
 {
     struct etcd_clients *clients = client->clients;
-    uint64_t padding = random_magnitude(&client->prng, 0,
-                                        clients->options->value_bytes / VALUE_SHARE);
+    size_t padding = (size_t)random_magnitude(&client->prng, 0,
+                                              clients->options->value_bytes / VALUE_SHARE);
     size_t size;
 
     text_add_number(&clients->text, "v", (int64_t)++clients->values);

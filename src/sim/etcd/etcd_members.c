@@ -297,7 +297,7 @@ static int member_save_next(void *context, void *save, uint8_t *data, size_t siz
     struct etcd_member *member = context;
     struct both_states *states = save;
     size_t left = states->own.size - states->at,
-           most = random_magnitude(&member->prng, 256, 1u << 16);
+           most = (size_t)random_magnitude(&member->prng, 256, 1u << 16);
 
     if (left == 0)
         return store_of(member).save_next(&member->backend, states->store, data,
@@ -343,7 +343,7 @@ static int member_load_next(void *context, void *load, const uint8_t *data, size
             memcpy(&own_size, states->own.data, SIZE_BYTES);
             own_size = little_endian(own_size);
         }
-        part = own_size - states->own.size < size ? own_size - states->own.size : size;
+        part = own_size - states->own.size < size ? (size_t)own_size - states->own.size : size;
         if (part == 0)
             return store_of(member).load_next(&member->backend, states->store, data, size);
         byte_buffer_append(&states->own, data, part);
@@ -419,7 +419,7 @@ static int own_load_end(void *context, void *load, bool accept)
 static int store_give_next(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct etcd_member *member = list_owner(context, struct etcd_member, backend);
-    size_t most = random_magnitude(&member->prng, 64, 1u << 14);
+    size_t most = (size_t)random_magnitude(&member->prng, 64, 1u << 14);
 
     return kv_exchange_port(context).give_next(context, give, data, size < most ? size : most,
                                                ret_size);
@@ -482,8 +482,8 @@ static struct etcd_options member_options(struct etcd_member *member)
     options.settings.token_seconds = token_seconds;
     options.settings.watch_progress_ms = (uint32_t)random_magnitude(&member->prng, 100, 1000);
     options.turn_steps_max = (uint32_t)small_or(member, 1, 8, 0);
-    options.stream_unsent_bytes_max = small_or(member, 1, 1024, 0);
-    options.watch_fragment_bytes = member->fragment_bytes = small_or(member, 64, 512, 0);
+    options.stream_unsent_bytes_max = (size_t)small_or(member, 1, 1024, 0);
+    options.watch_fragment_bytes = member->fragment_bytes = (size_t)small_or(member, 64, 512, 0);
     if (members->has_jwts)
         options.ports.jwt = etcd_fake_jwt(token_seconds);
     if (members->checks->server_compacts)

@@ -793,8 +793,8 @@ static void on_fault(void *context, uint64_t kind, void *memory)
         return;
     kinds[kind].action(faults);
     world_at(faults->cluster->world,
-             faults_now(faults) + faults_time(faults, kind_every_ns(faults, kind)), on_fault,
-             faults, kind, NULL);
+             faults_now(faults) + faults_time(faults, kind_every_ns(faults, (size_t)kind)),
+             on_fault, faults, kind, NULL);
 }
 
 void faults_init(struct faults *faults, struct sim_cluster *cluster)

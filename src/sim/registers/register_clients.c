@@ -286,7 +286,7 @@ static struct register_call *add_call(struct register_clients *clients)
 {
     struct register_call *call = calloc(1, sizeof(*call));
 
-    ARRAY_EXTEND(clients->calls, clients->room, clients->count + 2);
+    ARRAY_EXTEND(clients->calls, clients->room, (size_t)clients->count + 2);
     assert(call != NULL);
     clients->calls[++clients->count] = call;
     call->clients = clients;
@@ -374,7 +374,7 @@ static void draw_mix(struct register_clients *clients, struct register_call *cal
 static struct decree_value *value_of(struct register_clients *clients, uint64_t token)
 {
     uint64_t padding = random_between(&clients->prng, 0, clients->cluster->options->value_bytes);
-    uint8_t *bytes = calloc(1, sizeof(token) + padding);
+    uint8_t *bytes = calloc(1, sizeof(token) + (size_t)padding);
     struct decree_value *value;
 
     assert(bytes != NULL);

@@ -562,7 +562,7 @@ void disk_copy(struct disk *disk, const struct disk *from)
         const struct disk_name *name = &from->seen.names[i];
         struct disk_file *file = disk_new_file(disk, name->file->is_directory);
 
-        disk_file_put(file, name->file->cache, name->file->size, 0);
+        disk_file_put(file, name->file->cache, (size_t)name->file->size, 0);
         disk_change(disk, "", name->path, file);
     }
     (void)disk_flush(disk);

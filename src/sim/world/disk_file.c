@@ -40,14 +40,14 @@ static void file_grow(struct disk_file *file, uint64_t size)
         return;
     if (capacity < 2 * old)
         capacity = 2 * old;
-    file->cache = realloc(file->cache, capacity);
-    file->platter = realloc(file->platter, capacity);
-    file->dirty = realloc(file->dirty, capacity / FS_SECTOR_BYTES * sizeof(*file->dirty));
+    file->cache = realloc(file->cache, (size_t)capacity);
+    file->platter = realloc(file->platter, (size_t)capacity);
+    file->dirty = realloc(file->dirty, (size_t)capacity / FS_SECTOR_BYTES * sizeof(*file->dirty));
     assert(file->cache != NULL && file->platter != NULL && file->dirty != NULL);
-    memset(file->cache + old, 0, capacity - old);
-    memset(file->platter + old, 0, capacity - old);
+    memset(file->cache + old, 0, (size_t)(capacity - old));
+    memset(file->platter + old, 0, (size_t)(capacity - old));
     memset(file->dirty + old / FS_SECTOR_BYTES, 0,
-           (capacity - old) / FS_SECTOR_BYTES * sizeof(*file->dirty));
+           (size_t)(capacity - old) / FS_SECTOR_BYTES * sizeof(*file->dirty));
     file->capacity = capacity;
 }
 
@@ -75,7 +75,9 @@ void disk_file_put(struct disk_file *file, const void *data, size_t size, uint64
 static uint64_t file_next_dirty(const struct disk_file *file, uint64_t sector)
 {
     uint64_t count = file_sectors(file);
-    const bool *found = sector < count ? memchr(file->dirty + sector, true, count - sector) : NULL;
+    const bool *found = sector < count
+                            ? memchr(file->dirty + sector, true, (size_t)(count - sector))
+                            : NULL;
 
     return found == NULL ? count : (uint64_t)(found - file->dirty);
 }
@@ -83,8 +85,8 @@ static uint64_t file_next_dirty(const struct disk_file *file, uint64_t sector)
 void disk_file_sync_part(struct disk_file *file, uint64_t size, uint64_t offset)
 {
     assert(size % FS_SECTOR_BYTES == 0 && offset % FS_SECTOR_BYTES == 0);
-    memset(file->dirty + offset / FS_SECTOR_BYTES, false, size / FS_SECTOR_BYTES);
-    memcpy(file->platter + offset, file->cache + offset, size);
+    memset(file->dirty + offset / FS_SECTOR_BYTES, false, (size_t)size / FS_SECTOR_BYTES);
+    memcpy(file->platter + offset, file->cache + offset, (size_t)size);
 }
 
 void disk_file_sync(struct disk_file *file)
@@ -112,7 +114,7 @@ void disk_file_crash(struct disk_file *file, struct prng *prng)
         if (fate < 2) /* as written */
             memcpy(kept, written, FS_SECTOR_BYTES);
         else if (fate == 2) /* torn */
-            memcpy(kept, written, prng_below(prng, FS_SECTOR_BYTES));
+            memcpy(kept, written, (size_t)prng_below(prng, FS_SECTOR_BYTES));
         memcpy(written, kept, FS_SECTOR_BYTES);
         file->dirty[sector] = false;
     }
@@ -121,9 +123,9 @@ void disk_file_crash(struct disk_file *file, struct prng *prng)
     file->size = file->platter_size;
     if (file->capacity >
         file->size) /* what lies past the end reads as zeros once the file grows again */
-        memset(file->cache + file->size, 0, file->capacity - file->size);
+        memset(file->cache + file->size, 0, (size_t)(file->capacity - file->size));
     if (file->capacity > file->size)
-        memset(file->platter + file->size, 0, file->capacity - file->size);
+        memset(file->platter + file->size, 0, (size_t)(file->capacity - file->size));
 }
 
 uint64_t disk_file_unsynced_bytes(const struct disk_file *file)

@@ -2,6 +2,7 @@
 /* test_tcp.c -- what only tcp does: names and families of addresses, ports in use, hellos, whole frames. The links
  * are tested in test_peer_links.c. */
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -188,6 +189,18 @@ static void fake_peer_close(struct fake_peer *peer)
     assert_int_equal(close(peer->listener), 0);
 }
 
+/* The POSIX form does not ask the kernel, and qemu passes on only four bytes of the answer. */
+static bool sees_acknowledged_bytes(void)
+{
+    int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    uint8_t answer[128];
+    socklen_t size = sizeof(answer);
+
+    assert_int_equal(getsockopt(probe, IPPROTO_TCP, TCP_INFO, answer, &size), 0);
+    assert_int_equal(close(probe), 0);
+    return strcmp(OS_FORM, "linux") == 0 && size == sizeof(answer);
+}
+
 /* Its process is stopped, and its kernel takes what it has room for. */
 static void a_peer_that_takes_nothing_more_is_connected_anew(void **state)
 {
@@ -197,6 +210,10 @@ static void a_peer_that_takes_nothing_more_is_connected_anew(void **state)
     uv_loop_t loop;
 
     (void)state;
+    if (!sees_acknowledged_bytes()) {
+        print_message("SKIPPED: qemu and the POSIX form do not report acknowledged bytes\n");
+        skip();
+    }
     fake_peer_open(&peer, 4096);
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_node_open(&node, tcp_open, &loop,
