@@ -239,8 +239,10 @@ static void damage_command(int at, uint64_t number)
     int damaged = 0;
     glob_t files;
 
-    (void)snprintf(pattern, sizeof(pattern), "%s/{*,*/*}", bed.places[at].data_dir);
-    assert_int_equal(glob(pattern, GLOB_BRACE, NULL, &files), 0);
+    (void)snprintf(pattern, sizeof(pattern), "%s/*", bed.places[at].data_dir);
+    assert_int_equal(glob(pattern, 0, NULL, &files), 0);
+    (void)snprintf(pattern, sizeof(pattern), "%s/*/*", bed.places[at].data_dir);
+    (void)glob(pattern, GLOB_APPEND, NULL, &files);
     for (size_t i = 0; i < files.gl_pathc; i++) {
         FILE *file = fopen(files.gl_pathv[i], "r+b");
         const uint8_t *found;

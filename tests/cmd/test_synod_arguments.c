@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <argp.h>
 #include <cmocka.h>
@@ -184,21 +185,23 @@ static void check_warnings(const char *line, const char *const events[][2], cons
 {
     struct synod_arguments arguments;
     struct synod_warnings warnings;
-    char sentence[SENTENCE_BYTES], printed[2000] = "", *text = NULL;
-    FILE *standard_error = stderr;
-    size_t size, used = 0;
+    char sentence[SENTENCE_BYTES], printed[2000] = "", text[8000] = "";
+    int standard_error = dup(STDERR_FILENO);
+    FILE *captured = tmpfile();
+    size_t used = 0;
 
     assert_int_equal(parse(&arguments, line, sentence), 0);
     synod_warnings_init(&warnings, &arguments, 0);
-    stderr = open_memstream(&text, &size);
+    assert_int_equal(dup2(fileno(captured), STDERR_FILENO), STDERR_FILENO);
     for (size_t i = 0; events[i][0] != NULL; i++)
         log_warn(&warnings.logger, events[i][0], "%s", events[i][1]);
-    fclose(stderr);
-    stderr = standard_error;
+    assert_int_equal(dup2(standard_error, STDERR_FILENO), STDERR_FILENO);
+    assert_true(pread(fileno(captured), text, sizeof(text) - 1, 0) >= 0);
     for (const char *at = text; (at = strstr(at, "warning  ")) != NULL; at++)
         used += (size_t)snprintf(printed + used, sizeof(printed) - used, "%.*s",
                                  (int)strcspn(at, "\n") - 8, at + 9);
-    free(text);
+    fclose(captured);
+    close(standard_error);
     assert_string_equal(printed, wanted);
 }
 

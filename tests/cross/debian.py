@@ -83,7 +83,7 @@ class Archive:
         folder = self.folder / package
         if not (folder / "tree").exists():
             (folder / "new").mkdir(parents=True, exist_ok=True)
-            self.apt("source", "--download-only", package, cwd=folder)
+            self.apt("source", "--download-only", "--tar-only", package, cwd=folder)
             packed = next(path for path in folder.glob("*.orig.tar.*") if path.suffix != ".asc")
             output("tar", "-xf", packed, "--no-same-owner", "--strip-components=1", "-C", folder / "new")
             (folder / "new").rename(folder / "tree")

@@ -42,7 +42,8 @@ def serving(program, folder, peer):
 
 def contents(ask, **how):
     keys = json.loads(ask("get", "", "--prefix", "-w", "json", **how))
-    return keys.get("kvs"), keys["header"]["revision"], ask("lease", "list", **how), ask("user", "list", **how)
+    leases = sorted(ask("lease", "list", **how).splitlines())  # they are listed by their ends, which a start sets anew
+    return keys.get("kvs"), keys["header"]["revision"], leases, ask("user", "list", **how)
 
 
 def pass_folder(here, there):

@@ -120,6 +120,7 @@ PLAIN_LIBRARIES = {
 }
 # What gnulib's argp expects of gnulib's configure.
 ARGP_HEAD = """
+#define _GL_CONFIG_H_INCLUDED 1
 #define _GL_INLINE_HEADER_BEGIN
 #define _GL_INLINE_HEADER_END
 #define _GL_INLINE inline
@@ -134,7 +135,6 @@ ARGP_HEAD = """
 ARGP_CONFIG = """#define _GNU_SOURCE 1
 #include <stdalign.h>
 #include <stdbool.h>
-#define _GL_CONFIG_H_INCLUDED 1
 #define _GL_CMP(a, b) (((a) > (b)) - ((a) < (b)))
 #define HAVE_DECL_PROGRAM_INVOCATION_NAME 1
 #define HAVE_DECL_PROGRAM_INVOCATION_SHORT_NAME 1
@@ -156,7 +156,7 @@ def build_plain(cc: list[str], prefix: Path, package: str, tree: Path) -> None:
     for header in tree.glob(headers):
         shutil.copy(header, prefix / "include" / folder)
     static_library(cc, prefix, name, sorted(tree.glob(sources)), [flag.replace("TREE", str(tree)) for flag in flags])
-    version = next(tree.parent.glob("*.dsc")).name.split("_")[1].split("-")[0]
+    version = next(tree.parent.glob("*.orig.tar.*")).name.split("_")[1].split(".orig")[0]
     (prefix / f"lib/pkgconfig/{name}.pc").write_text(f"Name: {name}\nDescription: {name}\nVersion: {version}\n"
                                                      f"Libs: -L{prefix}/lib -l{name}\n")
 
@@ -230,4 +230,4 @@ def zig_headers(cache: Path) -> Path:
     for folder in (place / "lib/libc/include", place.parent / "lib/zig/libc/include"):
         if (folder / "generic-freebsd").exists():
             return folder
-    raise Unavailable("there is neither zig 0.15 nor micromamba, which would fetch it")
+    raise Unavailable("Debian has no zig; put zig 0.15 into PATH, or micromamba, which then fetches it")

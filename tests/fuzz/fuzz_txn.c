@@ -147,25 +147,58 @@ static void assert_quotes_round_trip(const uint8_t *data, size_t size)
     free(quoted);
 }
 
-bool fuzz_take(const uint8_t *data, size_t size)
+#ifdef __GLIBC__
+
+/* Returns the size of what the command has written to stderr. The reports of sanitizers still reach the user. */
+static size_t run_and_capture(char *errors, size_t room)
 {
-    static char errors[1 << 20];
     static FILE *captured;
     FILE *real = stderr;
-    size_t error_size;
 
     if (captured == NULL) {
-        captured = fmemopen(errors, sizeof(errors), "w");
+        captured = fmemopen(errors, room, "w");
         setvbuf(captured, NULL, _IONBF, 0);
-        watch_memory();
     }
-    assert_quotes_round_trip(data, size);
-    set_input(data, size);
     rewind(captured);
     stderr = captured;
     run_command();
     stderr = real;
-    error_size = (size_t)ftell(captured);
+    return (size_t)ftell(captured);
+}
+
+#else /* musl's stderr is a constant, so its descriptor is replaced */
+
+static size_t run_and_capture(char *errors, size_t room)
+{
+    int captured = memfd_create("errors", 0), real = dup(STDERR_FILENO);
+    ssize_t size;
+
+    dup2(captured, STDERR_FILENO);
+    run_command();
+    dup2(real, STDERR_FILENO);
+    size = pread(captured, errors, room - 1, 0);
+    assert(size >= 0);
+    errors[size] = '\0';
+    close(captured);
+    close(real);
+    return (size_t)size;
+}
+
+#endif
+
+bool fuzz_take(const uint8_t *data, size_t size)
+{
+    static char errors[1 << 20];
+    static bool has_begun;
+    size_t error_size;
+
+    if (!has_begun) {
+        has_begun = true;
+        watch_memory();
+    }
+    assert_quotes_round_trip(data, size);
+    set_input(data, size);
+    error_size = run_and_capture(errors, sizeof(errors));
     if (ended_with == SENT)
         return true;
     assert(ended_with == EXIT_USAGE);

@@ -220,7 +220,7 @@ static void every_part_of_a_command_is_refused(void **state)
 static void assert_stable(const uint8_t *data, size_t size)
 {
     struct command first, second;
-    uint8_t again[64];
+    uint8_t again[64], once_more[64];
 
     if (!command_decode(data, size, &first))
         return;
@@ -228,6 +228,9 @@ static void assert_stable(const uint8_t *data, size_t size)
     command_encode(&first, again, command_size(&first));
     assert_true(command_decode(again, command_size(&first), &second));
     assert_int_equal(first.op, second.op);
+    assert_int_equal(command_size(&second), command_size(&first));
+    command_encode(&second, once_more, command_size(&second));
+    assert_memory_equal(again, once_more, command_size(&first));
     if (first.op == COMMAND_PUT) {
         assert_same_bytes(first.u.put.key, second.u.put.key);
         assert_same_bytes(first.u.put.value, second.u.put.value);
@@ -235,7 +238,7 @@ static void assert_stable(const uint8_t *data, size_t size)
         assert_int_equal(first.u.put.ignore_value, second.u.put.ignore_value);
         assert_int_equal(first.u.put.ignore_lease, second.u.put.ignore_lease);
         assert_int_equal(first.u.put.prev_kv, second.u.put.prev_kv);
-    } else {
+    } else if (first.op == COMMAND_DELETE_RANGE) {
         assert_same_bytes(first.u.delete_range.key, second.u.delete_range.key);
         assert_same_bytes(first.u.delete_range.range_end, second.u.delete_range.range_end);
         assert_int_equal(first.u.delete_range.prev_kv, second.u.delete_range.prev_kv);

@@ -814,11 +814,15 @@ static const struct row {
 
 static bool page_has_row(const char *status)
 {
-    char first[SENTENCE_BYTES + 8], last[32];
+    char first[SENTENCE_BYTES + 32], last[32];
     size_t last_size = (size_t)snprintf(last, sizeof(last), "| %s |\n", status);
-    const char *row;
+    const char *row, *words = strstr(sentence, strerror(EIO));
 
-    (void)snprintf(first, sizeof(first), "\n| %s |", sentence);
+    if (words == NULL)
+        (void)snprintf(first, sizeof(first), "\n| %s |", sentence);
+    else /* the page has glibc's words for this error, and musl has others */
+        (void)snprintf(first, sizeof(first), "\n| %.*sInput/output error%s |",
+                       (int)(words - sentence), sentence, words + strlen(strerror(EIO)));
     row = strstr(page, first);
     return row != NULL && strncmp(strchr(row + 1, '\n') + 1 - last_size, last, last_size) == 0;
 }
