@@ -15,9 +15,12 @@ struct node_change;
 struct node_members {
     struct decree_member_options options;
     struct decree_transport *transport; /* the program's own, or NULL */
+    const struct cluster_spec *known;   /* of a group: the cluster of its process; or NULL */
     struct host *host;                  /* NULL while it opens or closes */
     uv_async_t wake;
     struct host_carrier *carrier;  /* of a group, instead of wake */
+    decree_slot decided;           /* when a group finds that this has grown, ... */
+    uint64_t progress_ns;          /* ... it notes no further progress before this time */
     atomic_bool has_ended;         /* the node takes no more changes */
     _Atomic enum decree_fate fate; /* 0: none; set once, after the next two */
     int fate_errno;
@@ -27,7 +30,7 @@ struct node_members {
     struct decree_member_list list;
     struct node_change *changes; /* not completed yet, oldest first */
     struct engine_checks checks;
-    bool has_new_checks;
+    atomic_bool has_new_checks; /* also read without it */
 };
 
 /* Enters its callbacks in host_options. Errors: NOMEM. */

@@ -4,7 +4,8 @@
  *
  *     lock -> complete removals -> read the shared journal -> for each group: append what it lacks -> void all entries
  *
- * After a crash all steps are repeated, and a group skips the records that it has.
+ * After a crash all steps are repeated, and a group skips the records that it has. A group whose first open was interrupted is
+ * erased, so each listed group knows its members.
  *
  * DAMAGE. Nobody knows whose records a damaged or missing shared journal has lost. So all groups are condemned
  * (disk_journal_small.h), each with the records that were salvaged for it, and their starts set about the usual repair. The files
@@ -23,6 +24,8 @@ struct replay_options {
     const char *name, *token;                /* of the process */
     struct disk_journal_options shared, own; /* only the sizes */
     const struct logger *logger;             /* may be NULL */
+    /* Calls work on several threads at once, so that the syncs of the groups overlap, and waits for them. May be NULL. */
+    void (*run_together)(void (*work)(void *context), void *context);
 };
 
 /* Returns the shared journal, open and recovered. Errors: those of disk_journal_open(). */

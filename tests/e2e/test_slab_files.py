@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -12,6 +13,7 @@ from etcd_operator import join, metric, restore
 from nodes import DECREE
 from rpc import messages
 from test_checkpoint import MIB, compact, last_values, value_of, values, write
+from test_full_disk import small_disk  # noqa: F401, a fixture
 from test_takeover import member, swap  # noqa: F401, a fixture
 from wait import wait_until
 
@@ -128,6 +130,36 @@ def test_a_copy_without_holes_gets_them_again_and_a_linked_one_stays_whole(make_
         assert node.client.range(b"%d" % number).kvs[0].value == bytes([number % 256]) * MIB
 
 
+def test_a_store_that_outgrows_its_disk_can_be_emptied(make_cluster, small_disk):  # noqa: F811
+    def room():
+        return shutil.disk_usage(small_disk).free
+
+    def puts(key):
+        try:
+            return node.client.put(key, bytes(MIB // 4), timeout=20)
+        except rpc.Failure as failure:
+            assert "database space exceeded" in str(failure)
+            return None
+
+    subprocess.run(["mount", "-o", "remount,size=500m", small_disk], check=True)
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    node.data = str(small_disk / "data")
+    cluster.started()
+    count = 0
+    while room() > 56 * MIB:
+        wait_until(lambda: puts(b"k%04d" % count) or room() <= 56 * MIB, 60, "a checkpoint makes room")
+        count += 1
+    while puts(b"last"):
+        pass
+    assert "journal_stuck" not in node.text_of_log() and "disk_low" in node.text_of_log()
+    node.kill()
+    cluster.started()
+    compact(node, node.client.delete(b"k0000", b"k0500").header.revision)
+    wait_until(lambda: slab_bytes(node.data) < (count - 400) * MIB // 4, 60, "the values are gone")
+    wait_until(lambda: puts(b"after"), 60, "the member takes writes again")
+
+
 def test_a_damaged_value_does_not_stop_the_only_member(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)
@@ -140,6 +172,7 @@ def test_a_damaged_value_does_not_stop_the_only_member(make_cluster):
                  lambda: node.client.call("/etcdserverpb.KV/Txn", keep, messages.TxnResponse, 20)]:
         with pytest.raises(rpc.Failure, match="a file of this member is damaged"):
             call()
+    assert re.search('slab_damaged .* key="k007" ', node.text_of_log())
     assert swap(node.client, b"k008", value_of(8), value_of(8))
     node.client.put(b"k007", value_of(7))
     node.kill()
@@ -147,16 +180,14 @@ def test_a_damaged_value_does_not_stop_the_only_member(make_cluster):
     assert values(node) == ALL
 
 
-@pytest.mark.parametrize("harm", ["key", "missing", "short", "compared"])
+@pytest.mark.parametrize("harm", ["key", "missing", "short"])
 def test_the_only_member_names_the_file_that_it_needs(make_cluster, harm):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)
-    assert swap(node.client, b"k007", value_of(7), value_of(7))
     node.kill()
     path = slab_files(node.data)[0]
     whole = path.read_bytes()
-    {"key": lambda: flip(node.data, b"k007"), "missing": path.unlink, "short": lambda: os.truncate(path, 100),
-     "compared": lambda: flip(node.data, value_of(7))}[harm]()
+    {"key": lambda: flip(node.data, b"k007"), "missing": path.unlink, "short": lambda: os.truncate(path, 100)}[harm]()
     cluster.start()
     assert node.wait() in (74, 78)
     last_line = node.text_of_log().splitlines()[-1]
@@ -164,6 +195,32 @@ def test_the_only_member_names_the_file_that_it_needs(make_cluster, harm):
     path.write_bytes(whole)
     cluster.started()
     assert values(node) == ALL
+
+
+def test_the_only_member_repeats_writes_whose_values_have_rotted_since(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    assert not swap(node.client, b"k007", value_of(7)[::-1], b"wrong")
+    assert swap(node.client, b"k007", value_of(7), b"new")
+    node.client.put(b"k008", b"", ignore_value=True)
+    revision = node.client.put(b"k009", b"later").header.revision
+    node.kill()
+    flip(node.data, value_of(7))
+    cluster.started()
+    assert node.client.range(b"k007").kvs[0].value == b"new"
+    node.kill()
+    flip(node.data, value_of(8))
+    cluster.start()
+    assert node.wait() == 74
+    assert re.search(slab_files(node.data)[0].name + '.*"k008".*--accept-damaged-values', node.text_of_log().splitlines()[-1])
+    cluster.arguments.append("--accept-damaged-values")
+    cluster.started()
+    wait_until(lambda: "info checkpoint " in node.text_of_log().partition('damage_accepted key="k008"')[2], 60, "a checkpoint")
+    node.kill()
+    cluster.arguments.pop()
+    cluster.started()
+    answer = node.client.range(b"k009")
+    assert (answer.header.revision, answer.kvs[0].value) == (revision, b"later")
 
 
 def test_the_only_member_writes_a_file_again_that_somebody_has_deleted(make_cluster):

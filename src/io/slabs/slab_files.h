@@ -20,11 +20,15 @@
 
 struct slab_files;
 
+#define SLAB_FILES_KEY_BYTES 256u
+
 struct slab_files_options {
     const char *directory;       /* borrowed; it must exist when the first file is written */
     const struct logger *logger; /* borrowed; may be NULL */
     uint64_t resident_bytes;     /* of mapped files, the program's own text included */
     bool are_unnamed;            /* the files vanish with the process, and are in no list */
+    void (*show_key)(struct kv_bytes key,
+                     char ret_text[static SLAB_FILES_KEY_BYTES]); /* for the log */
 };
 
 /* Errors: NOMEM. */
@@ -34,6 +38,9 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
 /* Outside a burst of commands, the memory of a slab that has moved returns to the kernel, which free() would do only at the end
  * of the heap. During one, and before the first call, a new slab takes it. */
 void slab_files_set_calm(struct slab_files *files, bool is_calm);
+
+/* A client has written, so jobs rest for a while. */
+void slab_files_note_write(struct slab_files *files);
 
 /* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
 int slab_files_lock(const struct slab_files *files, int *ret_file);

@@ -16,6 +16,7 @@
 #define SECTOR_BYTES 512u
 #define FILE_BYTES_MAX (64u << 20)
 #define FILE_PATH_BYTES (FOLDER_PATH_BYTES + FOLDER_NAME_BYTES)
+#define NO_FILE "the machine's folder has a subfolder or a link, which the simulator cannot follow"
 
 static _Thread_local struct user_folder *folder_of_thread;
 
@@ -164,7 +165,7 @@ static void folder_note_name(struct user_folder *folder, const char *text)
 
     if (!folder_expect(
             folder, lstat(folder_path(folder, text, path), &facts) == 0 && S_ISREG(facts.st_mode),
-            "the machine's folder has a subfolder or a link, which the simulator cannot follow"))
+            NO_FILE))
         return;
     name.file = model_find(model, facts.st_ino);
     if (name.file == model->file_count) {
@@ -274,18 +275,36 @@ int decree_sim_fsync(int descriptor)
 
 /* ---- writing the folder ---- */
 
-static void folder_empty(struct user_folder *folder)
+/* Deletes all within the folder, and follows no link. Returns false if it had a subfolder. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as a path is long */
+static bool remove_contents(const char *folder)
 {
     struct dirent **entries = NULL;
-    int count = scandir(folder->path, &entries, folder_is_file_name, NULL);
+    int count = scandir(folder, &entries, folder_is_file_name, NULL);
     char path[FILE_PATH_BYTES];
+    bool is_flat = true;
 
-    folder_model_release(&folder->model);
     for (int i = 0; i < count; i++) {
-        (void)remove(folder_path(folder, entries[i]->d_name, path));
+        bool fits = snprintf(path, sizeof(path), "%s/%s", folder, entries[i]->d_name) <
+                    (int)sizeof(path);
+        struct stat facts;
+
+        if (fits && lstat(path, &facts) == 0 && S_ISDIR(facts.st_mode)) {
+            is_flat = false;
+            (void)remove_contents(path);
+        }
+        if (fits)
+            (void)remove(path);
         free(entries[i]);
     }
     free(entries);
+    return is_flat;
+}
+
+static void folder_empty(struct user_folder *folder)
+{
+    folder_model_release(&folder->model);
+    (void)folder_expect(folder, remove_contents(folder->path), NO_FILE);
 }
 
 /* A second name of a file becomes a file of its own. */

@@ -350,6 +350,65 @@ static void no_answer_depends_on_files_or_power_cuts(void **state)
     assert_true(punched > 10000);
 }
 
+/* ---- the index after a start ---- */
+
+/* Keys that begin each other, have zeros, and differ only near the end of their copies (key_merge.h) or far behind it. */
+static void change_odd_key(struct member *member)
+{
+    static const size_t STEMS[] = {0, 3, 11, 250, 253, 600};
+    struct prng *prng = &member->prng;
+    size_t size = STEMS[prng_below(prng, 6)];
+    uint64_t what = prng_below(prng, 8);
+    uint8_t key[608] = {0};
+
+    for (uint64_t more = 1 + prng_below(prng, 4); more > 0; more--)
+        key[size++] = (uint8_t) "\0\1\377"[prng_below(prng, 3)];
+    if (what == 0)
+        apply_both(member, &(struct command){.op = COMMAND_DELETE_RANGE,
+                                             .u.delete_range.key = {key, size}});
+    else
+        apply_both(member, &(struct command){.op = COMMAND_PUT,
+                                             .u.put = {.key = {key, size},
+                                                       .value = {key, 1},
+                                                       .lease = (int64_t)what % 3}});
+}
+
+static void assert_same_index(struct member *member)
+{
+    struct index *model = &member->plain->index, *index = &member->kv->index;
+    struct index_cursor expected, found;
+    const struct key_index *key_index;
+
+    assert_same_at_rest(member);
+    (void)index_seek(model, text(""), &expected);
+    for (; (key_index = index_at(model, &expected)) != NULL; index_next(&expected)) {
+        assert_true(index_seek(index, store_key(model->store, key_index_last(*key_index)), &found));
+        assert_int_equal(key_index_size(*index_at(index, &found)), key_index_size(*key_index));
+        assert_int_equal(index_alive_before(index, &found), index_alive_before(model, &expected));
+    }
+}
+
+static void a_start_sorts_any_keys(void **state)
+{
+    struct member *member = member_new(1, LIMITS);
+
+    (void)state;
+    for (int64_t id = 1; id <= 2; id++)
+        apply_both(member, &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {id, 60}});
+    for (unsigned round = 0; round < 5; round++) {
+        for (unsigned i = 0; i < 700; i++)
+            change_odd_key(member);
+        if (round == 3)
+            compact(member, kv_revision(member->plain) - 300);
+        assert_same_index(member);
+        checkpoint(member);
+        cut_power(member);
+        start(member);
+        assert_same_index(member);
+    }
+    member_free(member);
+}
+
 /* ---- costs ---- */
 
 /* Without holes, so that all space comes from rewrites. */
@@ -377,6 +436,135 @@ static void random_updates_are_written_little_more_than_once(void **state)
     start(member);
     rest(member);
     assert_int_equal(member->bed.slabs.written_bytes, 0);
+    member_free(member);
+}
+
+/* Half of the values of many files die. Returns the most chores at a time, beside so many puts for each chore that ends. */
+static uint32_t most_chores(unsigned puts)
+{
+    struct member *member = member_new(
+        1, (struct slab_limits){.held = 1 << 14, .file = 1 << 14, .slack = 1 << 30, .block = 64});
+    uint32_t most = 0;
+
+    for (unsigned i = 0; i < 900; i++) {
+        put_number(member, i < 600 ? i : (i - 600) * 2, 4000, 0);
+        if (i % 20 == 19)
+            checkpoint(member);
+    }
+    rest(member);
+    compact(member, kv_revision(member->plain));
+    rest(member);
+    member->bed.slabs.punched_bytes = 0;
+    while (!member->is_saved) {
+        save_some(member);
+        rest(member);
+    }
+    give_name(member);
+    slab_folder_on_durable(&member->bed.folder);
+    for (unsigned i = 0; i < 12; i++) {
+        for (unsigned put = 0; put < puts; put++)
+            put_number(member, 1000 + i * puts + put, 4000, 0);
+        store_seal(&member->kv->store);
+        member->kv->store.needed_end = member->kv->store.slab_count;
+        do
+            (void)kv_tidy(member->kv);
+        while (sim_slabs_run(&member->bed.slabs, true));
+        most = member->bed.folder.chore_count > most ? member->bed.folder.chore_count : most;
+        assert_true(sim_slabs_run(&member->bed.slabs, false));
+    }
+    assert_true(member->bed.slabs.punched_bytes > 0);
+    rest(member);
+    assert_int_equal(member->bed.folder.owed_bytes, 0);
+    member_free(member);
+    return most;
+}
+
+static void more_holes_are_made_at_a_time_only_while_the_folder_grows(void **state)
+{
+    (void)state;
+    assert_int_equal(most_chores(0), 1);
+    assert_in_range(most_chores(40), 4, SLAB_CHORES_MAX);
+}
+
+static void a_flush_rests_less_as_the_memory_fills(void **state)
+{
+    struct member *member = member_new(
+        1, (struct slab_limits){.held = 4 << 20, .file = 1 << 20, .block = 64});
+    const struct store *store = &member->kv->store;
+    uint32_t rests = SLAB_RESTS_MAX;
+    unsigned falls = 0;
+
+    (void)state;
+    for (unsigned i = 0; rests > 0; i++) {
+        put_number(member, i, 4000, 0);
+        if (store->flush == NULL)
+            continue;
+        assert_true(store->flush->rests <= rests);
+        falls += store->flush->rests < rests;
+        rests = store->flush->rests;
+    }
+    assert_true(falls >= 3);
+    assert_in_range(store->memory_bytes, 7 << 20, 8 << 20);
+    member_free(member);
+}
+
+static struct kv_bytes advised;
+
+static bool is_always_cold(void *context)
+{
+    return context != NULL;
+}
+
+static void note_advice(void *context, const uint8_t *bytes, size_t size)
+{
+    (void)context;
+    advised = (struct kv_bytes){bytes, size};
+}
+
+static void check_advice(void *context, const struct kv_pair *pair)
+{
+    ++*(unsigned *)context;
+    assert_true(advised.data <= pair->value.data);
+    assert_true(pair->value.data + pair->value.size <= advised.data + advised.size);
+    assert_in_range(advised.size, pair->value.size, 32768 + pair->value.size);
+}
+
+static bool check_no_advice(void *context, const struct kv_change *change)
+{
+    *(unsigned *)context += change->pair.value.size == 4000;
+    assert_null(advised.data);
+    return true;
+}
+
+static void a_cold_get_reads_little_more_than_its_value(void **state)
+{
+    struct member *member = member_new(
+        1, (struct slab_limits){.held = 1 << 20, .file = 1 << 20, .block = 64});
+    struct kv_range_result result;
+    unsigned seen = 0;
+    char key[24];
+
+    (void)state;
+    for (unsigned i = 0; i < 100; i++)
+        put_number(member, i, 4000, 0);
+    checkpoint(member);
+    member->bed.folder.disk.is_cold = is_always_cold;
+    member->bed.folder.disk.prefetch = note_advice;
+    kv_changes(member->kv, 2, 101, check_no_advice, &seen);
+    for (unsigned i = 0; i < 100; i++) {
+        snprintf(key, sizeof(key), "key%04u", i);
+        kv_range(member->kv, &(struct kv_range_request){.key = text(key)}, check_advice, &seen,
+                 &result);
+    }
+    assert_int_equal(seen, 200);
+    for (int has_watch = 0; has_watch <= 1; has_watch++) {
+        advised.data = NULL;
+        if (has_watch)
+            kv_expect_previous(member->kv);
+        apply_both(member, &(struct command){.op = COMMAND_PUT,
+                                             .u.put.key = text(has_watch ? "key0001" : "key0002")});
+        assert_int_equal(advised.data != NULL, has_watch);
+    }
     member_free(member);
 }
 
@@ -543,6 +731,37 @@ static void a_command_waits_for_a_damaged_value_and_a_copy_fails(void **state)
     member_free(member);
 }
 
+static void a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record(void **state)
+{
+    struct member *member = member_with_a_file();
+    uint8_t value[130];
+    struct command_compare compare = {
+        .target = COMPARE_VALUE, .key = text("key0000"), .value = {value, sizeof(value)}};
+    struct command txn = {.op = COMMAND_TXN, .u.txn = {.compares = &compare, .compare_count = 1}};
+    struct kv_damage damage;
+
+    (void)state;
+    cut_power(member);
+    only_file(member)->cache[only_file(member)->size - 1] ^= 1;
+    start(member);
+    for (unsigned i = 0; i < 4; i++) {
+        memset(value, 7, sizeof(value));
+        value[sizeof(value) - 1] ^= (uint8_t)(i / 2); /* as the damage has it */
+        compare.result = i % 2 == 0 ? COMPARE_EQUAL : COMPARE_NOT_EQUAL;
+        assert_int_equal(apply(member->kv, &txn).error, KV_OK);
+        assert_int_equal(apply(member->kv, &txn).succeeded, i == 0 || i == 3);
+    }
+    compare.result = COMPARE_LESS;
+    assert_int_equal(apply(member->kv, &txn).error, KV_DAMAGED);
+    assert_int_equal(put(member->kv, "key0000", "new").error, KV_OK);
+    assert_true(kv_damage_next(member->kv, 0, &damage));
+    (void)apply(member->kv, &(struct command){.op = COMMAND_COMPACT,
+                                              .u.compact = (uint64_t)kv_revision(member->kv)});
+    rest(member);
+    assert_false(kv_damage_next(member->kv, 0, &damage));
+    member_free(member);
+}
+
 static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void **state)
 {
     struct member *member = member_with_a_file(), *peer = member_with_a_file();
@@ -561,6 +780,36 @@ static void a_missing_file_leaves_the_store_incomplete_until_it_is_mended(void *
     assert_same_at_rest(member);
     member_free(member);
     member_free(peer);
+}
+
+/* A mended slab gives its records new positions, which the sorted batches would not know. */
+static void no_slab_is_mended_while_the_index_is_built(void **state)
+{
+    struct member *member = member_new(1, LIMITS);
+    struct disk_file *file;
+
+    (void)state;
+    for (unsigned i = 0; i < 400; i++)
+        put_number(member, i * 7 % 300, 5, 0);
+    store_seal(&member->kv->store);
+    put_number(member, 7, 130, 0);
+    checkpoint(member);
+    cut_power(member);
+    file = only_file(member);
+    file->cache[SLAB_FILE_HEADER_BYTES + 4] ^= 1;
+    file->cache[file->size - 1] ^= 1;
+    start(member);
+    assert_false(kv_tidy(member->kv));
+    assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+    assert_true(kv_tidy(member->kv) && !kv_is_complete(member->kv));
+    (void)kv_mend_give(member->kv, &(struct revision_range){{1, 0}, {500, 0}}, SIZE_MAX,
+                       &member->saved);
+    assert_int_equal(mend(member->kv, member->plain), KV_MEND_WAITS);
+    rest(member);
+    assert_int_equal(mend(member->kv, member->plain), KV_MENDED);
+    member->bed.slabs.events[SLAB_VALUE_DAMAGED] = 0;
+    assert_same_index(member);
+    member_free(member);
 }
 
 /* The checksums of the chunks are made right again, so the entries themselves are judged. */
@@ -599,12 +848,18 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_answer_depends_on_files_or_power_cuts),
+        cmocka_unit_test(a_start_sorts_any_keys),
         cmocka_unit_test(random_updates_are_written_little_more_than_once),
+        cmocka_unit_test(more_holes_are_made_at_a_time_only_while_the_folder_grows),
+        cmocka_unit_test(a_flush_rests_less_as_the_memory_fills),
+        cmocka_unit_test(a_cold_get_reads_little_more_than_its_value),
         cmocka_unit_test(slabs_stay_within_their_bound_and_in_memory_on_a_full_disk),
         cmocka_unit_test(a_failed_list_is_not_repeated_before_its_file_is_written),
         cmocka_unit_test(each_flipped_bit_is_harmless_or_found_and_mended),
         cmocka_unit_test(a_command_waits_for_a_damaged_value_and_a_copy_fails),
+        cmocka_unit_test(a_damaged_value_is_compared_by_its_sum_and_forgotten_with_its_record),
         cmocka_unit_test(a_missing_file_leaves_the_store_incomplete_until_it_is_mended),
+        cmocka_unit_test(no_slab_is_mended_while_the_index_is_built),
         cmocka_unit_test(a_list_of_any_bytes_is_refused_or_loaded),
     };
 
