@@ -421,14 +421,14 @@ static void test_a_group_has_its_own_members(void **state)
         assert_int_equal(try_open(i, &as[i], "a", "n1,n2", false), 0);
     propose(&as[0]);
     assert_int_equal(decree_node_change(as[0].node, &add, on_changed, &outcome), 0);
-    WAIT_UNTIL(outcome != 0);
+    WAIT_UNTIL(atomic_load(&outcome) != 0);
     assert_int_equal(outcome, 1);
     assert_int_equal(try_open(2, &as[2], "a", "n1,n2,n3", true), 0);
     WAIT_UNTIL(as[2].count == 1);
     WAIT_UNTIL(!is_changing(&as[0]));
     outcome = 0;
     assert_int_equal(decree_node_change(as[0].node, &removal, on_changed, &outcome), 0);
-    WAIT_UNTIL(outcome != 0);
+    WAIT_UNTIL(atomic_load(&outcome) != 0);
     assert_int_equal(outcome, 1);
     WAIT_UNTIL(decree_node_fate(as[1].node, NULL, &text) == DECREE_FATE_REMOVED);
     assert_null(strstr(text, "data directory")); /* that has the other groups too */

@@ -36,6 +36,7 @@ static const struct words {
 
 /* The data directory of a group is that of all others in its process, so nobody must be told to delete or move it. */
 static const char *const GROUP_SENTENCES[REFUSAL_KINDS] = {
+    /* NOLINTBEGIN(bugprone-suspicious-missing-comma): each sentence takes several lines */
     [REFUSAL_CANNOT_REPAIR] = "{detail}; the member cannot repair itself, because it is the only "
                               "voter or a quorum is 1: `{recover}` makes a new group of the rest",
     [REFUSAL_ALONE_IN_DOUBT] = "{folder} has lost records, and the group has no other member; "
@@ -54,6 +55,7 @@ static const char *const GROUP_SENTENCES[REFUSAL_KINDS] = {
         "{other} belongs to a new group that was recovered from this one, and {name} is not a "
         "member of it. This member may have commands that the new group lacks. To give them up, use "
         "decree_group_remove() here, run `{add}` there, and {again}",
+    /* NOLINTEND(bugprone-suspicious-missing-comma) */
 };
 
 static int refusal_error(const struct start_refusal *refusal)

@@ -256,8 +256,9 @@ static void change_something(struct member *member)
     if (what < 86)
         put_number(member, key, prng_below(&member->prng, 700), what < 20 ? lease : 0);
     else if (what < 90)
-        apply_both(member, &(struct command){.op = COMMAND_DELETE_RANGE,
-                                             .u.delete_range = {text(first), text(end)}});
+        apply_both(member, &(struct command){
+                               .op = COMMAND_DELETE_RANGE,
+                               .u.delete_range = {.key = text(first), .range_end = text(end)}});
     else if (what < 93)
         apply_both(member,
                    &(struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {lease, 60}});
