@@ -266,7 +266,7 @@ def test_a_backup_has_registers_the_log_and_remaining_times(servers, tmp_path):
     leader = cluster.wait_for_leader()
     for each in cluster.nodes[2], leader:
         if each is leader:  # a question to another member would put the time into the log
-            wait_until(lambda: lease_of(leader.client, 7).TTL < 2998, 60, "the lease has lost some seconds")
+            wait_until(lambda: lease_of(leader.client, 7).TTL < 2997, 60, "the lease has lost some seconds")
         file = saved(each, tmp_path / "snapshot")
         told = json.loads(run(DECREE, "snapshot", "status", file, "--json").stdout)
         assert (told["registers"], told["registersConfirmed"], told["logItems"]) == (3, True, 2)
