@@ -243,7 +243,7 @@ struct schedule_start { /* a journal that is open, with all records durable */
 };
 
 struct schedule_news {
-    decree_lsn synced, released; /* the values up to released are no longer borrowed */
+    decree_lsn synced, released; /* the values up to `released` have been returned */
     bool has_trouble, has_report;
     struct store_error trouble; /* code 0: the journal writes again; fatal: it has failed */
     struct store_error report;  /* of the last order for a checkpoint; code 0: it is carried out */

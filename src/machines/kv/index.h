@@ -65,7 +65,7 @@ void index_next(struct index_cursor *cursor);
 /* Asks the processor for a record a few keys ahead, for who reads one after the other. */
 void index_prefetch(const struct index *index, const struct index_cursor *cursor);
 
-/* The same for who reads their values too, perhaps from the disk. */
+/* The same for a caller that also reads their values, which may be on disk. */
 void index_expect(const struct index *index, const struct index_cursor *cursor);
 
 /* Of two cursors over which index_at() has been called: are they at the same place? */

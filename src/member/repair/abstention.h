@@ -14,7 +14,7 @@
 
 #include "peers.h"
 
-struct lacking {         /* a peer has asked for slots that the journal no longer has */
+struct lacking {         /* a peer has asked for slots that were cut from the journal */
     decree_node_id peer; /* 0: none has */
     decree_slot applied;
     uint64_t since_ns;
