@@ -276,7 +276,7 @@ static void talking(void **state)
         bed_until(&bed, beat_until_heard, NULL);
         bed.nodes[2].received_count = 0; /* there is nothing to release */
         bed_close(&bed);
-        assert_true(nth < 500);
+        assert_true(nth < 5000); /* in a static program, those of nghttp2 count too */
     }
     message_release(&run);
 }
