@@ -22,6 +22,9 @@
 #include "record.h"
 #include "segment_scan.h"
 
+/* Of the segment of a folder that this open has made. Behind them are the zeros that it has just written. */
+#define NEW_READ_BYTES (UINT64_C(128) << 10)
+
 struct recovery {
     struct disk_journal *journal;
     disk_journal_restore *restore;
@@ -87,7 +90,8 @@ static int check_header(struct recovery *recovery, uint64_t number, uint64_t fil
     return 0;
 }
 
-static int read_segment(struct recovery *recovery, int file, const char *path, uint64_t *ret_bytes)
+static int read_segment(struct recovery *recovery, int file, const char *path, uint64_t *ret_bytes,
+                        uint64_t *ret_file_bytes)
 {
     struct fs *fs = recovery->journal->fs;
     uint64_t bytes;
@@ -98,6 +102,9 @@ static int read_segment(struct recovery *recovery, int file, const char *path, u
         return fs_fail(recovery->error, result, "stat", path);
     if (bytes > SEGMENT_BYTES_MAX)
         bytes = SEGMENT_BYTES_MAX + FRAME_ALIGNMENT;
+    *ret_file_bytes = bytes;
+    if (recovery->journal->is_new && bytes > NEW_READ_BYTES)
+        bytes = NEW_READ_BYTES;
     if (bytes > recovery->capacity) {
         free(recovery->data);
         recovery->capacity = 0;
@@ -114,6 +121,8 @@ static int read_segment(struct recovery *recovery, int file, const char *path, u
     if (got < 0)
         return fs_fail(recovery->error, (int)got, "read", path);
     *ret_bytes = (uint64_t)got;
+    if (*ret_bytes < bytes)
+        *ret_file_bytes = *ret_bytes;
     return 0;
 }
 
@@ -122,7 +131,7 @@ static int load_segment(struct recovery *recovery, uint64_t number)
 {
     struct disk_journal *journal = recovery->journal;
     char path[FS_PATH_MAX];
-    uint64_t bytes = 0;
+    uint64_t bytes = 0, known_bytes = 0;
     int file, result;
 
     if (recovery->scan.number == number)
@@ -142,7 +151,7 @@ static int load_segment(struct recovery *recovery, uint64_t number)
                                 "the file is missing, but later ones exist");
     if (result != 0)
         return fs_fail(recovery->error, result, "open", path);
-    result = read_segment(recovery, file, path, &bytes);
+    result = read_segment(recovery, file, path, &known_bytes, &bytes);
     journal->fs->ops->close(journal->fs, file);
     if (result == 0)
         result = check_header(recovery, number, bytes);
@@ -153,7 +162,9 @@ static int load_segment(struct recovery *recovery, uint64_t number)
                                            .incarnation = journal->identity.incarnation,
                                            .number = number,
                                            .salt = segment_salt(number, segment_is_reused(bytes))};
-    if (segment_is_reused(bytes))
+    if (known_bytes < bytes)
+        recovery->scan.bytes = known_bytes;
+    else if (segment_is_reused(bytes))
         recovery->scan.edges = recovery->data + recovery->scan.bytes;
     recovery->file_bytes = bytes;
     return 0;

@@ -32,7 +32,7 @@ static atomic_uint syncs;
 static _Thread_local size_t failing_bytes; /* allocations of this size and more fail; 0: none */
 static _Thread_local bool reallocs_fail;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker demands these names */
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker demands these names */
 int __real_fdatasync(int file);
 int __wrap_fdatasync(int file);
 int __wrap_statfs(const char *path, struct statfs *status);
@@ -78,7 +78,7 @@ void *__wrap_realloc(void *memory, size_t size)
 {
     return reallocs_fail ? NULL : __real_realloc(memory, size);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 /* ---- the program ---- */
 

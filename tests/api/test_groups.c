@@ -42,7 +42,7 @@ static atomic_bool syncs_fail;
 static uv_mutex_t lock;
 static uv_cond_t news;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker demands these names */
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker demands these names */
 int __wrap_fdatasync(int file);
 int __wrap_fsync(int file);
 
@@ -58,7 +58,7 @@ int __wrap_fsync(int file)
 {
     return __wrap_fdatasync(file);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 /* Sleep and progress have no callback. */
 static void wait_for_news(uint64_t began_ns)

@@ -18,7 +18,7 @@
 static const char *seed_folder;
 static unsigned seed_count;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker chooses these names */
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker chooses these names */
 uint64_t __wrap_checksum(const void *data, size_t size, uint64_t seed);
 uint64_t __wrap_checksum_end(const void *stream);
 
@@ -38,7 +38,7 @@ uint64_t __wrap_checksum_end(const void *stream)
     (void)stream;
     return SUM;
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 /* ---- parts ---- */
 

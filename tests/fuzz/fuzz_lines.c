@@ -35,7 +35,7 @@ static struct bed {
     decree_slot slot;
 } bed;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker chooses these names */
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker chooses these names */
 int __wrap_log_backend_propose(struct log_backend *backend, struct decree_value *command,
                                decree_done *done, void *argument);
 int __wrap_log_backend_read(struct log_backend *backend, decree_done *done, void *argument);
@@ -72,7 +72,7 @@ int __wrap_listen_address_open(uv_tcp_t *listener, const struct sockaddr_storage
     assert(uv_tcp_open(listener, descriptor) == 0);
     return uv_listen((uv_stream_t *)listener, backlog, on_connection);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 /* Returns true if something has happened. */
 static bool bed_turn(void)

@@ -28,7 +28,7 @@ static int ended_with;
 static void *blocks[BLOCKS_MAX]; /* that the running command has allocated */
 static size_t block_count;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker and the sanitizer choose these names */
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker and the sanitizer choose these names */
 __attribute__((weak)) int __sanitizer_install_malloc_and_free_hooks(
     void (*on_malloc)(const volatile void *, size_t), void (*on_free)(const volatile void *));
 _Noreturn void __real_exit(int status);
@@ -111,7 +111,7 @@ static void watch_memory(void)
     if (__sanitizer_install_malloc_and_free_hooks != NULL)
         __sanitizer_install_malloc_and_free_hooks(note_block, forget_block);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 static void run_command(void)
 {
