@@ -30,6 +30,7 @@ foreach name, needs : {
   'delta': {'runs': 10000, 'source': 'fuzz_delta.c', 'with': fuzz_store},
   'groups': {'runs': 50000, 'source': 'fuzz_groups.c', 'with': sharing_dep},
   'http': {'runs': 20000, 'source': 'fuzz_http.c', 'with': [rpc_dep, fuzz_roster_reader]},
+  'http2': {'runs': 10000, 'source': 'fuzz_http2.c', 'with': rpc_dep},
   'journal': {'runs': 2000, 'source': ['fuzz_journal.c', '../journal/fake_disk.c'], 'with': [fuzz_node, journal_dep]},
   'json': {'runs': 50000, 'source': 'fuzz_json.c', 'with': server_dep},
   'lines': {'runs': 2000, 'source': 'fuzz_lines.c', 'with': server_dep,

@@ -60,7 +60,7 @@ def watch_a_put(port):
             got = connection.next_frame()
             if got is None or got[0] in (h2.GOAWAY, h2.RST_STREAM):
                 seen.append(None)
-            elif got[0] == HEADERS and got[1] & END_STREAM:
+            elif got[0] == HEADERS and got[1] & END_STREAM and (got[2] == 1 or got[3]["grpc-status"] != "0"):
                 seen.append(got[3]["grpc-status"] if got[2] == 1 else None)
             elif got[0] == DATA and got[2] == 1:
                 seen.append("response")

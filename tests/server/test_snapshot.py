@@ -342,8 +342,7 @@ def test_the_gateway_has_it_line_by_line(server, client):
 
 
 def test_each_allocation_fails_once(start):
-    """From the connection's first to the last of the snapshot's own. Those behind it are nghttp2's, which does not survive
-    all of them."""
+    """From the connection's first to the last of the snapshot's own."""
     number, outcomes = 0, []
     while outcomes[-1:] != ["other"] or "RESOURCE_EXHAUSTED" not in outcomes:
         number += 1

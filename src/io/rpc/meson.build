@@ -14,20 +14,14 @@ rpc_call_sources = files(
   'http1/http1_server.c',
   'http2/http2_answer.c', 'http2/http2_connection.c', 'http2/http2_server.c', 'http2/http2_stream.c',
   'http2/http2_flow.c', 'http2/http2_limits.c', 'http2/http2_web_answer.c', 'http2/http2_web_call.c', 'http2/http2_web_client.c',
-  'http2/http2_web_head.c', 'http2/pool_memory.c',
+  'http2/http2_web_head.c', 'http2/http2_reader.c', 'http2/http2_receive.c', 'http2/http2_send.c', 'http2/http2_writer.c',
   'json/json_number.c', 'json/protobuf_json_read.c', 'json/protobuf_json_write.c',
 )
 rpc_needs = [base_dep, loop_dep, tls_dep]
-rpc_args = library_args
 if with_calls
   rpc_sources += rpc_call_sources
   rpc_needs += [calls_dep, nghttp2_dep, http_parser_dep, protobuf_c_dep, jansson_dep]
-  # Distributions have added this function to older versions.
-  if cc.has_function('nghttp2_option_set_stream_reset_rate_limit', dependencies: nghttp2_dep)
-    rpc_args += '-DHAVE_NGHTTP2_RESET_RATE_LIMIT'
-  endif
 endif
 
-rpc_lib = static_library('rpc', rpc_sources, include_directories: rpc_rooms, dependencies: rpc_needs,
-  kwargs: library_rules + {'c_args': rpc_args})
+rpc_lib = static_library('rpc', rpc_sources, include_directories: rpc_rooms, dependencies: rpc_needs, kwargs: library_rules)
 rpc_dep = declare_dependency(link_with: rpc_lib, include_directories: rpc_rooms, dependencies: rpc_needs)

@@ -3,6 +3,7 @@
 
 Headers go out as literals, never indexed; those that come in are decoded by nghttp2.
 """
+import collections
 import ctypes
 import socket
 import struct
@@ -74,6 +75,7 @@ class Inflater:
 
     def __init__(self):
         self.inflater = ctypes.c_void_p()
+        self.blocks = collections.deque(maxlen=2)  # the latest
         assert self.library.nghttp2_hd_inflate_new(ctypes.byref(self.inflater)) == 0
 
     def __del__(self):
@@ -81,6 +83,7 @@ class Inflater:
 
     def decode(self, block):
         """The fields of a whole block."""
+        self.blocks.append(block)
         decoded, field, flags = {}, HeaderField(), ctypes.c_int()
         while True:
             size = self.library.nghttp2_hd_inflate_hd2(self.inflater, ctypes.byref(field), ctypes.byref(flags), block,
@@ -135,13 +138,25 @@ class Connection:
 
     def next_frame(self):
         """(kind, flags, stream, payload), or None when the connection was closed. The payload of HEADERS is a dict."""
+        got = self.next_raw_frame()
+        if got is None or got[0] != HEADERS:
+            return got
+        kind, flags, stream, block = got
+        while not got[1] & END_HEADERS:
+            got = self.next_raw_frame()
+            assert got[0] == CONTINUATION and got[2] == stream
+            block += got[3]
+        return kind, flags, stream, self.inflater.decode(block)
+
+    def next_raw_frame(self):
         while len(self.input) < 9 or len(self.input) < 9 + int.from_bytes(self.input[:3], "big"):
             if not self.fill():
                 return None
         size = int.from_bytes(self.input[:3], "big")
+        assert size <= 16384
         kind, flags, stream = struct.unpack(">BBI", self.input[3:9])
         payload, self.input = self.input[9:9 + size], self.input[9 + size:]
-        return kind, flags, stream, self.inflater.decode(payload) if kind == HEADERS else payload
+        return kind, flags, stream, payload
 
     def wait_for(self, wanted):
         """Frames until the wanted one, which is the last of the list; fails when the connection is closed before."""

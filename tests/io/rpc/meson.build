@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-foreach name : ['http1_client', 'http1_reader', 'pool_memory', 'protobuf_json', 'request_budget']
+foreach name : ['http1_client', 'http1_reader', 'protobuf_json', 'request_budget']
   test('rpc-' + name, executable('test_rpc_' + name, 'test_' + name + '.c', dependencies: [rpc_dep, proto_dep, cmocka_dep]),
     suite: 'rpc', timeout: 60)
 endforeach
@@ -21,7 +21,7 @@ rpc_server = executable('rpc_server', 'rpc_server.c', 'rpc_server_grpc.c', 'rpc_
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])
 
 rpc_python = import('python').find_installation()
-foreach name : ['grpc_streams', 'http1', 'http2_web', 'limits', 'no_memory', 'tls']
+foreach name : ['grpc_streams', 'http1', 'http2_frames', 'http2_web', 'limits', 'no_memory', 'tls']
   test('rpc-' + name, rpc_python, suite: ['rpc', 'processes'], timeout: 120, depends: rpc_server,
     env: {'RPC_SERVER': rpc_server.full_path(), 'PYTHONDONTWRITEBYTECODE': '1',
       'PYTHONPATH': ':'.join([meson.project_source_root() / 'tests', meson.project_source_root() / 'tests' / 'e2e'])},

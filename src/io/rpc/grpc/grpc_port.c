@@ -12,18 +12,12 @@
 #include "utf8.h"
 #include "wipe.h"
 
-#define GRPC_CONSTANT_NV(name, value)                                                       \
-    {                                                                                       \
-        (uint8_t *)(uintptr_t)(name), (uint8_t *)(uintptr_t)(value), sizeof(name) - 1,      \
-            sizeof(value) - 1, NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE \
-    }
-
-static const nghttp2_nv REPLY_HEADERS[] = {
-    GRPC_CONSTANT_NV(":status", "200"),
-    GRPC_CONSTANT_NV("content-type", "application/grpc"),
+static const struct http2_field REPLY_HEADERS[] = {
+    HTTP2_FIELD(":status", "200"),
+    HTTP2_FIELD("content-type", "application/grpc"),
 };
-static const nghttp2_nv REPLY_TRAILERS[] = {GRPC_CONSTANT_NV("grpc-status", "0")};
-static const nghttp2_nv NO_MEMORY_TRAILERS[] = {GRPC_CONSTANT_NV("grpc-status", "8")};
+static const struct http2_field REPLY_TRAILERS[] = {HTTP2_FIELD("grpc-status", "0")};
+static const struct http2_field NO_MEMORY_TRAILERS[] = {HTTP2_FIELD("grpc-status", "8")};
 
 enum grpc_encoding {
     GRPC_ENCODING_IDENTITY = 1,
@@ -33,7 +27,7 @@ enum grpc_encoding {
 
 /* Trailers that say what went wrong. */
 struct grpc_ending {
-    nghttp2_nv trailers[2];
+    struct http2_field trailers[2];
     char number[4];
     char text[GRPC_ERROR_TEXT_BYTES_MAX];
 };
@@ -80,42 +74,33 @@ static struct grpc_port *port_of(const struct grpc_call *call)
 
 /* ---- answers ---- */
 
+static struct http2_field field_of(const char *name, const char *value, size_t value_size)
+{
+    return (struct http2_field){name, value, strlen(name), value_size};
+}
+
 /* The whole answer is one set of headers, with an HTTP status and a gRPC status. */
 static void answer_error(struct grpc_call *call, const char *http_status, enum grpc_status status,
                          const char *text)
 {
-    static const char TYPE[] = "application/grpc";
+    const char *encodings = port_of(call)->inflate != NULL ? "identity,deflate,gzip" : "identity";
     char number[4], escaped[GRPC_ERROR_TEXT_BYTES_MAX];
     char hint[GRPC_HINT_BYTES], escaped_hint[GRPC_ERROR_TEXT_BYTES_MAX];
-    int number_size = snprintf(number, sizeof(number), "%d", (int)status);
-    size_t escaped_size = grpc_escape(text, escaped, sizeof(escaped));
-    nghttp2_nv headers[] = {
-        GRPC_CONSTANT_NV(":status", "200"),
-        GRPC_CONSTANT_NV("content-type", ""),
-        GRPC_CONSTANT_NV("grpc-status", ""),
-        GRPC_CONSTANT_NV("grpc-message", ""),
-        GRPC_CONSTANT_NV("grpc-accept-encoding", "identity,deflate,gzip"),
+    struct http2_field headers[5] = {
+        field_of(":status", http_status, strlen(http_status)),
+        REPLY_HEADERS[1],
+        field_of("grpc-status", number,
+                 (size_t)snprintf(number, sizeof(number), "%d", (int)status)),
+        field_of("grpc-message", escaped, grpc_escape(text, escaped, sizeof(escaped))),
     };
-    size_t count = carried(call)->encoding == GRPC_ENCODING_UNSUPPORTED ? 5 : 4;
+    size_t count = 4;
 
     assert(status != GRPC_OK);
-    headers[0].value = (uint8_t *)(uintptr_t)http_status;
-    headers[1].value = (uint8_t *)(uintptr_t)TYPE;
-    headers[1].valuelen = sizeof(TYPE) - 1;
-    headers[2].value = (uint8_t *)number;
-    headers[2].valuelen = (size_t)number_size;
-    headers[2].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
-    headers[3].value = (uint8_t *)escaped;
-    headers[3].valuelen = escaped_size;
-    headers[3].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
-    if (port_of(call)->inflate == NULL)
-        headers[4].valuelen = strlen("identity");
-    if (count == 4 && grpc_hint(call, text, hint)) {
-        headers[count] = (nghttp2_nv)GRPC_CONSTANT_NV(GRPC_HINT_HEADER, "");
-        headers[count].value = (uint8_t *)escaped_hint;
-        headers[count].valuelen = grpc_escape(hint, escaped_hint, sizeof(escaped_hint));
-        headers[count++].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
-    }
+    if (carried(call)->encoding == GRPC_ENCODING_UNSUPPORTED)
+        headers[count++] = field_of("grpc-accept-encoding", encodings, strlen(encodings));
+    else if (grpc_hint(call, text, hint))
+        headers[count++] = field_of(GRPC_HINT_HEADER, escaped_hint,
+                                    grpc_escape(hint, escaped_hint, sizeof(escaped_hint)));
     byte_buffer_reset(&stream_of(call)->out, 0);
     http2_answer(stream_of(call), headers, count, NULL, 0);
 }
@@ -141,7 +126,6 @@ static void begin_answer(struct http2_stream *stream)
 /* NULL: no memory. */
 static struct grpc_ending *new_ending(enum grpc_status status, const char *text)
 {
-    static const char NUMBER[] = "grpc-status", TEXT[] = "grpc-message";
     struct grpc_ending *ending = malloc(sizeof(*ending));
     size_t size;
 
@@ -149,10 +133,8 @@ static struct grpc_ending *new_ending(enum grpc_status status, const char *text)
         return NULL;
     snprintf(ending->number, sizeof(ending->number), "%d", (int)status);
     size = grpc_escape(text, ending->text, sizeof(ending->text));
-    ending->trailers[0] = (nghttp2_nv){(uint8_t *)(uintptr_t)NUMBER, (uint8_t *)ending->number,
-                                       sizeof(NUMBER) - 1, strlen(ending->number), 0};
-    ending->trailers[1] = (nghttp2_nv){(uint8_t *)(uintptr_t)TEXT, (uint8_t *)ending->text,
-                                       sizeof(TEXT) - 1, size, 0};
+    ending->trailers[0] = field_of("grpc-status", ending->number, strlen(ending->number));
+    ending->trailers[1] = field_of("grpc-message", ending->text, size);
     return ending;
 }
 

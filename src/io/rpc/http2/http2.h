@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* http2.h -- an HTTP/2 server with TLS or in clear text (prior knowledge), on a libuv loop: nghttp2
- * speaks, this listens.
+/* http2.h -- an HTTP/2 server with TLS or in clear text (prior knowledge), on a libuv loop.
  *
- *     socket -> nghttp2 -> stream.in -> ready list -> handler.request()
- *     socket <- nghttp2 <- stream.out <- http2_answer()
+ *     socket -> frames -> stream.in -> ready list -> handler.request()
+ *     socket <- frames <- stream.out <- http2_answer()
  *
  * It knows connections, streams and limits, but nothing of what is asked: that is the handler's. A
- * request that is whole waits in its connection's ready list. It is handed on outside of nghttp2,
+ * request that is whole waits in its connection's ready list. It is handed on after the read,
  * and only while the connection's answers are being read, so that who asks much and reads little
  * waits for himself.
  *
@@ -23,11 +22,11 @@
 #ifndef DECREE_RPC_HTTP2_H
 #define DECREE_RPC_HTTP2_H
 
-#include <nghttp2/nghttp2.h>
 #include <uv.h>
 
 #include "byte_buffer.h"
 #include "channel.h"
+#include "http2_writer.h"
 #include "linked_list.h"
 #include "logger.h"
 #include "request_budget.h"
@@ -44,9 +43,11 @@ struct http2_stream {
     struct http2_connection *connection; /* NULL once nobody waits for the answer any more */
     struct list_link link;       /* all streams of the connection; the free ones of the server */
     struct list_link ready_link; /* those with something to hand on, waiting for their turn */
-    struct byte_buffer in, out;  /* the request's body; the answer's body */
-    size_t out_sent;             /* bytes of out that nghttp2 has taken */
-    const nghttp2_nv *trailers;  /* after the body; they live as long as the stream */
+    struct list_link send_link;  /* see http2_send.c */
+    struct http2_stream *next_in_bucket;
+    struct byte_buffer in, out;         /* the request's body; the answer's body */
+    size_t out_sent;                    /* bytes of out that have gone into frames */
+    const struct http2_field *trailers; /* after the body; they live as long as the stream */
     size_t trailer_count;
     struct list_link arriving_link;  /* those of the server whose requests are not whole yet */
     struct http2_web_call *web_call; /* only of a stream that was not claimed */
@@ -59,18 +60,21 @@ struct http2_stream {
     size_t expected_bytes; /* of the body, or of its first part */
     size_t body_bytes_max; /* of a body whose size is not announced */
     int64_t unconsumed;    /* bytes that came, less those added to the client's window */
+    int64_t send_credit;   /* bytes that the client has added to its window, less those sent */
     uint32_t refs;         /* the connection's, and one for each operation under way */
     int32_t id;
-    bool claimed;    /* set by handler.header(): the request is for the handler */
-    bool has_head;   /* all header fields have come */
-    bool complete;   /* the request is whole */
-    bool answered;   /* or refused: there will be no more of an answer */
-    bool in_parts;   /* the request is handed on piece by piece, see http2_take_parts() */
-    bool paused;     /* its pieces are not wanted now */
-    bool begun;      /* the answer is given piece by piece, and has begun */
-    bool is_bulk;    /* the answer gives way to small ones */
-    bool idle;       /* nghttp2 waits for more of the answer */
-    bool wants_room; /* to be offered when half of what is unsent is gone */
+    bool claimed;     /* set by handler.header(): the request is for the handler */
+    bool has_head;    /* all header fields have come */
+    bool complete;    /* the request is whole */
+    bool answered;    /* or refused: there will be no more of an answer */
+    bool in_parts;    /* the request is handed on piece by piece, see http2_take_parts() */
+    bool paused;      /* its pieces are not wanted now */
+    bool begun;       /* the answer is given piece by piece, and has begun */
+    bool is_bulk;     /* the answer gives way to small ones */
+    bool has_no_body; /* its first headers end the answer */
+    bool is_sent;     /* the whole answer has gone into frames */
+    bool is_reset;    /* by the server; it closes at the next flush */
+    bool wants_room;  /* to be offered when half of what is unsent is gone */
 };
 
 struct http2_handler {
@@ -154,11 +158,11 @@ void http2_log_refused(struct http2_server *server, const struct channel_peer *p
 const struct channel_peer *http2_stream_peer(const struct http2_stream *stream);
 
 /* Gives the answer, once: headers, what is in stream->out, trailers if there are any. headers are
- * borrowed for the call; their bytes are copied unless flagged otherwise. trailers live as long as
+ * borrowed for the call. trailers live as long as
  * the stream. If the request is not whole yet, the rest of it is not wanted: the stream is reset
  * after the answer. */
-void http2_answer(struct http2_stream *stream, const nghttp2_nv *headers, size_t count,
-                  const nghttp2_nv *trailers, size_t trailer_count);
+void http2_answer(struct http2_stream *stream, const struct http2_field *headers, size_t count,
+                  const struct http2_field *trailers, size_t trailer_count);
 
 /* Whether an answer of any size may be given now: the client has read enough of those before. */
 bool http2_may_answer(const struct http2_stream *stream);
@@ -190,7 +194,8 @@ void http2_drop_part(struct http2_stream *stream, size_t size);
 void http2_pause(struct http2_stream *stream, bool paused);
 
 /* Begins an answer whose body comes in pieces. */
-void http2_answer_begin(struct http2_stream *stream, const nghttp2_nv *headers, size_t count);
+void http2_answer_begin(struct http2_stream *stream, const struct http2_field *headers,
+                        size_t count);
 
 /* Room for a piece of this size in stream->out, to be filled and then sent with
  * http2_answer_more(). FULL: too much is unsent; the stream is offered when there is room. NOMEM. */
@@ -199,7 +204,7 @@ int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_by
 void http2_answer_more(struct http2_stream *stream, size_t size);
 
 /* As the end of http2_answer(). */
-void http2_answer_end(struct http2_stream *stream, const nghttp2_nv *trailers,
+void http2_answer_end(struct http2_stream *stream, const struct http2_field *trailers,
                       size_t trailer_count);
 
 void http2_stream_ref(struct http2_stream *stream);

@@ -3,10 +3,10 @@
  *
  *     http2_answer()         HEADERS, DATA x N, trailers
  *     http2_answer_begin()   HEADERS
- *     http2_answer_more()    DATA x N; when all is sent, nghttp2 waits for more
+ *     http2_answer_more()    DATA x N
  *     http2_answer_end()     trailers
  *
- * A body stays in stream->out until nghttp2 takes it. Of an answer in pieces the sent part is dropped when
+ * A body stays in stream->out until http2_send.c takes it. Of an answer in pieces the sent part is dropped when
  * nothing else is left, or when it is larger than the rest.
  */
 #include "http2_connection.h"
@@ -15,84 +15,25 @@
 
 #include <decree/error.h>
 
-#define BULK_BYTES ((size_t)256 << 10) /* of an answer, unsent at one time */
-
-/* nghttp2 sends all that a stream has before anything of a later one. So a page of a list, or a snapshot, would hold up
- * the answers to all later writes on its connection. With a lower urgency it comes after them, and takes turns
- * with other such streams. */
-static void note_bulk(struct http2_stream *stream)
+static void write_headers(struct http2_stream *stream, const struct http2_field *headers,
+                          size_t count)
 {
-    const nghttp2_extpri priority = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY + 1, .inc = 1};
-
-    if (stream->is_bulk || stream->out.size - stream->out_sent < BULK_BYTES)
-        return;
-    stream->is_bulk = true;
-    if (nghttp2_session_change_extpri_stream_priority(stream->connection->session, stream->id,
-                                                      &priority, 1) == NGHTTP2_ERR_NOMEM)
-        stream->connection->failed = true;
+    if (!stream->is_reset)
+        http2_write_fields(&stream->connection->writer, stream->id, headers, count,
+                           stream->has_no_body);
 }
 
-/* nghttp2 has all of the body: the trailers follow, or the end. */
-static int end_of_body(nghttp2_session *session, struct http2_stream *stream, uint32_t *data_flags)
+static void go_on(struct http2_stream *stream)
 {
-    *data_flags |= NGHTTP2_DATA_FLAG_EOF;
-    if (stream->trailer_count == 0)
-        return 0;
-    *data_flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
-    return nghttp2_submit_trailer(session, stream->id, stream->trailers, stream->trailer_count);
+    http2_send_note(stream);
+    stream->connection->control_frames = 0;
+    http2_server_note_dirty(stream->connection->server, stream->connection);
 }
 
-/* Reports to the handler that there is room again, when few bytes are unsent. */
-static void note_drained(struct http2_stream *stream)
-{
-    size_t left = stream->out.size - stream->out_sent;
-
-    if (left == 0) { /* a thousand idle streams may keep as much as all may leave unsent */
-        byte_buffer_reset(&stream->out, stream->connection->server->limits.answer_bytes_max / 1024);
-        stream->out_sent = 0;
-    }
-    if (stream->wants_room && left <= stream->out_sent) {
-        stream->wants_room = false;
-        http2_offer(stream);
-    }
-}
-
-/* nghttp2 asks for the next bytes of the body. */
-static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *data, size_t size,
-                         uint32_t *data_flags, nghttp2_data_source *source, void *user_data)
-{
-    struct http2_stream *stream = source->ptr;
-    struct http2_connection *connection = user_data;
-    size_t left = stream->out.size - stream->out_sent;
-
-    assert(stream->id == id);
-    if (size > left)
-        size = left;
-    if (size > 0) {
-        memcpy(data, stream->out.data + stream->out_sent, size);
-        http2_limit_earn_frames(connection, size);
-        if (stream->claim.bytes > 0)
-            connection->account.moved_bytes += size;
-    }
-    stream->out_sent += size;
-    connection->answer_bytes -= size;
-    connection->server->counters.answer_bytes -= size;
-    if (stream->answered) {
-        if (size == left && end_of_body(session, stream, data_flags) != 0)
-            return NGHTTP2_ERR_CALLBACK_FAILURE;
-        return (ssize_t)size;
-    }
-    note_drained(stream);
-    stream->idle = size == 0;
-    return stream->idle ? NGHTTP2_ERR_DEFERRED : (ssize_t)size;
-}
-
-void http2_answer(struct http2_stream *stream, const nghttp2_nv *headers, size_t count,
-                  const nghttp2_nv *trailers, size_t trailer_count)
+void http2_answer(struct http2_stream *stream, const struct http2_field *headers, size_t count,
+                  const struct http2_field *trailers, size_t trailer_count)
 {
     struct http2_connection *connection = stream->connection;
-    nghttp2_data_provider body = {.source.ptr = stream, .read_callback = read_body};
-    bool has_body = stream->out.size > 0 || trailer_count > 0;
 
     assert(connection != NULL);
     assert(!stream->answered);
@@ -105,27 +46,23 @@ void http2_answer(struct http2_stream *stream, const nghttp2_nv *headers, size_t
     http2_forget_request(stream);
     connection->answer_bytes += stream->out.size;
     connection->server->counters.answer_bytes += stream->out.size;
-    note_bulk(stream);
-    if (nghttp2_submit_response(connection->session, stream->id, headers, count,
-                                has_body ? &body : NULL) != 0)
-        connection->failed = true;
-    connection->control_frames = 0;
-    http2_server_note_dirty(connection->server, connection);
+    stream->has_no_body = stream->out.size == 0 && trailer_count == 0;
+    write_headers(stream, headers, count);
+    go_on(stream);
 }
 
 /* ---- in pieces ---- */
 
-void http2_answer_begin(struct http2_stream *stream, const nghttp2_nv *headers, size_t count)
+void http2_answer_begin(struct http2_stream *stream, const struct http2_field *headers,
+                        size_t count)
 {
     struct http2_connection *connection = stream->connection;
-    nghttp2_data_provider body = {.source.ptr = stream, .read_callback = read_body};
 
     assert(!stream->answered);
     assert(!stream->begun);
     assert(stream->out.size == 0);
     stream->begun = true;
-    if (nghttp2_submit_response(connection->session, stream->id, headers, count, &body) != 0)
-        connection->failed = true;
+    write_headers(stream, headers, count);
     http2_server_note_dirty(connection->server, connection);
 }
 
@@ -160,17 +97,6 @@ int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_by
     return *ret_room != NULL ? 0 : DECREE_NOMEM;
 }
 
-static void go_on(struct http2_stream *stream)
-{
-    struct http2_connection *connection = stream->connection;
-
-    if (stream->idle && nghttp2_session_resume_data(connection->session, stream->id) != 0)
-        connection->failed = true;
-    stream->idle = false;
-    connection->control_frames = 0;
-    http2_server_note_dirty(connection->server, connection);
-}
-
 void http2_answer_more(struct http2_stream *stream, size_t size)
 {
     assert(stream->begun);
@@ -178,11 +104,11 @@ void http2_answer_more(struct http2_stream *stream, size_t size)
     byte_buffer_grew(&stream->out, size);
     stream->connection->answer_bytes += size;
     stream->connection->server->counters.answer_bytes += size;
-    note_bulk(stream);
     go_on(stream);
 }
 
-void http2_answer_end(struct http2_stream *stream, const nghttp2_nv *trailers, size_t trailer_count)
+void http2_answer_end(struct http2_stream *stream, const struct http2_field *trailers,
+                      size_t trailer_count)
 {
     assert(stream->begun);
     assert(!stream->answered);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_connection.c -- moves bytes between a socket and nghttp2, and hands whole requests to the handler.
+/* http2_connection.c -- moves bytes between a socket and the frames, and hands whole requests to the handler.
  *
  * Writing: frames are collected in one buffer that all connections share, and offered to the kernel at
- * once. Bytes that it does not take are copied and written later; until then nghttp2 gives no more frames,
- * so a connection holds one such copy at most. While the socket is full and nghttp2's queue is long (answers
+ * once. Bytes that it does not take are copied and written later; until then no more frames are collected,
+ * so a connection holds one such copy at most. While the socket is full and the writer's queue is long (answers
  * to pings, resets), the connection is not read either.
  */
 #include "http2_connection.h"
@@ -62,7 +62,7 @@ static bool hand_on(struct http2_connection *connection)
         if (http2_turn_is_spent(stream))
             break;
         list_remove(&stream->ready_link);
-        if (stream->handler->request(stream) == DECREE_FULL) {
+        if (!stream->is_reset && stream->handler->request(stream) == DECREE_FULL) {
             list_append(connection->ready.next, &stream->ready_link);
             return false;
         }
@@ -114,31 +114,13 @@ static void http2_connection_write_out(struct http2_connection *connection, cons
     }
 }
 
-/* As many of nghttp2's frames as fit into one write. */
-static size_t collect(struct http2_connection *connection)
-{
-    struct http2_server *server = connection->server;
-    size_t size = 0;
-
-    while (HTTP2_WRITE_BYTES - size >= HTTP2_FRAME_BYTES_MAX) {
-        const uint8_t *data;
-        ssize_t count = nghttp2_session_mem_send(connection->session, &data);
-
-        if (count < 0)
-            connection->failed = true;
-        if (count <= 0)
-            break;
-        assert((size_t)count <= HTTP2_FRAME_BYTES_MAX);
-        memcpy(server->write_bytes + size, data, (size_t)count);
-        size += (size_t)count;
-    }
-    return size;
-}
-
 static void send_frames(struct http2_connection *connection)
 {
     for (unsigned i = 0; i < HTTP2_WRITES_PER_TURN && connection->writing == NULL; i++) {
-        size_t size = connection->failed ? 0 : collect(connection);
+        size_t size = connection->failed
+                          ? 0
+                          : http2_send_collect(connection, connection->server->write_bytes,
+                                               HTTP2_WRITE_BYTES);
 
         if (size == 0)
             return;
@@ -162,35 +144,22 @@ static void http2_connection_on_allocate(uv_handle_t *handle, size_t suggested,
                               (unsigned)http2_flow_read_bytes(connection));
 }
 
-/* The peer broke the protocol beyond repair. It gets a GOAWAY, if the socket has room. */
-static void break_off(struct http2_connection *connection, int error)
-{
-    http2_connection_note_broken(connection, nghttp2_strerror(error));
-    if (connection->writing == NULL && error != NGHTTP2_ERR_BAD_CLIENT_MAGIC &&
-        nghttp2_session_terminate_session(connection->session, NGHTTP2_ENHANCE_YOUR_CALM) == 0)
-        send_frames(connection);
-    http2_connection_close(connection);
-}
-
 static void http2_connection_pace_reading(struct http2_connection *connection);
 
 static void http2_connection_take_in(struct http2_connection *connection, const uint8_t *bytes,
                                      size_t size)
 {
-    ssize_t taken;
-
     /* The turn may have begun before these bytes were sent, and the deadlines of calls would end too early. */
     uv_update_time(connection->server->loop);
-    taken = nghttp2_session_mem_recv(connection->session, bytes, size);
-    if (taken < 0) {
-        break_off(connection, (int)taken);
-        return;
-    }
+    http2_receive(connection, bytes, size);
+    if (connection->has_wider_windows)
+        http2_send_unblock(connection);
+    connection->has_wider_windows = false;
     http2_flow_renew_connection(connection);
     hand_on(
         connection); /* now, not at the flush: who orders and stores them may do so in this turn */
     http2_server_note_dirty(connection->server, connection);
-    if (nghttp2_session_get_outbound_queue_size(connection->session) > HTTP2_QUEUED_FRAMES_MAX)
+    if (connection->writer.frame_count > HTTP2_QUEUED_FRAMES_MAX)
         http2_connection_flush(connection);
     else if (connection->is_narrowed)
         http2_connection_pace_reading(connection);
@@ -208,8 +177,8 @@ static void http2_connection_on_read(uv_stream_t *stream, ssize_t count, const u
 
 static void http2_connection_pace_reading(struct http2_connection *connection)
 {
-    bool read = connection->writing == NULL || nghttp2_session_get_outbound_queue_size(
-                                                   connection->session) <= HTTP2_QUEUED_FRAMES_MAX;
+    bool read = connection->writing == NULL ||
+                connection->writer.frame_count <= HTTP2_QUEUED_FRAMES_MAX;
 
     read = http2_flow_may_read(connection) && read;
     if (read == connection->reading)
@@ -226,12 +195,9 @@ static void http2_connection_pace_reading(struct http2_connection *connection)
 
 static bool has_nothing_to_do(const struct http2_connection *connection)
 {
-    if (connection->writing != NULL)
-        return false;
-    if (connection->server->closing && connection->stream_count == 0)
-        return !nghttp2_session_want_write(connection->session);
-    return !nghttp2_session_want_read(connection->session) &&
-           !nghttp2_session_want_write(connection->session);
+    return connection->writing == NULL && connection->stream_count == 0 &&
+           (connection->server->closing || connection->is_told_to_go) &&
+           http2_writer_is_empty(&connection->writer);
 }
 
 static void http2_connection_on_shut(uv_shutdown_t *shutdown, int status)
@@ -249,7 +215,7 @@ static void take_leave(struct http2_connection *connection)
     bool was_bulk = connection->bulk_ms != 0 &&
                     uv_now(connection->server->loop) - connection->bulk_ms < BULK_MS;
 
-    connection->is_leaving = connection->server->closing && !connection->broken &&
+    connection->is_leaving = connection->server->closing &&
                              (was_bulk || socket_waiting(&connection->channel->tcp) > 0);
     if (!connection->is_leaving ||
         channel_shutdown(&connection->shutdown, connection->channel, http2_connection_on_shut) != 0)
@@ -272,7 +238,9 @@ void http2_connection_flush(struct http2_connection *connection)
         send_frames(connection);
     if (!connection->failed)
         http2_connection_pace_reading(connection);
-    if (connection->failed) {
+    /* A broken connection has had its GOAWAY, if the socket had room. */
+    if (connection->failed || (connection->broken && (connection->writing != NULL ||
+                                                      !http2_send_has_frames(connection)))) {
         http2_connection_close(connection);
         return;
     }
@@ -297,14 +265,16 @@ static void http2_connection_on_closed(uv_handle_t *handle)
 
     assert(connection->writing == NULL);
     assert(list_alone(&connection->streams));
-    nghttp2_session_del(connection->session);
+    if (connection->inflater != NULL)
+        nghttp2_hd_inflate_del(connection->inflater);
+    byte_buffer_release(&connection->writer.bytes);
+    http2_stream_table_release(connection);
     list_remove(&connection->link);
     free(connection->channel);
     free(connection);
     http2_server_connection_gone(server);
 }
 
-/* nghttp2 is not called again, so its streams are released at once. */
 void http2_connection_close(struct http2_connection *connection)
 {
     if (connection->closing)
@@ -321,37 +291,26 @@ void http2_connection_close(struct http2_connection *connection)
 
 void http2_connection_go_away(struct http2_connection *connection)
 {
-    int32_t last;
-
     if (connection->closing)
         return;
-    last = nghttp2_session_get_last_proc_stream_id(connection->session);
-    if (nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE, last, NGHTTP2_NO_ERROR, NULL,
-                              0) != 0)
-        connection->failed = true;
+    http2_write_goaway(&connection->writer, connection->last_taken_id, NGHTTP2_NO_ERROR, "");
     http2_server_note_dirty(connection->server, connection);
 }
 
-static int open_session(struct http2_connection *connection)
+static void greet(struct http2_connection *connection)
 {
-    struct http2_server *server = connection->server;
-    nghttp2_settings_entry settings[] = {
+    const struct http2_server *server = connection->server;
+    const struct http2_setting settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, server->limits.connection_streams_max},
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, HTTP2_STREAM_WINDOW_BYTES},
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, server->limits.header_bytes_max},
         {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1},
     };
-    int error = nghttp2_session_server_new3(&connection->session, server->callbacks, connection,
-                                            server->option, &server->memory.hooks);
+    size_t more = http2_flow_window_bytes(server) - NGHTTP2_INITIAL_CONNECTION_WINDOW_SIZE;
 
-    if (error != 0)
-        return error;
-    error = nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, settings,
-                                    sizeof(settings) / sizeof(settings[0]));
-    if (error != 0)
-        return error;
-    return nghttp2_session_set_local_window_size(connection->session, NGHTTP2_FLAG_NONE, 0,
-                                                 (int32_t)http2_flow_window_bytes(server));
+    http2_write_settings(&connection->writer, settings, sizeof(settings) / sizeof(settings[0]));
+    if (more > 0)
+        http2_write_number(&connection->writer, NGHTTP2_WINDOW_UPDATE, 0, (uint32_t)more);
 }
 
 static struct http2_connection *new_connection(struct http2_server *server, struct channel *channel)
@@ -367,6 +326,12 @@ static struct http2_connection *new_connection(struct http2_server *server, stru
     list_init(&connection->turn_link);
     list_init(&connection->streams);
     list_init(&connection->ready);
+    for (unsigned list = 0; list < HTTP2_SEND_LISTS; list++)
+        list_init(&connection->sending[list]);
+    connection->buckets = connection->first_buckets;
+    connection->bucket_count = HTTP2_FIRST_BUCKETS;
+    connection->send_window = NGHTTP2_INITIAL_CONNECTION_WINDOW_SIZE;
+    connection->first_send_window = NGHTTP2_INITIAL_WINDOW_SIZE;
     budget_account_init(&connection->account, &server->budget);
     budget_claim_init(&connection->burst, &connection->account);
     connection->settings_unacked = 1;
@@ -387,10 +352,11 @@ void http2_connection_adopt(struct http2_server *server, struct channel *channel
         http2_server_drop(server, channel);
         return;
     }
-    if (open_session(connection) != 0) {
+    if (nghttp2_hd_inflate_new(&connection->inflater) != 0) {
         http2_connection_close(connection);
         return;
     }
+    greet(connection);
     http2_connection_pace_reading(connection);
     http2_connection_take_in(connection, bytes, size);
 }

@@ -2,30 +2,31 @@
 /* http2_connection.h -- shared by the files of the HTTP/2 server, and included by no other.
  *
  *     http2_server.c      counts, pools streams, flushes once a turn, closes
- *     http2_connection.c  bytes between socket and nghttp2; the hand-over of whole requests
- *     http2_stream.c      nghttp2's callbacks: what a peer's frames do to streams
+ *     http2_connection.c  bytes between socket and frames; the hand-over of whole requests
+ *     http2_receive.c     what a client's frames do to streams; http2_reader.h finds them in the bytes
+ *     http2_send.c        which frames go next; http2_writer.h makes all but DATA
+ *     http2_stream.c      opens, finds and closes streams
  *     http2_answer.c      answers, in one piece and in many
  *     http2_flow.c        bodies, and the windows that keep them within the budget
  *     http2_limits.c      limits on frames, headers and time
  *     http2_web*.c        requests for the routes of HTTP/1.1, see http2_web.h
  *
- * A connection is never closed inside a callback of nghttp2, which would go on with it. An error there
- * sets failed, and the function that called nghttp2 closes the connection afterwards.
+ * A connection is never closed while its frames are read or collected. An error there sets failed or broken, and
+ * the flush closes the connection.
  */
 #ifndef DECREE_RPC_HTTP2_CONNECTION_H
 #define DECREE_RPC_HTTP2_CONNECTION_H
 
 #include "http1.h"
 #include "http2.h"
+#include "http2_reader.h"
 #include "http2_web.h"
 #include "http_port.h"
-#include "pool_memory.h"
 
 #define HTTP2_REASON_BYTES 128u
 #define HTTP2_READ_BYTES (256u * 1024)
-#define HTTP2_WRITE_BYTES (256u * 1024)    /* collected for one write */
-#define HTTP2_FRAME_BYTES_MAX (32u * 1024) /* nghttp2 hands out no more at a time */
-#define HTTP2_KEPT_BYTES_MAX 4096u         /* of each buffer of a free stream */
+#define HTTP2_WRITE_BYTES (256u * 1024) /* collected for one write */
+#define HTTP2_KEPT_BYTES_MAX 4096u      /* of each buffer of a free stream */
 #define HTTP2_STREAM_WINDOW_BYTES (1024 * 1024)
 #define HTTP2_QUEUED_FRAMES_MAX \
     16384u                         /* with these queued and a full socket, nothing more is read */
@@ -33,6 +34,15 @@
 #define HTTP2_CLOSES_PER_TURN 128u /* of connections that their clients have closed */
 #define HTTP2_CHARGED_BYTES_PER_TURN ((size_t)256 << 10)
 #define HTTP2_WRITES_PER_TURN 8u /* of one connection, then the others get theirs */
+#define HTTP2_FIRST_BUCKETS 8u
+
+enum http2_send_list { /* by their rank */
+                       HTTP2_SEND_ENDING,
+                       HTTP2_SEND_SMALL,
+                       HTTP2_SEND_BULK,
+                       HTTP2_SEND_BLOCKED,
+                       HTTP2_SEND_LISTS
+};
 
 struct http2_server {
     uv_loop_t *loop;
@@ -40,9 +50,7 @@ struct http2_server {
     const struct logger *logger;
     struct http2_limits limits;
     struct http2_counters counters;
-    nghttp2_session_callbacks *callbacks;
-    nghttp2_option *option;
-    struct pool_memory memory;  /* nghttp2's */
+    uint64_t hash_factor;
     struct http1_server *http1; /* takes HTTP/1.1 on the same port; NULL: it is refused */
     struct http_port port;
     struct loop_part part;      /* awake while a connection is dirty; held by the port and http1 */
@@ -73,7 +81,14 @@ struct http2_connection {
     uv_write_t write;
     uv_shutdown_t shutdown;
     struct http2_server *server;
-    nghttp2_session *session;
+    struct http2_reader reader;
+    struct http2_writer writer;
+    nghttp2_hd_inflater *inflater;
+    struct http2_stream **buckets, *first_buckets[HTTP2_FIRST_BUCKETS];
+    uint32_t bucket_count;
+    int32_t last_id, last_taken_id; /* of the client's streams; of those that were not refused */
+    int64_t send_window, first_send_window; /* of the connection; of each new stream */
+    struct list_link sending[HTTP2_SEND_LISTS];
     struct list_link link;
     struct list_link turn_link; /* in dirty, stalled or gone */
     struct list_link streams;
@@ -95,6 +110,9 @@ struct http2_connection {
     uint32_t settings_unacked;
     uint32_t stream_count;
     bool greeted;
+    bool block_ends_stream; /* the headers that are arriving */
+    bool has_wider_windows; /* by the SETTINGS of this read */
+    bool is_told_to_go;     /* by a GOAWAY: it closes with its last stream */
     bool reading;
     bool is_narrowed; /* see http2_flow.c */
     bool is_leaving;  /* all is sent, and the client is to close first */
@@ -127,6 +145,7 @@ size_t http2_flow_window_bytes(const struct http2_server *server); /* of a conne
 bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data,
                      size_t size);                 /* false: NOMEM */
 void http2_flow_pace(struct http2_stream *stream); /* renews its window, or waits for room */
+bool http2_flow_allows(const struct http2_stream *stream, size_t size); /* by its window */
 void http2_flow_on_settings_ack(struct http2_connection *connection);
 void http2_flow_renew_connection(struct http2_connection *connection);
 bool http2_flow_may_read(struct http2_connection *connection); /* false: it waits for room */
@@ -137,14 +156,27 @@ void http2_flow_free_spent(struct http2_server *server);
 /* http2_limits.c */
 void http2_limit_earn_frames(struct http2_connection *connection, size_t data_bytes);
 void http2_limit_restart_time(struct http2_stream *stream);
-void http2_connection_note_broken(struct http2_connection *connection, const char *reason);
+/* Ends a connection for what its client has sent, with a GOAWAY. */
+void http2_connection_break(struct http2_connection *connection, uint32_t code, const char *reason);
 void http2_limit_control_frame(struct http2_connection *connection);
 void http2_limit_reset(struct http2_stream *stream);
+bool http2_limit_streams(struct http2_connection *connection); /* false: no further one */
 void http2_limit_header(struct http2_stream *stream, size_t size);
 void http2_limit_time(struct http2_server *server, uint64_t now_ms);
 
+/* http2_receive.c */
+void http2_receive(struct http2_connection *connection, const uint8_t *bytes, size_t size);
+
+/* http2_send.c */
+void http2_send_note(struct http2_stream *stream); /* its answer or its window has changed */
+void http2_send_unblock(struct http2_connection *connection);
+bool http2_send_has_frames(const struct http2_connection *connection);
+size_t http2_send_collect(struct http2_connection *connection, uint8_t *target, size_t room);
+
 /* http2_stream.c */
-void http2_stream_set_callbacks(nghttp2_session_callbacks *callbacks);
+bool http2_stream_open(struct http2_connection *connection, int32_t id); /* false: no room */
+struct http2_stream *http2_stream_find(struct http2_connection *connection, int32_t id);
+void http2_stream_table_release(struct http2_connection *connection);
 void http2_stream_reset(struct http2_stream *stream, uint32_t code);
 void http2_stream_refuse(struct http2_stream *stream, const char *reason);
 void http2_stream_detach(struct http2_stream *stream);

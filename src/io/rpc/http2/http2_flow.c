@@ -49,9 +49,7 @@ static void flow_add_window(struct http2_stream *stream, int64_t bytes)
     assert(bytes > 0);
     if (bytes > NGHTTP2_MAX_WINDOW_SIZE / 2)
         bytes = NGHTTP2_MAX_WINDOW_SIZE / 2; /* the rest follows when these have come */
-    if (nghttp2_submit_window_update(connection->session, NGHTTP2_FLAG_NONE, stream->id,
-                                     (int32_t)bytes) != 0)
-        connection->failed = true;
+    http2_write_number(&connection->writer, NGHTTP2_WINDOW_UPDATE, stream->id, (uint32_t)bytes);
     stream->unconsumed -= bytes;
     http2_server_note_dirty(connection->server, connection);
 }
@@ -90,13 +88,21 @@ void http2_flow_pace(struct http2_stream *stream)
 {
     const struct http2_connection *connection = stream->connection;
 
-    if (stream->complete || stream->answered ||
+    if (stream->complete || stream->answered || stream->is_reset ||
         (stream->in_parts && (stream->paused || !list_alone(&stream->ready_link))))
         return;
     if (flow_is_narrow(connection))
         flow_pace_narrow(stream);
     else if (!connection->is_narrowed && stream->unconsumed >= HTTP2_STREAM_WINDOW_BYTES / 4)
         flow_add_window(stream, stream->unconsumed);
+}
+
+bool http2_flow_allows(const struct http2_stream *stream, size_t size)
+{
+    int64_t window = flow_is_narrow(stream->connection) ? BUDGET_FREE_BYTES
+                                                        : HTTP2_STREAM_WINDOW_BYTES;
+
+    return size == 0 || stream->unconsumed + (int64_t)size <= window;
 }
 
 /* ---- the state of a connection ---- */
@@ -110,20 +116,19 @@ static void flow_pace_all(struct http2_connection *connection)
 
 static void flow_set_narrowed(struct http2_connection *connection, bool is_narrowed)
 {
-    nghttp2_settings_entry setting = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
-                                      is_narrowed ? BUDGET_FREE_BYTES : HTTP2_STREAM_WINDOW_BYTES};
+    struct http2_setting setting = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+                                    is_narrowed ? BUDGET_FREE_BYTES : HTTP2_STREAM_WINDOW_BYTES};
 
     assert(connection->is_narrowed != is_narrowed);
     connection->is_narrowed = is_narrowed;
     connection->settings_unacked++;
-    if (nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, &setting, 1) != 0)
-        connection->failed = true;
+    http2_write_settings(&connection->writer, &setting, 1);
     http2_server_note_dirty(connection->server, connection);
 }
 
 void http2_flow_on_settings_ack(struct http2_connection *connection)
 {
-    assert(connection->settings_unacked > 0); /* nghttp2 refuses an ACK that nothing asked for */
+    assert(connection->settings_unacked > 0);
     connection->settings_unacked--;
     if (!flow_is_narrow(connection))
         return;
@@ -133,10 +138,11 @@ void http2_flow_on_settings_ack(struct http2_connection *connection)
 
 void http2_flow_renew_connection(struct http2_connection *connection)
 {
-    if (connection->unconsumed < CONNECTION_WINDOW_BYTES_MIN / 8 || flow_is_narrowing(connection))
+    if (connection->unconsumed < http2_flow_window_bytes(connection->server) / 2 ||
+        flow_is_narrowing(connection))
         return;
-    if (nghttp2_session_consume_connection(connection->session, connection->unconsumed) != 0)
-        connection->failed = true;
+    http2_write_number(&connection->writer, NGHTTP2_WINDOW_UPDATE, 0,
+                       (uint32_t)connection->unconsumed);
     connection->unconsumed = 0;
 }
 

@@ -12,32 +12,23 @@
 #define EARNING_BYTES 512u /* a client may renew its windows after each small read */
 #define EARNED_FRAMES_MAX 262144u
 
-void http2_connection_note_broken(struct http2_connection *connection, const char *reason)
+void http2_connection_break(struct http2_connection *connection, uint32_t code, const char *reason)
 {
     if (connection->broken)
         return;
     connection->broken = true;
     connection->server->counters.broken++;
     http_port_log_dropped(&connection->server->port, &connection->peer, reason);
+    http2_write_goaway(&connection->writer, connection->last_taken_id, code, reason);
+    http2_server_note_dirty(connection->server, connection);
 }
 
-/* Only the first GOAWAY can carry the reason, and only the second makes nghttp2 stop. */
 static void limit_exceeded(struct http2_connection *connection, const char *what, uint32_t limit)
 {
-    nghttp2_session *session = connection->session;
     char reason[HTTP2_REASON_BYTES];
 
-    if (connection->broken)
-        return;
     (void)snprintf(reason, sizeof(reason), "more than %u %s", limit, what);
-    http2_connection_note_broken(connection, reason);
-    if (connection->writing != NULL ||
-        nghttp2_submit_goaway(
-            session, NGHTTP2_FLAG_NONE, nghttp2_session_get_last_proc_stream_id(session),
-            NGHTTP2_ENHANCE_YOUR_CALM, (const uint8_t *)reason, strlen(reason)) != 0 ||
-        nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM) != 0)
-        connection->failed = true;
-    http2_server_note_dirty(connection->server, connection);
+    http2_connection_break(connection, NGHTTP2_ENHANCE_YOUR_CALM, reason);
 }
 
 /* A client has to answer the frames of an answer with frames of its own, or the answer stops. */
@@ -84,6 +75,18 @@ void http2_limit_reset(struct http2_stream *stream)
     if (++connection->resets > open_max + RESETS_SPARE)
         limit_exceeded(connection, "requests a second are cancelled before their answer",
                        RESETS_PER_MS * 1000);
+}
+
+/* The client knows the limit once it has acknowledged it, and may count a stream as closed whose end is queued. */
+bool http2_limit_streams(struct http2_connection *connection)
+{
+    uint32_t limit = connection->server->limits.connection_streams_max;
+
+    if (connection->stream_count < limit)
+        return true;
+    if (connection->settings_unacked == 0 && list_alone(&connection->sending[HTTP2_SEND_ENDING]))
+        limit_exceeded(connection, "concurrent streams", limit);
+    return false;
 }
 
 void http2_limit_header(struct http2_stream *stream, size_t size)

@@ -16,10 +16,11 @@
 
 #include <decree/error.h>
 
+#include "prng.h"
+
 #define TIMER_MS 1000u
 #define CLOSING_TIMER_MS 50u
 #define FREE_STREAMS_MAX 16384u
-#define POOL_BYTES_MAX (16u * 1024 * 1024)
 
 static const struct http2_limits DEFAULTS = {
     .connections_max = 20000,
@@ -73,6 +74,7 @@ struct http2_stream *http2_server_take_stream(struct http2_server *server)
         list_init(&stream->arriving_link);
         list_init(&stream->ready_link);
         list_init(&stream->spent_link);
+        list_init(&stream->send_link);
     }
     server->counters.streams++;
     stream->handler = server->handler;
@@ -85,11 +87,14 @@ struct http2_stream *http2_server_take_stream(struct http2_server *server)
     stream->paused = false;
     stream->begun = false;
     stream->is_bulk = false;
-    stream->idle = false;
+    stream->has_no_body = false;
+    stream->is_sent = false;
+    stream->is_reset = false;
     stream->wants_room = false;
     stream->header_bytes = 0;
     stream->header_count = 0;
     stream->unconsumed = 0;
+    stream->send_credit = 0;
     stream->expected_bytes = 0;
     stream->body_bytes_max = 0;
     stream->out_sent = 0;
@@ -262,8 +267,9 @@ int http2_listen(struct http2_server *server, const char *host, uint16_t port,
 
 /* ---- opening and closing ---- */
 
-static void free_server(struct http2_server *server)
+void http2_free(struct http2_server *server)
 {
+    assert(server->part.holds == 0);
     assert(server->counters.streams == 0);
     while (!list_alone(&server->free_streams)) {
         struct http2_stream *stream = list_owner(server->free_streams.next, struct http2_stream,
@@ -272,16 +278,7 @@ static void free_server(struct http2_server *server)
         list_remove(&stream->link);
         free_stream(stream);
     }
-    nghttp2_session_callbacks_del(server->callbacks);
-    nghttp2_option_del(server->option);
-    pool_memory_release(&server->memory);
     free(server);
-}
-
-void http2_free(struct http2_server *server)
-{
-    assert(server->part.holds == 0);
-    free_server(server);
 }
 
 /* Until the last connection of a closing server is gone, its part flushes, and its timer ends the grace. */
@@ -336,25 +333,6 @@ static void http2_server_on_timer(void *context)
     }
 }
 
-static int init_nghttp2(struct http2_server *server)
-{
-    if (nghttp2_session_callbacks_new(&server->callbacks) != 0 ||
-        nghttp2_option_new(&server->option) != 0 ||
-        pool_memory_init(&server->memory, POOL_BYTES_MAX) != 0)
-        return DECREE_NOMEM;
-    http2_stream_set_callbacks(server->callbacks);
-    nghttp2_option_set_no_closed_streams(server->option, 1);
-    nghttp2_option_set_no_auto_window_update(server->option, 1);
-    /* nghttp2 would refuse the authority that etcdctl sends, which is a whole URL, and check the bytes of
-     * headers that are never read. The handler checks the headers that it uses. */
-    nghttp2_option_set_no_http_messaging(server->option, 1);
-#ifdef HAVE_NGHTTP2_RESET_RATE_LIMIT
-    /* nghttp2 would end a connection that cancels 1,000 watches; http2_limit_reset() judges instead. */
-    nghttp2_option_set_stream_reset_rate_limit(server->option, UINT32_MAX, UINT32_MAX);
-#endif
-    return 0;
-}
-
 int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
                const struct http2_handler *handler, struct http1_server *http1,
                const struct http2_limits *limits, const struct logger *logger)
@@ -362,6 +340,7 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
     static const struct loop_part_calls calls = {http2_server_on_turn, http2_server_on_timer};
     struct http2_server *server = calloc(1, sizeof(*server));
     struct http_port_sink sink = {server, http2_server_count_connections, http2_server_take, true};
+    struct prng prng;
 
     if (server == NULL)
         return DECREE_NOMEM;
@@ -384,10 +363,8 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
     list_init(&server->web.calls);
     list_init(&server->web.ready);
     list_init(&server->free_streams);
-    if (init_nghttp2(server) != 0) {
-        free_server(server);
-        return DECREE_NOMEM;
-    }
+    prng_init(&prng, uv_hrtime() ^ (uintptr_t)server);
+    server->hash_factor = prng_next(&prng) | 1;
     if (http1 != NULL)
         http1_share_budget(http1, &server->budget);
     http_port_init(&server->port, loop, &sink, logger, server->limits.connections_max,

@@ -12,6 +12,8 @@
 #ifndef DECREE_RPC_HTTP2_WEB_H
 #define DECREE_RPC_HTTP2_WEB_H
 
+#include <nghttp2/nghttp2.h>
+
 #include "http2.h"
 #include "http_carrier.h"
 
@@ -22,10 +24,15 @@ struct http2_web {
     uint32_t open_count;    /* of the calls, those that are working or lasting */
 };
 
-/* The headers that are arriving on a connection. The pseudo-headers are references to nghttp2's bytes, so
- * nothing is copied for a request that is claimed by its path. */
+#define HTTP2_METHOD_BYTES_MAX 32u
+
+/* The headers that are arriving on a connection. Only the method comes before the path, by which most requests are
+ * claimed, so these need no memory. */
 struct http2_web_head {
-    nghttp2_rcbuf *method, *path, *authority;
+    uint8_t method[HTTP2_METHOD_BYTES_MAX];
+    size_t method_size; /* 0: none, or too long */
+    bool has_method, has_path, has_authority;
+    struct byte_buffer path, authority;
     struct byte_buffer fields; /* name NUL value NUL ... */
     struct byte_buffer cookies;
     const char *fault; /* NULL: the request is well-formed so far */
@@ -57,7 +64,7 @@ struct http2_web_call {
 };
 
 /* http2_web_head.c */
-void http2_web_head_add(struct http2_web_head *head, nghttp2_vec name, nghttp2_rcbuf *value);
+void http2_web_head_add(struct http2_web_head *head, nghttp2_vec name, nghttp2_vec value);
 /* Makes the call's request. Returns NULL or its fault; without memory call->head is failed. */
 const char *http2_web_head_finish(const struct http2_web_head *head, struct http2_web_call *call);
 void http2_web_head_release(struct http2_web_head *head);

@@ -9,7 +9,7 @@
 #include <decree/error.h>
 
 struct answer_head {
-    nghttp2_nv fields[3 + HTTP_ADDED_HEADERS_MAX];
+    struct http2_field fields[3 + HTTP_ADDED_HEADERS_MAX];
     size_t count;
     char status[12], length[24];
 };
@@ -19,11 +19,9 @@ static struct http2_web_call *web_call_of(struct http_call *shared)
     return list_owner(shared, struct http2_web_call, shared);
 }
 
-/* nghttp2 copies the texts, and makes the name lower case. */
-static nghttp2_nv field_of(const char *name, const char *value)
+static struct http2_field field_of(const char *name, const char *value)
 {
-    return (nghttp2_nv){(uint8_t *)(uintptr_t)name, (uint8_t *)(uintptr_t)value, strlen(name),
-                        strlen(value), NGHTTP2_NV_FLAG_NONE};
+    return (struct http2_field){name, value, strlen(name), strlen(value)};
 }
 
 static void answer_head_init(struct answer_head *head, const struct http_call *call,
@@ -55,12 +53,9 @@ static void web_call_end_request(struct http2_web_call *call)
 
 void http2_web_continue(struct http2_web_call *call)
 {
-    struct http2_connection *connection = call->stream->connection;
-    nghttp2_nv status = field_of(":status", "100");
+    static const struct http2_field status = HTTP2_FIELD(":status", "100");
 
-    if (nghttp2_submit_headers(connection->session, NGHTTP2_FLAG_NONE, call->stream->id, NULL,
-                               &status, 1, NULL) != 0)
-        connection->failed = true;
+    http2_write_fields(&call->stream->connection->writer, call->stream->id, &status, 1, false);
 }
 
 void http2_web_reset(struct http2_web_call *call, uint32_t code)

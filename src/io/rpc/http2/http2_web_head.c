@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_web_head.c -- header fields to a request. nghttp2 checks none of them, so they may be anything.
+/* http2_web_head.c -- header fields to a request. Nobody has checked them, so they may be anything.
  *
  *     call.head:  method NUL  path NUL  name NUL value NUL ... NUL
  *
@@ -22,29 +22,38 @@ static void append_text(struct byte_buffer *out, nghttp2_vec text)
     byte_buffer_append(out, "", 1);
 }
 
-static nghttp2_rcbuf *hold(nghttp2_rcbuf *value)
+static nghttp2_vec text_of(const struct byte_buffer *buffer)
 {
-    nghttp2_rcbuf_incref(value);
-    return value;
+    return (nghttp2_vec){buffer->data, buffer->size};
 }
 
-static void head_add_pseudo(struct http2_web_head *head, nghttp2_vec name, nghttp2_rcbuf *value)
+static nghttp2_vec method_of(const struct http2_web_head *head)
 {
-    if (head->fields.size > 0 || head->cookies.size > 0)
+    return (nghttp2_vec){(uint8_t *)(uintptr_t)head->method, head->method_size};
+}
+
+static void head_add_pseudo(struct http2_web_head *head, nghttp2_vec name, nghttp2_vec value)
+{
+    if (head->fields.size > 0 || head->cookies.size > 0) {
         head->fault = "pseudo-headers must come before the other headers";
-    else if (head->method == NULL && name_is(name, ":method"))
-        head->method = hold(value);
-    else if (head->path == NULL && name_is(name, ":path"))
-        head->path = hold(value);
-    else if (head->authority == NULL && name_is(name, ":authority"))
-        head->authority = hold(value);
-    else if (!name_is(name, ":scheme"))
+    } else if (!head->has_method && name_is(name, ":method")) {
+        head->has_method = true;
+        head->method_size = value.len <= sizeof(head->method) ? value.len : 0;
+        memcpy(head->method, value.base, head->method_size);
+    } else if (!head->has_path && name_is(name, ":path")) {
+        head->has_path = true;
+        byte_buffer_append(&head->path, value.base, value.len);
+    } else if (!head->has_authority && name_is(name, ":authority")) {
+        head->has_authority = true;
+        byte_buffer_append(&head->authority, value.base, value.len);
+    } else if (!name_is(name, ":scheme")) {
         head->fault = "a pseudo-header is unknown or repeated";
+    }
 }
 
 static void head_add_regular(struct http2_web_head *head, nghttp2_vec name, nghttp2_vec value)
 {
-    if (head->path == NULL) {
+    if (!head->has_path) {
         head->fault = ":path must come before the other headers";
     } else if (!nghttp2_check_header_name(name.base, name.len) ||
                !nghttp2_check_header_value(value.base, value.len)) {
@@ -59,35 +68,32 @@ static void head_add_regular(struct http2_web_head *head, nghttp2_vec name, nght
     }
 }
 
-void http2_web_head_add(struct http2_web_head *head, nghttp2_vec name, nghttp2_rcbuf *value)
+void http2_web_head_add(struct http2_web_head *head, nghttp2_vec name, nghttp2_vec value)
 {
     if (name.len > 0 && name.base[0] == ':')
         head_add_pseudo(head, name, value);
     else
-        head_add_regular(head, name, nghttp2_rcbuf_get_buf(value));
+        head_add_regular(head, name, value);
 }
 
-static bool pseudo_is_valid(nghttp2_rcbuf *value, int (*check)(const uint8_t *, size_t))
+static bool pseudo_is_valid(nghttp2_vec text, int (*check)(const uint8_t *, size_t))
 {
-    nghttp2_vec text = value != NULL ? nghttp2_rcbuf_get_buf(value) : (nghttp2_vec){0};
-
     return text.len > 0 && check(text.base, text.len);
 }
 
 static void head_write(const struct http2_web_head *head, struct byte_buffer *out)
 {
-    out->failed = head->fields.failed || head->cookies.failed;
-    append_text(out, nghttp2_rcbuf_get_buf(head->method));
-    append_text(out, nghttp2_rcbuf_get_buf(head->path));
-    if (head->authority != NULL) {
+    append_text(out, method_of(head));
+    append_text(out, text_of(&head->path));
+    if (head->has_authority) {
         byte_buffer_append(out, "host", sizeof("host"));
-        append_text(out, nghttp2_rcbuf_get_buf(head->authority));
+        append_text(out, text_of(&head->authority));
     }
     if (head->cookies.size > 0) {
         byte_buffer_append(out, "cookie", sizeof("cookie"));
-        append_text(out, (nghttp2_vec){head->cookies.data, head->cookies.size});
+        append_text(out, text_of(&head->cookies));
     }
-    append_text(out, (nghttp2_vec){head->fields.data, head->fields.size});
+    append_text(out, text_of(&head->fields));
 }
 
 static const char *read_body_size(struct http2_web_call *call)
@@ -109,10 +115,15 @@ const char *http2_web_head_finish(const struct http2_web_head *head, struct http
 {
     char *method, *url;
 
-    if (!pseudo_is_valid(head->method, nghttp2_check_method) ||
-        !pseudo_is_valid(head->path, nghttp2_check_path))
+    call->head.failed = head->path.failed || head->authority.failed || head->fields.failed ||
+                        head->cookies.failed;
+    if (call->head.failed)
+        return "out of memory";
+    if (!pseudo_is_valid(method_of(head), nghttp2_check_method) ||
+        !pseudo_is_valid(text_of(&head->path), nghttp2_check_path))
         return "a request must have a valid :method and :path";
-    if (head->authority != NULL && !pseudo_is_valid(head->authority, nghttp2_check_header_value))
+    if (head->has_authority &&
+        !pseudo_is_valid(text_of(&head->authority), nghttp2_check_header_value))
         return ":authority is not valid";
     head_write(head, &call->head);
     if (call->head.failed)
@@ -126,17 +137,16 @@ const char *http2_web_head_finish(const struct http2_web_head *head, struct http
 
 void http2_web_head_release(struct http2_web_head *head)
 {
-    nghttp2_rcbuf *held[] = {head->method, head->path, head->authority};
-
-    for (size_t i = 0; i < sizeof(held) / sizeof(held[0]); i++)
-        if (held[i] != NULL)
-            nghttp2_rcbuf_decref(held[i]);
-    if (head->path != NULL) {
+    if (head->has_path) {
         if (head->fields.size > 0)
             wipe(head->fields.data, head->fields.size); /* may have a token */
         byte_buffer_release(&head->fields);
         byte_buffer_release(&head->cookies);
+        byte_buffer_release(&head->path);
     }
-    head->method = head->path = head->authority = NULL;
+    if (head->has_authority)
+        byte_buffer_release(&head->authority);
+    head->has_method = head->has_path = head->has_authority = false;
+    head->method_size = 0;
     head->fault = NULL;
 }

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: MIT */
+/* http2_send.c -- which frames of a connection go next.
+ *
+ * First comes the writer's queue, so a stream's HEADERS precede its DATA. A stream with work is in one of these lists:
+ *
+ *     ENDING    it has no more of a body, and needs no window
+ *     SMALL     it has a body; such streams take turns, frame by frame
+ *     BULK      likewise, but only while no small one waits. Otherwise a page of a list, or a snapshot, would hold up the
+ *               answers to all later writes on its connection.
+ *     BLOCKED   its own window is shut
+ *
+ * Streams close only here and when a frame arrives, so never within a call of their handler.
+ */
+#include "http2_connection.h"
+
+#define BULK_BYTES ((size_t)256 << 10) /* of an answer, unsent at one time */
+
+static size_t unsent_bytes(const struct http2_stream *stream)
+{
+    return stream->out.size - stream->out_sent;
+}
+
+static int64_t send_window(const struct http2_stream *stream)
+{
+    return stream->connection->first_send_window + stream->send_credit;
+}
+
+void http2_send_note(struct http2_stream *stream)
+{
+    enum http2_send_list list;
+
+    list_remove(&stream->send_link);
+    if (!stream->answered && !stream->begun && !stream->is_reset)
+        return;
+    stream->is_bulk |= unsent_bytes(stream) >= BULK_BYTES;
+    if (stream->is_reset || (stream->answered && unsent_bytes(stream) == 0))
+        list = HTTP2_SEND_ENDING;
+    else if (unsent_bytes(stream) == 0)
+        return;
+    else if (send_window(stream) <= 0)
+        list = HTTP2_SEND_BLOCKED;
+    else
+        list = stream->is_bulk ? HTTP2_SEND_BULK : HTTP2_SEND_SMALL;
+    list_append(&stream->connection->sending[list], &stream->send_link);
+}
+
+void http2_send_unblock(struct http2_connection *connection)
+{
+    struct list_link blocked;
+
+    list_init(&blocked);
+    list_move_all(&blocked, &connection->sending[HTTP2_SEND_BLOCKED]);
+    while (!list_alone(&blocked))
+        http2_send_note(list_owner(blocked.next, struct http2_stream, send_link));
+}
+
+static struct http2_stream *next_stream(const struct http2_connection *connection)
+{
+    for (unsigned list = 0; list < HTTP2_SEND_BLOCKED && !connection->broken; list++) {
+        if (!list_alone(&connection->sending[list]))
+            return list_owner(connection->sending[list].next, struct http2_stream, send_link);
+        if (connection->send_window <= 0)
+            break;
+    }
+    return NULL;
+}
+
+bool http2_send_has_frames(const struct http2_connection *connection)
+{
+    return !http2_writer_is_empty(&connection->writer) || next_stream(connection) != NULL;
+}
+
+/* A client that still sends after an answer that ends with headers is told to stop. After DATA, the reset is left to
+ * the time limits of http2_web_call.c. */
+static void end_stream(struct http2_stream *stream)
+{
+    struct http2_writer *writer = &stream->connection->writer;
+    bool ends_with_headers = stream->trailer_count > 0 || stream->has_no_body;
+
+    if (!stream->is_reset && !stream->is_sent) {
+        if (stream->trailer_count > 0)
+            http2_write_fields(writer, stream->id, stream->trailers, stream->trailer_count, true);
+        else if (!stream->has_no_body)
+            http2_write_frame(writer, NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, stream->id, NULL, 0);
+    }
+    stream->is_sent = true;
+    list_remove(&stream->send_link);
+    if (!stream->is_reset && !stream->complete && ends_with_headers) {
+        http2_write_number(writer, NGHTTP2_RST_STREAM, stream->id, NGHTTP2_NO_ERROR);
+        stream->is_reset = true;
+    }
+    if (stream->is_reset || stream->complete)
+        http2_stream_detach(stream);
+}
+
+/* Reports to the handler that there is room again, when few bytes are unsent. */
+static void note_drained(struct http2_stream *stream)
+{
+    size_t left = unsent_bytes(stream);
+
+    if (left == 0) { /* a thousand idle streams may keep as much as all may leave unsent */
+        byte_buffer_reset(&stream->out, stream->connection->server->limits.answer_bytes_max / 1024);
+        stream->out_sent = 0;
+    }
+    if (stream->wants_room && left <= stream->out_sent) {
+        stream->wants_room = false;
+        http2_offer(stream);
+    }
+}
+
+static void count_sent(struct http2_stream *stream, size_t size)
+{
+    struct http2_connection *connection = stream->connection;
+
+    http2_limit_earn_frames(connection, size);
+    if (stream->claim.bytes > 0)
+        connection->account.moved_bytes += size;
+    stream->out_sent += size;
+    stream->send_credit -= (int64_t)size;
+    connection->send_window -= (int64_t)size;
+    connection->answer_bytes -= size;
+    connection->server->counters.answer_bytes -= size;
+}
+
+/* Returns the size of the frame that it has written; 0: none. */
+static size_t send_stream(struct http2_stream *stream, uint8_t *frame)
+{
+    int64_t window = send_window(stream) < stream->connection->send_window
+                         ? send_window(stream)
+                         : stream->connection->send_window;
+    size_t size = unsent_bytes(stream);
+    bool is_last;
+
+    if (stream->is_reset || size == 0) {
+        end_stream(stream);
+        return 0;
+    }
+    if (window <= 0) { /* SETTINGS have shut it */
+        http2_send_note(stream);
+        return 0;
+    }
+    if (window > HTTP2_PAYLOAD_BYTES_MAX)
+        window = HTTP2_PAYLOAD_BYTES_MAX;
+    is_last = stream->answered && size <= (size_t)window;
+    if (size > (size_t)window)
+        size = (size_t)window;
+    stream->is_sent = is_last && stream->trailer_count == 0;
+    http2_write_head(frame, size, NGHTTP2_DATA, stream->is_sent ? NGHTTP2_FLAG_END_STREAM : 0,
+                     stream->id);
+    memcpy(frame + HTTP2_HEAD_BYTES, stream->out.data + stream->out_sent, size);
+    count_sent(stream, size);
+    if (is_last) {
+        end_stream(stream);
+        return HTTP2_HEAD_BYTES + size;
+    }
+    if (!stream->answered)
+        note_drained(stream);
+    http2_send_note(stream);
+    return HTTP2_HEAD_BYTES + size;
+}
+
+size_t http2_send_collect(struct http2_connection *connection, uint8_t *target, size_t room)
+{
+    size_t size = 0;
+
+    for (;;) {
+        struct http2_stream *stream;
+
+        size += http2_writer_take(&connection->writer, target + size, room - size);
+        if (connection->writer.bytes.failed) {
+            connection->failed = true;
+            return 0;
+        }
+        stream = next_stream(connection);
+        if (stream == NULL || room - size < HTTP2_HEAD_BYTES + HTTP2_PAYLOAD_BYTES_MAX)
+            return size;
+        size += send_stream(stream, target + size);
+    }
+}
