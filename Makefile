@@ -19,7 +19,7 @@ TEST_OPTIONS =
 FUZZERS = $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZER = $(FUZZERS)
 # What is installed and measured: optimised as a whole. Asserts stay on.
-RELEASE = --buildtype=release -Db_lto=true
+RELEASE = -Doptimization=2 -Ddebug=false -Db_lto=true
 # The checks are most of the code: with -O2 they take a minute longer to compile, and the tests save half of that.
 ASAN = -Db_sanitize=address,undefined -Db_lundef=false -Doptimization=1
 FUZZ = $(ASAN) -Ddebug=false -Dtests=enabled -Dc_args="-g1 -fsanitize=fuzzer-no-link -fno-sanitize-recover=all"

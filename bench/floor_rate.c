@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* floor_rate.c -- the share of the disk in the latencies of rate_bench.c: floor_rate THOUSANDS_PER_SECOND SECONDS DIR.
+/* floor_rate.c -- the share of the disk in the latencies of rate_bench.c.
+ *
+ *     floor_rate THOUSANDS_PER_SECOND SECONDS DIR [WORK_NS]
  *
  * Each of three threads appends the 64 bytes of all commands that are due, durably and past the page cache, into space
- * that is reserved. A command is done when two threads have written it. There are no messages, and no work for a command.
+ * that is reserved. A command is done when two threads have written it. There are no messages. Each thread keeps its
+ * core busy for WORK_NS a command, by default for none: a virtual machine may pay for its disk with the time of its cores.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -30,7 +33,7 @@ struct rate_member {
     double *done; /* for each sample */
 };
 
-static double rate, began;
+static double rate, began, work_seconds;
 static size_t sample_count;
 static uint8_t *batch;
 
@@ -40,6 +43,14 @@ static double rate_now(void)
 
     (void)clock_gettime(CLOCK_MONOTONIC, &time);
     return (double)time.tv_sec + (double)time.tv_nsec / 1e9 - began;
+}
+
+static void rate_work(uint64_t bytes)
+{
+    double until = rate_now() + work_seconds * (double)bytes / COMMAND_BYTES;
+
+    while (rate_now() < until)
+        continue;
 }
 
 static void *rate_run(void *argument)
@@ -56,7 +67,10 @@ static void *rate_run(void *argument)
             usleep(100);
             continue;
         }
-        written = due - offset < BATCH_BYTES_MAX ? due : offset + BATCH_BYTES_MAX;
+        if (due - offset > BATCH_BYTES_MAX)
+            due = offset + BATCH_BYTES_MAX;
+        rate_work(due - written);
+        written = due;
         bytes = (size_t)(written - offset + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
         errno = ENOSPC; /* a short write sets none */
         floor_check(pwrite(member->file, batch, bytes, (off_t)offset) == (ssize_t)bytes, "write");
@@ -92,11 +106,12 @@ int main(int argc, char **argv)
 {
     static struct latencies latencies;
     static struct rate_member members[MEMBERS];
-    double seconds = argc == 4 ? strtod(argv[2], NULL) : 0;
+    double seconds = argc == 4 || argc == 5 ? strtod(argv[2], NULL) : 0;
 
-    rate = argc == 4 ? 1000 * strtod(argv[1], NULL) : 0;
+    rate = argc > 1 ? 1000 * strtod(argv[1], NULL) : 0;
+    work_seconds = argc == 5 ? strtod(argv[4], NULL) / 1e9 : 0;
     if (!(rate >= 1000 && rate <= 1e7 && seconds > 0 && seconds <= 600)) {
-        (void)fputs("usage: floor_rate THOUSANDS_PER_SECOND SECONDS DIR\n", stderr);
+        (void)fputs("usage: floor_rate THOUSANDS_PER_SECOND SECONDS DIR [WORK_NS]\n", stderr);
         return 64;
     }
     sample_count = WARM_UP_SAMPLES + (size_t)(seconds / SAMPLE_SECONDS) + 1;

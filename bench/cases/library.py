@@ -9,6 +9,8 @@ from harness.generator import values_of
 from harness.loads import CPU, RATE, Speed, at_leader, floor_turn, headline, program_turn
 from harness.workspace import Failure
 
+WORK_NS = "400"  # of each member for a command; at 1,000,000 a second, three take 1.2 cores
+
 
 def library(bench: Bench) -> None:
     for outstanding in (1, 1000):
@@ -24,20 +26,20 @@ def library(bench: Bench) -> None:
 
 def library_rate(bench: Bench) -> None:
     """Goes on after a rate that misses the limit, because one stall of the disk can cause that."""
-    for system, program in (("decree", "rate_bench"), ("floor", "floor_rate")):
-        highest = 0
+    for system, program, *work in (("decree", "rate_bench"), ("floor", "floor_rate"), ("floor with work", "floor_rate", WORK_NS)):
+        highest = dict.fromkeys((5, 50), 0)
         for thousands in (10, 50, 100, 250, 400, 500, 750, 1000, 1250):
             got = values_of(bench.workspace.output(bench.built(f"bench/{program}"), thousands, bench.options.seconds,
-                                                   bench.workspace.new_folder()))
+                                                   bench.workspace.new_folder(), *work))
             figures = [Figure(name, got[f"{name}_us"], "us") for name in ("p50", "p99", "p999")]
             if system == "decree":
                 figures += [Figure(RATE, got["per_second"], "/s"), Figure(CPU, got["cpu_us"], "us")]
             bench.record(f"library, 64 bytes at {thousands * 1000:,}/s", system, figures)
-            if got["p99_us"] <= 5000:
-                highest = thousands * 1000
+            highest.update({ms: thousands * 1000 for ms in highest if got["p99_us"] <= 1000 * ms})
             if got["p50_us"] >= 1_000_000:  # The members cannot keep up, and a higher rate would outlast the program's limit.
                 break
-        bench.record("library, 64 bytes", system, [Figure("highest rate with a p99 of 5 ms", highest, "/s")])
+        bench.record("library, 64 bytes", system,
+                     [Figure(f"highest rate with a p99 of {ms} ms", rate, "/s") for ms, rate in highest.items()])
 
 
 class LogMembers(Cluster):

@@ -54,7 +54,7 @@ def build_kind(build: str) -> str:
             options = {option["name"]: option["value"] for option in json.load(file)}
     except OSError:
         return UNKNOWN
-    return f"{options['buildtype']}, -O{options['optimization']}" + (", link-time optimisation" if options["b_lto"] else "")
+    return f"-O{options['optimization']}" + (", link-time optimisation" if options["b_lto"] else "")
 
 
 def describe(options: Options) -> dict[str, str]:

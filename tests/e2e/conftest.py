@@ -2,6 +2,7 @@
 """conftest.py -- clusters as fixtures; whatever a test does, no process of it stays."""
 import pytest
 
+import plain_malloc  # noqa: F401, for its effect
 from missing_clients import skip_without_client
 from nodes import STEADY, Cluster
 from replicas import replicas  # noqa: F401, a fixture

@@ -10,6 +10,7 @@ import pytest
 
 sys.path[:0] = [os.environ["E2E_FOLDER"], os.environ["RPC_TESTS"]]
 
+import plain_malloc  # noqa: F401, for its effect
 from missing_clients import skip_without_client
 
 
