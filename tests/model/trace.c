@@ -17,10 +17,12 @@
 #include "sim_cluster.h"
 
 /* Declares the function of src/paxos/ as __real_NAME, and begins the one that takes its calls. */
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker chooses these names */
 #define WRAP(result, name, ...)        \
     result __real_##name(__VA_ARGS__); \
     result __wrap_##name(__VA_ARGS__); \
     result __wrap_##name(__VA_ARGS__)
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
 
 static struct decree_paxos *core;        /* in a step or a take, after its start; else NULL */
 static const struct decree_message *p2a; /* that its acceptor handles */
