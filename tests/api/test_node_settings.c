@@ -229,17 +229,19 @@ static void test_each_member_has_its_own_limit(void **state)
     finish();
 }
 
-/* Without disks and with a long timeout, since the command takes a while. */
+/* Without disks and with a long timeout, since the command takes a while. That timeout protects only a leader who is known. */
 static void test_no_command_is_too_large_for_the_network(void **state)
 {
     prepare(*state);
     for (uint32_t id = 1; id <= NODES; id++) {
         bed.members[id].options.data_dir = NULL;
         bed.members[id].options.heartbeat_ms = 200;
-        bed.members[id].options.election_ms = 60000;
+        bed.members[id].options.election_ms = 600000;
     }
     bed.members[1].options.value_bytes_max = UINT32_MAX;
     start(1, 2);
+    assert_int_equal(propose(1, 10), 0);
+    assert_int_equal(propose(2, 10), 0);
     assert_int_equal(propose(1, SENT_BYTES_MAX + 1), DECREE_TOO_LARGE);
     assert_int_equal(propose(1, SENT_BYTES_MAX), 0);
     assert_int_equal(propose(2, 10), 0);

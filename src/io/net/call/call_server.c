@@ -207,8 +207,10 @@ static const struct grpc_route grpc_inbound_routes[] = {
 
 #define REQUESTS_BYTES_MAX ((size_t)256 << 20) /* bodies kept, of all connections */
 #define CONNECTIONS_MAX 512u /* two for each member, and some for people who look */
-#define IDLE_MS 30000u       /* then a connection over HTTP/1.1 ends; a member connects again */
 #define REQUEST_MS 600000u   /* a large message on a slow link takes minutes */
+/* Then a connection over HTTP/1.1 ends. A slow member is silent for a minute and a half while it parses the largest message.
+ * If its connection ended meanwhile, its vote would be lost, and the message would come again for ever. */
+#define IDLE_MS 180000u
 #define HOST_TEXT_BYTES 64u
 
 static bool admit_all(struct grpc_call *call)
