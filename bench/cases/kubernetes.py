@@ -18,6 +18,7 @@ from harness.workspace import Failure
 
 P99_US, LAG_P99_US = 50000, 250000  # a store whose watches fall behind does not carry its rate
 SEARCH_STEP = 1.12
+PROBES = 3  # of each rate; one stall of the disk fails a short probe, and no higher rate would be tried
 FACTOR_LEAST, FACTOR_MOST = 1 / 256, 256
 MISSED_BYTES_PER_KEY = 6000  # with 100,000 keys: a minute of 1000 updates of 10 KB a second
 
@@ -39,7 +40,8 @@ def highest_factor(generator: Generator, title: str) -> float:
     cluster, seconds = generator.cluster, generator.cluster.bench.options.lasting_seconds
     low, high, factor = 0.0, math.inf, 1.0
     while high > low * SEARCH_STEP ** 2 and FACTOR_LEAST <= factor <= FACTOR_MOST:
-        low, high = (factor, high) if carries(generator, factor, seconds / 20) else (low, factor)
+        passes = any(carries(generator, factor, seconds / 20) for _ in range(PROBES))
+        low, high = (factor, high) if passes else (low, factor)
         factor = high / 3 if low == 0 else low * 2 if high == math.inf else math.sqrt(low * high)
     generator.step("compact", "compact", f"every={seconds / 4}")
     for attempt in range(1, 100):
