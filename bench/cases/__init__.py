@@ -31,9 +31,9 @@ class Case(NamedTuple):
 
 CASES = {
     "headline": Case(calls.headline_rows, True, "put, txn, get of one client; lasting gets and puts of 1000", 8, 9, lastings=4),
-    "nodes": Case(kubernetes.nodes, True, "Kubernetes' node leases: highest rate, p99 under disturbances", 40, lastings=7),
-    "pods": Case(kubernetes.pods, True, "the same with large pods; a member that was away, and a new one", 200, lastings=7),
-    "size": Case(size.size, True, "one member with --store-gb: bytes written, memory, disk, restart", 10, per_gb_s=9),
+    "nodes": Case(kubernetes.nodes, True, "Kubernetes' node leases: highest rate, p99 under disturbances", 80, lastings=11),
+    "pods": Case(kubernetes.pods, True, "the same with large pods; a member that was away, and a new one", 320, lastings=11),
+    "size": Case(size.size, True, "one member with --store-gb: bytes written, memory, disk, restart", 10, per_gb_s=40),
     "idle": Case(size.idle, True, "writes, CPU time and memory of an idle member", 3, lastings=0.65),
     "puts": Case(calls.puts, False, "puts of 1, 100 and 1000 clients", 4, 7),
     "gets": Case(calls.gets, False, "linearizable gets of 1, 100 and 1000 clients", 4, 7),
@@ -49,7 +49,7 @@ CASES = {
     "watches": Case(watches.watches, True, "a put until 1 to 10,000 watches have it", 6, 0, 10),
     "cores": Case(growth.cores, True, "the members on 1, 2 and 4 cores", 6, 0, 8),
     "failover": Case(failover.failover, True, "the gap in writes when the leader is killed", 2, 2),
-    "keys": Case(keys.keys, True, "10,000 to 10,000,000 keys: memory, restart, rates, a large deletion", 16, 0, 14, 35, 7.5),
+    "keys": Case(keys.keys, True, "10,000 to 10,000,000 keys: memory, restart, rates, a large deletion", 16, 0, 14, 35, 18),
     "slow_writes": Case(size.slow_writes, False, "bytes written at 250 updates of 10 KB a second", 20, lastings=4),
     "memory": Case(memory.memory, False, "memory for --keys keys with values of 256 bytes", 14, per_million_keys_s=25),
     "memory_past": Case(memory.memory_past, False, "the same with ten revisions of each key", 14, per_million_keys_s=250),
