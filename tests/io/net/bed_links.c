@@ -14,6 +14,8 @@
 #include "tcp.h"
 #include "tls_fixture.h"
 
+#define PATIENCE_MS 60000u /* under an emulator, the handshakes of all nodes outlast the defaults */
+
 static void set_up(struct bed *bed)
 {
     assert_null(bed->hub);
@@ -51,7 +53,9 @@ static void open_node(struct bed_node *node, peer_links_open *open)
                                        .listen_host = "127.0.0.1",
                                        .listen_port = node->port,
                                        .queue_bytes_max = node->bed->queue_bytes_max,
-                                       .delivery_timeout_ms = 60000,
+                                       .connect_timeout_ms = PATIENCE_MS,
+                                       .delivery_timeout_ms = PATIENCE_MS,
+                                       .hello_timeout_ms = PATIENCE_MS,
                                        .tls.context = node->tls,
                                        .seed = node->id};
     struct transport_sink sink = bed_sink(node);
