@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include "bytes.h"
 #include "fake_disk.h"
 #include "format.h"
 #include "journal_fixture.h"
@@ -286,6 +287,14 @@ static void test_whatever_follows_a_hole_makes_it_damage(void **state)
     fixture_release(&fixture);
 }
 
+static uint64_t number_at(const struct fake_file *file, uint64_t offset)
+{
+    struct reader reader;
+
+    reader_init(&reader, file->seen + offset, sizeof(uint64_t));
+    return read_u64(&reader);
+}
+
 static void test_a_whole_frame_that_does_not_follow_is_damage(void **state)
 {
     struct fixture fixture;
@@ -299,7 +308,7 @@ static void test_a_whole_frame_that_does_not_follow_is_damage(void **state)
     fixture_kill(&fixture);
     file = fake_disk_file(fixture.disk, SEGMENT_1);
     at = frame_align(used_end(file));
-    memcpy(&incarnation, file->seen + 16, sizeof(incarnation));
+    incarnation = number_at(file, 16);
     for (int turn = 0; turn < 2; turn++) {
         struct frame_header header = {.body_bytes = 20,
                                       .record_count = 1,
@@ -308,7 +317,7 @@ static void test_a_whole_frame_that_does_not_follow_is_damage(void **state)
                                       .previous = 99};
 
         if (turn == 1)
-            memcpy(&header.previous, file->seen + used_end(file) - 8, 8);
+            header.previous = number_at(file, used_end(file) - 8);
         frame_header_encode(&header, incarnation, position_make(1, at), file->seen + at);
         assert_int_equal(fixture_open(&fixture), DECREE_CORRUPT);
         assert_non_null(strstr(fixture.error.text, "does not belong here"));

@@ -4,12 +4,14 @@
  * a reason.
  */
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -197,6 +199,33 @@ static void put_mib(struct member *member, unsigned mib)
     }
 }
 
+static sigjmp_buf after_bus_error;
+static void *volatile bus_error_address;
+
+static void note_bus_error(int number, siginfo_t *info, void *context)
+{
+    (void)number, (void)context;
+    bus_error_address = info->si_addr;
+    siglongjmp(after_bus_error, 1);
+}
+
+/* Reads behind the end of an empty file. */
+static bool sigbus_names_its_address(void)
+{
+    struct sigaction earlier, action = {.sa_sigaction = note_bus_error, .sa_flags = SA_SIGINFO};
+    FILE *volatile empty = tmpfile();
+    void *volatile mapped;
+
+    assert_non_null(empty);
+    mapped = mmap(NULL, 1, PROT_READ, MAP_SHARED, fileno(empty), 0);
+    assert_true(mapped != MAP_FAILED);
+    assert_int_equal(sigaction(SIGBUS, &action, &earlier), 0);
+    if (sigsetjmp(after_bus_error, 1) == 0)
+        fail_msg("no SIGBUS, but the byte %u", *(volatile uint8_t *)mapped);
+    assert_int_equal(sigaction(SIGBUS, &earlier, NULL) | munmap(mapped, 1) | fclose(empty), 0);
+    return bus_error_address == mapped;
+}
+
 /* Both the worker and the store's own thread get SIGBUS. */
 static void a_file_that_is_cut_short_under_its_reader_is_damage(void **state)
 {
@@ -208,6 +237,10 @@ static void a_file_that_is_cut_short_under_its_reader_is_damage(void **state)
     char path[4096];
     uint64_t hash;
 
+    if (!sigbus_names_its_address()) {
+        print_message("SKIPPED: this emulator reports a wrong address with SIGBUS\n");
+        skip();
+    }
     folder->limits.held = folder->limits.most = 1;
     put_mib(member, 3);
     file = list_owner(folder->files.previous, struct slab_file, link);

@@ -68,7 +68,7 @@ static void ipv6_is_understood(void **state)
 {
     (void)state;
     if (!has_ipv6()) {
-        print_message("this machine has no ::1: IPv6 is not tested\n");
+        print_message("SKIPPED: this machine has no ::1: IPv6 is not tested\n");
         skip();
     }
     assert_talks("::1", "::1");
