@@ -7,6 +7,8 @@
 #include "ballot.h"
 #include "peer_settings.h"
 
+#define YIELD_HEARTBEATS 3u
+
 static void election_note_round(struct election *election, struct decree_ballot ballot)
 {
     if (ballot.round > election->highest_round)
@@ -23,6 +25,7 @@ static void election_scout_after(uint64_t delay_ns, struct outbox *outbox)
 void election_start(struct election *election, uint64_t incarnation, struct outbox *outbox)
 {
     election->round = incarnation << 32;
+    election->yield_ns = YIELD_HEARTBEATS * outbox->config->heartbeat_every_ns;
     election->backoff_ns = outbox->config->heartbeat_every_ns;
     outbox_timer(outbox, TIMER_HEARTBEAT, outbox->now_ns);
     if (outbox->members.voters == 1u << outbox->members.self)
@@ -109,6 +112,9 @@ static void election_hear(struct election *election, const struct decree_message
         election->via = message->from;
         election->backoff_ns = outbox->config->heartbeat_every_ns;
         election->yield_until_ns = 0;
+        election->followed_ns = outbox->now_ns;
+    } else if (outbox->now_ns - election->followed_ns >= outbox->config->suspect_after_ns) {
+        election->yield_ns = YIELD_HEARTBEATS * outbox->config->heartbeat_every_ns;
     }
     if (direct)
         election->direct_ns = heard_ns;
@@ -251,9 +257,20 @@ void election_yield(struct election *election, struct outbox *outbox)
     uint64_t due_ns = outbox->timers_ns[TIMER_SCOUT];
     uint64_t due_in_ns = due_ns > outbox->now_ns ? due_ns - outbox->now_ns : 0;
 
-    election->yield_until_ns = outbox->now_ns + 3 * heartbeat_ns;
-    if (due_ns != UINT64_MAX && due_in_ns < 3 * heartbeat_ns)
+    election->yield_until_ns = outbox->now_ns + election->yield_ns;
+    if (due_ns != UINT64_MAX && due_in_ns < election->yield_ns)
         outbox_timer(outbox, TIMER_SCOUT, election->yield_until_ns + due_in_ns % heartbeat_ns);
+}
+
+void election_scout(struct election *election, const struct outbox *outbox)
+{
+    uint64_t most_ns = outbox->config->suspect_after_ns;
+
+    if (election->yield_until_ns == 0 || election->yield_until_ns > outbox->now_ns)
+        return;
+    election->yield_until_ns = 0;
+    if (election->yield_ns < most_ns)
+        election->yield_ns = election->yield_ns < most_ns / 2 ? 2 * election->yield_ns : most_ns;
 }
 
 void election_lead(struct election *election, struct outbox *outbox)

@@ -26,10 +26,11 @@
 struct election {
     /* The highest ballot that is known to lead; bottom: none. */
     struct decree_ballot leader;
-    uint64_t heard_ns;  /* when that leader last spoke to any node, as far as known; 0: never */
-    uint64_t direct_ns; /* when it last spoke to this node; 0: never */
-    decree_node_id via; /* the member that reported it last */
-    uint32_t detour;    /* index of the member that election_detour() returned last */
+    uint64_t followed_ns; /* when it was first heard of */
+    uint64_t heard_ns;    /* when that leader last spoke to any node, as far as known; 0: never */
+    uint64_t direct_ns;   /* when it last spoke to this node; 0: never */
+    decree_node_id via;   /* the member that reported it last */
+    uint32_t detour;      /* index of the member that election_detour() returned last */
     /* The ballot that each member's latest heartbeat named; bottom: none. */
     struct decree_ballot named[DECREE_MEMBERS_MAX];
     uint64_t named_ns[DECREE_MEMBERS_MAX];
@@ -39,7 +40,8 @@ struct election {
     uint64_t acked_ns[DECREE_MEMBERS_MAX];
     uint64_t backoff_ns;     /* before the next scout; grows with each ballot lost */
     uint64_t highest_round;  /* of any ballot seen */
-    uint64_t yield_until_ns; /* another node's scout has until then to become leader */
+    uint64_t yield_until_ns; /* another node's scout has until then to become leader; 0: none has */
+    uint64_t yield_ns;       /* it gets so long; this grows when it was too short */
     /* The last leader that has resigned, or whose process the host reported as gone. */
     struct decree_ballot lost;
     uint64_t lost_ns; /* when; reports of other members from before that time do not count */
@@ -80,6 +82,10 @@ void election_wait(struct election *election, struct outbox *outbox);
 /* Another node scouts, and asks again at least once a heartbeat. This node does not scout
  * meanwhile. */
 void election_yield(struct election *election, struct outbox *outbox);
+
+/* This node scouts. If it has yielded in vain, the other node may have won, and have had a long first turn. So the
+ * next scout gets twice as long, up to the election timeout, until one leader has lasted that long. */
+void election_scout(struct election *election, const struct outbox *outbox);
 
 /* This node leads, so it follows no other. */
 void election_lead(struct election *election, struct outbox *outbox);

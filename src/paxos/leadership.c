@@ -151,6 +151,7 @@ void leadership_scout(struct decree_paxos *paxos)
     ballot.round++;
     ballot.round += paxos->numbers.ballot_leap;
     paxos->numbers.ballot_leap = 0;
+    election_scout(&paxos->election, &paxos->outbox);
     outbox_timer(&paxos->outbox, TIMER_SCOUT, UINT64_MAX);
     outbox_timer(&paxos->outbox, TIMER_PREPARE,
                  paxos->outbox.now_ns + paxos->config.heartbeat_every_ns);

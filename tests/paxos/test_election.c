@@ -11,6 +11,8 @@
 
 #include "alone.h"
 #include "ballot.h"
+#include "leadership.h"
+#include "receive.h"
 
 #define BEAT \
     (100 * ALONE_MS) /* the default heartbeat_every_ns; the election timeout is ten of them */
@@ -292,6 +294,45 @@ static void test_back_off_grows_until_a_leader_is_heard(void **state)
     decree_paxos_close(paxos);
 }
 
+/* Node 2 asks for a promise, and is then silent until this node scouts. Returns the heartbeats between. */
+static uint64_t beats_until_it_scouts(struct decree_paxos *paxos)
+{
+    struct decree_message p1a = {.type = DECREE_P1A,
+                                 .from = 2,
+                                 .to = 1,
+                                 .slot = 1,
+                                 .ballot = alone_ballot(paxos->acceptor.promised.round + 1, 2)};
+    uint64_t waited_ns;
+
+    alone_clear(paxos);
+    outbox_timer(&paxos->outbox, TIMER_SCOUT, paxos->outbox.now_ns);
+    receive_message(paxos, &p1a);
+    waited_ns = paxos->outbox.timers_ns[TIMER_SCOUT] - paxos->outbox.now_ns;
+    pass(paxos, waited_ns);
+    leadership_scout(paxos);
+    leadership_stop(paxos, p1a.ballot);
+    return waited_ns / BEAT;
+}
+
+/* Otherwise nodes whose first turn as leader is long would depose each other for ever. */
+static void test_a_scout_gets_more_time_until_a_leader_lasts(void **state)
+{
+    struct decree_paxos *paxos = alone_open(1, 3, NULL);
+
+    (void)state;
+    assert_int_equal(beats_until_it_scouts(paxos), 3);
+    assert_int_equal(beats_until_it_scouts(paxos), 6);
+    beat(paxos, 2, alone_ballot(3, 2), 0); /* it had won, but is deposed now */
+    assert_int_equal(beats_until_it_scouts(paxos), 10);
+    assert_int_equal(beats_until_it_scouts(paxos), 10);
+    for (int i = 0; i <= 10; i++) {
+        beat(paxos, 3, alone_ballot(9, 3), 0);
+        pass(paxos, BEAT);
+    }
+    assert_int_equal(beats_until_it_scouts(paxos), 3);
+    decree_paxos_close(paxos);
+}
+
 static void test_no_two_seeds_wait_alike(void **state)
 {
     struct decree_config one = {.seed = 1}, two = {.seed = 2};
@@ -351,6 +392,7 @@ int main(void)
         cmocka_unit_test(test_a_node_can_lead_if_it_reaches_both_quorums),
         cmocka_unit_test(test_a_round_is_confirmed_by_different_members),
         cmocka_unit_test(test_back_off_grows_until_a_leader_is_heard),
+        cmocka_unit_test(test_a_scout_gets_more_time_until_a_leader_lasts),
         cmocka_unit_test(test_no_two_seeds_wait_alike),
         cmocka_unit_test(test_only_a_node_with_a_quorum_and_without_a_leader_scouts),
     };
