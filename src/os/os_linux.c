@@ -8,6 +8,7 @@
 #include <malloc.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -172,12 +173,32 @@ int os_direct_begin(struct os_direct_queue *queue, int file, const void *bytes, 
     return syscall(SYS_io_submit, queue->context, 1L, requests) == 1 ? 0 : -errno;
 }
 
+/* A context is the address of this ring, which the kernel fills and a process may empty itself. */
+struct event_ring {
+    unsigned id, size;
+    atomic_uint head, tail;
+    unsigned magic, compatible_features, other_features, header_bytes;
+    struct io_event events[];
+};
+
+#define EVENT_RING_MAGIC 0xa10a10a1u
+
 ssize_t os_direct_end(struct os_direct_queue *queue, bool wait)
 {
+    struct event_ring *ring = (struct event_ring *)queue->context;
     struct timespec no_time = {0};
     struct io_event event = {0};
     long count;
 
+    if (!wait && ring->magic == EVENT_RING_MAGIC && ring->other_features == 0) {
+        unsigned head = atomic_load_explicit(&ring->head, memory_order_relaxed);
+
+        if (head == atomic_load_explicit(&ring->tail, memory_order_acquire))
+            return -EINPROGRESS;
+        event = ring->events[head];
+        atomic_store_explicit(&ring->head, (head + 1) % ring->size, memory_order_release);
+        return (ssize_t)event.res;
+    }
     do
         count = syscall(SYS_io_getevents, queue->context, 1L, 1L, &event, wait ? NULL : &no_time);
     while (count < 0 && errno == EINTR);
