@@ -101,7 +101,8 @@ static bool take_frame(struct bed *bed, const struct frame_header *header, const
         hello_write(&hello, bytes);
         assert(hello_read(&again, header, bytes + FRAME_HEADER_BYTES) == 0);
         assert(again.cluster_id == hello.cluster_id && again.from == hello.from &&
-               again.to == hello.to && again.urgent == hello.urgent);
+               again.to == hello.to && again.urgent == hello.urgent &&
+               again.takes_votes == hello.takes_votes);
         return true;
     }
     decoder_init(&decoder);
@@ -289,7 +290,7 @@ static void seed_raw_bytes(const struct peer_letter *letter)
 
     encoder_init(&encoder, FRAME_BYTES_MAX);
     assert(encoder_encode(&encoder, &message, &frame) == 0);
-    hello_write(&(struct hello){1, 2, 1, false}, bytes);
+    hello_write(&(struct hello){1, 2, 1, false, false}, bytes);
     frame_copy(frame, bytes + HELLO_FRAME_BYTES);
     fuzz_seed_part(CONNECTION, bytes, HELLO_FRAME_BYTES + frame->size);
     for (head.batch_size = frame->size; head.offset < frame->size; head.offset += 20) {

@@ -9,6 +9,9 @@
 #include "checksum.h"
 #include "codec_fields.h"
 
+#define HELLO_URGENT 1u
+#define HELLO_TAKES_VOTES 2u
+
 void frame_header_write(uint8_t *data, uint8_t type, uint32_t payload_size)
 {
     struct writer writer;
@@ -76,7 +79,8 @@ void hello_write(const struct hello *hello, uint8_t *data)
     write_u64(&writer, hello->cluster_id);
     write_u32(&writer, hello->from);
     write_u32(&writer, hello->to);
-    write_u64(&writer, hello->urgent);
+    write_u64(&writer,
+              (hello->urgent ? HELLO_URGENT : 0) | (hello->takes_votes ? HELLO_TAKES_VOTES : 0));
     assert(!writer.failed);
     frame_checksum_write(
         data, checksum(data + FRAME_HEADER_BYTES, HELLO_PAYLOAD_BYTES, frame_seed(data)));
@@ -86,6 +90,7 @@ int hello_read(struct hello *ret_hello, const struct frame_header *header, const
 {
     struct hello hello;
     struct reader reader;
+    uint64_t flags;
 
     if (header->type != FRAME_HELLO || header->payload_size != HELLO_PAYLOAD_BYTES)
         return DECREE_CORRUPT;
@@ -93,7 +98,9 @@ int hello_read(struct hello *ret_hello, const struct frame_header *header, const
     hello.cluster_id = read_u64(&reader);
     hello.from = read_u32(&reader);
     hello.to = read_u32(&reader);
-    hello.urgent = read_u64(&reader) & 1;
+    flags = read_u64(&reader);
+    hello.urgent = (flags & HELLO_URGENT) != 0;
+    hello.takes_votes = (flags & HELLO_TAKES_VOTES) != 0;
     assert(reader_done(&reader));
     *ret_hello = hello;
     return 0;

@@ -17,7 +17,8 @@
  *    0  8    cluster id; nodes with different ids do not talk
  *    8  4    sender
  *   12  4    receiver
- *   16  1    1: the connection carries urgent messages only, see peer_message_is_urgent(); 0: the other one
+ *   16  1    bit 0: the connection carries urgent messages only, see peer_message_is_urgent(); else it is the other one
+ *            bit 1: the connecting side takes p2b on it. Releases before 0.3.0 neither set nor read this bit
  *   17  7    0, reserved
  *
  * Sender and receiver of a message are those of the hello, so that a frame is the same for every peer. A ballot is
@@ -92,7 +93,7 @@ struct frame_header {
 struct hello {
     uint64_t cluster_id;
     decree_node_id from, to;
-    bool urgent;
+    bool urgent, takes_votes;
 };
 
 /* An encoded message: bytes of its own, and references on the larger values, which are not copied. */

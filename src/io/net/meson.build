@@ -14,7 +14,8 @@ endif
 # Each transport has an open function and sources. peer_network.c gets the function, or NULL.
 network_opens = configuration_data()
 foreach name, network : {
-  'tcp': ['tcp_open', files('tcp/tcp.c', 'tcp/tcp_inbound.c', 'tcp/tcp_listener.c', 'tcp/tcp_question.c', 'tcp/tcp_wire.c')],
+  'tcp': ['tcp_open', files('tcp/tcp.c', 'tcp/tcp_inbound.c', 'tcp/tcp_listener.c', 'tcp/tcp_question.c',
+                           'tcp/tcp_votes.c', 'tcp/tcp_wire.c')],
   'http': ['http_transport_open', files('call/http_transport.c')],
   'grpc': ['grpc_transport_open', files('call/grpc_transport.c')],
 }

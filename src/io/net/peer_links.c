@@ -85,6 +85,12 @@ static struct peer_link *choose_link(const struct peer_pair *pair,
     return is_whole && peer_message_is_urgent(message) ? pair->urgent : pair->ordinary;
 }
 
+static bool may_go_back(const struct peer_link *link, const struct peer_message *message)
+{
+    return link->is_urgent && link->links->wire->send_back != NULL &&
+           message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_P2B;
+}
+
 static void push_frame(struct peer_link *link, struct frame *frame)
 {
     uint64_t bytes_max = link->links->config.queue_bytes_max;
@@ -115,10 +121,10 @@ static void send_message(struct transport *transport, const struct peer_message 
     if (peer_message_is_again(message) && peer_link_waiting_bytes(link) > PEER_MESSAGE_AGAIN_BYTES)
         return;
     error = links->wire->encode(links, message, &frame);
-    if (error == 0)
-        push_frame(link, frame);
-    else
+    if (error != 0)
         drop_unsendable(links, message, error);
+    else if (!may_go_back(link, message) || !links->wire->send_back(links, link->peer, frame))
+        push_frame(link, frame);
 }
 
 static void flush_link(struct peer_link *link)

@@ -7,7 +7,8 @@
  *                   +-> ordinary link -- connection --->
  *
  * A connection carries messages one way: a node with messages for a peer connects to it. So two nodes need not
- * agree on which of their connections to keep, and a peer that does not read delays no other.
+ * agree on which of their connections to keep, and a peer that does not read delays no other. Only tcp sends votes
+ * back on the peer's connection (tcp_votes.c).
  *
  * Urgent messages (peer_message_is_urgent()) have a connection of their own, where no large message is ahead of
  * them. Until both links are connected, every message takes the ordinary link: a peer that receives a leader's

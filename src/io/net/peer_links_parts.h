@@ -60,6 +60,8 @@ struct peer_wire {
     void (*disconnect)(struct peer_link *link, const char *reason);
     /* Takes messages from link->queue, which is not empty, and sends as many as may go now. */
     void (*send)(struct peer_link *link);
+    /* Takes a vote for a connection that the peer has made, or returns false. flush() writes it. May be NULL. */
+    bool (*send_back)(struct peer_links *links, decree_node_id peer, struct frame *frame);
     /* Writes at the end of a turn what send() began; NULL: send() writes. */
     void (*flush)(struct peer_link *link);
     /* Bytes that were sent and that the peer has not acknowledged, or not answered. */

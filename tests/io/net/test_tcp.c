@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* test_tcp.c -- what only tcp does: names and families of addresses, ports in use, hellos, whole frames. The links
- * are tested in test_peer_links.c. */
+/* test_tcp.c -- what only tcp does: names and families of addresses, ports in use, hellos, whole frames, votes that
+ * travel back. The links are tested in test_peer_links.c. */
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <setjmp.h>
@@ -165,6 +165,7 @@ struct fake_peer { /* node 2 */
     uint16_t port;
     int connections[CONNECTIONS_MAX];
     int accepted, greeted;
+    int urgent, ordinary; /* the last ones of these */
 };
 
 /* room: bytes that its kernel takes for it; 0: as usual. */
@@ -184,7 +185,7 @@ static void fake_peer_open(struct fake_peer *peer, int room)
 }
 
 /* Returns false if the hello has not come yet. */
-static bool answer_hello(int connection)
+static bool answer_hello(struct fake_peer *peer, int connection)
 {
     uint8_t data[HELLO_FRAME_BYTES];
     struct frame_header header;
@@ -195,7 +196,9 @@ static bool answer_hello(int connection)
     assert_int_equal(recv(connection, data, sizeof(data), 0), sizeof(data));
     assert_int_equal(frame_header_read(&header, data, sizeof(data)), 0);
     assert_int_equal(hello_read(&hello, &header, data + FRAME_HEADER_BYTES), 0);
-    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, hello.urgent}, data);
+    assert_int_equal(hello.takes_votes, !hello.urgent);
+    *(hello.urgent ? &peer->urgent : &peer->ordinary) = connection;
+    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, hello.urgent, false}, data);
     assert_int_equal(send(connection, data, sizeof(data), 0), sizeof(data));
     return true;
 }
@@ -207,7 +210,7 @@ static void fake_peer_turn(struct fake_peer *peer)
 
     if (connection >= 0)
         peer->connections[peer->accepted++] = connection;
-    while (peer->greeted < peer->accepted && answer_hello(peer->connections[peer->greeted]))
+    while (peer->greeted < peer->accepted && answer_hello(peer, peer->connections[peer->greeted]))
         peer->greeted++;
 }
 
@@ -304,6 +307,210 @@ static void a_connection_begins_with_a_whole_frame(void **state)
     loop_end(&loop);
 }
 
+/* ---- votes ---- */
+
+struct voting { /* node 1, and a fake peer that has both its links, and has connected to it too */
+    uv_loop_t loop;
+    struct loop_node node;
+    struct fake_peer peer;
+    int dialled;
+    uint8_t vote[64]; /* as a frame */
+    size_t vote_size;
+};
+
+static const struct decree_message a_vote = {
+    .type = DECREE_P2B, .from = 1, .to = 2, .ballot = {3, 2}, .slot = 7, .last = 9};
+
+static size_t encode(const struct decree_message *message, uint8_t data[static 64])
+{
+    struct peer_message wrapped = message_of(message);
+    struct encoder encoder;
+    struct frame *frame;
+    size_t size;
+
+    encoder_init(&encoder, 64);
+    assert_int_equal(encoder_encode(&encoder, &wrapped, &frame), 0);
+    size = frame->size;
+    frame_copy(frame, data);
+    frame_free(frame);
+    encoder_release(&encoder);
+    return size;
+}
+
+static void voting_turn(struct voting *voting)
+{
+    fake_peer_turn(&voting->peer);
+    (void)uv_run(&voting->loop, UV_RUN_NOWAIT);
+    voting->node.transport->ops->flush(voting->node.transport);
+}
+
+static bool has_bytes(int connection, size_t size)
+{
+    uint8_t data[64];
+
+    return recv(connection, data, size, MSG_DONTWAIT | MSG_PEEK) == (ssize_t)size;
+}
+
+static void voting_expect_vote(struct voting *voting, int connection)
+{
+    uint8_t data[sizeof(voting->vote)];
+
+    while (!has_bytes(connection, voting->vote_size))
+        voting_turn(voting);
+    assert_int_equal(recv(connection, data, voting->vote_size, 0), voting->vote_size);
+    assert_memory_equal(data, voting->vote, voting->vote_size);
+}
+
+/* The node is ready when its first heartbeat takes the urgent link. */
+static void voting_open(struct voting *voting, bool takes_votes)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    uint8_t data[4096];
+
+    voting->vote_size = encode(&a_vote, voting->vote);
+    fake_peer_open(&voting->peer, 0);
+    assert_int_equal(uv_loop_init(&voting->loop), 0);
+    loop_node_open(&voting->node, tcp_open, &voting->loop, &(struct peer_links_config){.self = 1});
+    loop_node_connect(&voting->node, 2, "127.0.0.1", voting->peer.port);
+    while (voting->peer.greeted < 2 || !has_bytes(voting->peer.urgent, 1)) {
+        loop_node_beat(&voting->node, 2);
+        voting_turn(voting);
+    }
+    address.sin_port = htons(voting->node.port);
+    voting->dialled = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(connect(voting->dialled, (struct sockaddr *)&address, sizeof(address)), 0);
+    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, false, takes_votes}, data);
+    assert_int_equal(send(voting->dialled, data, HELLO_FRAME_BYTES, 0), HELLO_FRAME_BYTES);
+    while (!has_bytes(voting->dialled, HELLO_FRAME_BYTES))
+        voting_turn(voting);
+    assert_int_equal(recv(voting->dialled, data, sizeof(data), 0), HELLO_FRAME_BYTES);
+    assert_true(recv(voting->peer.urgent, data, sizeof(data), 0) > 0);
+}
+
+static void voting_close(struct voting *voting)
+{
+    assert_int_equal(close(voting->dialled), 0);
+    fake_peer_close(&voting->peer);
+    loop_node_close(&voting->node);
+    loop_end(&voting->loop);
+}
+
+/* Earlier releases do not ask, and would close their connection. */
+static void a_vote_travels_back_only_if_the_hello_has_asked(void **state)
+{
+    (void)state;
+    for (int asks = 0; asks < 2; asks++) {
+        struct voting voting;
+
+        voting_open(&voting, asks);
+        loop_node_send(&voting.node, &a_vote);
+        voting_expect_vote(&voting, asks ? voting.dialled : voting.peer.urgent);
+        assert_false(has_bytes(voting.peer.urgent, 1));
+        assert_false(has_bytes(voting.dialled, 1));
+        voting_close(&voting);
+    }
+}
+
+/* All that the connection has must continue a row of votes, of which so many bytes are read. */
+static void read_row_of_votes(const struct voting *voting, int connection, uint64_t *read_bytes)
+{
+    uint8_t data[4096];
+    ssize_t size = recv(connection, data, sizeof(data), MSG_DONTWAIT);
+
+    for (ssize_t i = 0; i < size; i++)
+        assert_int_equal(data[i], voting->vote[(*read_bytes)++ % voting->vote_size]);
+}
+
+static void votes_pass_a_connection_that_is_full_and_none_is_torn(void **state)
+{
+    uint64_t sent_bytes = 0, back_bytes = 0, urgent_bytes = 0;
+    struct peer_message vote = message_of(&a_vote);
+    struct voting voting;
+
+    (void)state;
+    voting_open(&voting, true);
+    while (!has_bytes(voting.peer.urgent, 1)) {
+        for (int i = 0; i < 1000; i++, sent_bytes += voting.vote_size)
+            voting.node.transport->ops->send(voting.node.transport, &vote);
+        voting_turn(&voting);
+    }
+    while (back_bytes + urgent_bytes < sent_bytes) {
+        read_row_of_votes(&voting, voting.dialled, &back_bytes);
+        read_row_of_votes(&voting, voting.peer.urgent, &urgent_bytes);
+        voting_turn(&voting);
+    }
+    loop_node_send(&voting.node, &a_vote);
+    voting_expect_vote(&voting, voting.dialled);
+    assert_int_equal(loop_node_counters(&voting.node).messages_dropped, 0);
+    voting_close(&voting);
+}
+
+static void votes_that_come_back_are_read_however_they_are_cut(void **state)
+{
+    uint8_t stream[100 * 64];
+    struct voting voting;
+    uint32_t sent = 0;
+    size_t size = 0;
+
+    (void)state;
+    voting_open(&voting, true);
+    for (int i = 0; i < 100; i++)
+        size += encode(&a_vote, stream + size);
+    for (size_t cut = 1; cut <= voting.vote_size; cut++) {
+        size_t first = voting.vote_size + cut;
+
+        assert_int_equal(send(voting.peer.ordinary, stream, first, 0), first);
+        while (voting.node.messages == sent)
+            voting_turn(&voting);
+        assert_int_equal(send(voting.peer.ordinary, stream + first, size - first, 0), size - first);
+        for (sent += 100; voting.node.messages < sent;)
+            voting_turn(&voting);
+    }
+    assert_int_equal(voting.node.messages, sent);
+    assert_int_equal(loop_node_counters(&voting.node).connects, 2);
+    voting_close(&voting);
+}
+
+static void anything_else_that_comes_back_ends_the_connection(void **state)
+{
+    enum { HEARTBEAT, WRONG_BIT, TOO_LARGE, NO_FRAME, FAULTS };
+    struct decree_message beat = message_beat(2, 1, 1);
+
+    (void)state;
+    for (int fault = 0; fault < FAULTS; fault++) {
+        struct voting voting;
+        uint8_t data[64];
+        size_t size = encode(fault == HEARTBEAT ? &beat : &a_vote, data);
+
+        data[size - 1] ^= fault == WRONG_BIT;
+        data[6] ^= fault == TOO_LARGE;
+        data[0] ^= fault == NO_FRAME;
+        voting_open(&voting, true);
+        assert_int_equal(send(voting.peer.ordinary, data, size, 0), size);
+        while (loop_node_counters(&voting.node).connects == 2)
+            voting_turn(&voting);
+        assert_int_equal(voting.node.messages, 0);
+        voting_close(&voting);
+    }
+}
+
+static void the_sink_may_close_the_transport_between_two_votes(void **state)
+{
+    struct voting voting;
+    uint8_t data[2 * 64];
+    size_t size = encode(&a_vote, data);
+
+    (void)state;
+    size += encode(&a_vote, data + size);
+    voting_open(&voting, true);
+    voting.node.close_when_called = true;
+    assert_int_equal(send(voting.peer.ordinary, data, size, 0), size);
+    while (!voting.node.is_closed)
+        (void)uv_run(&voting.loop, UV_RUN_ONCE);
+    assert_int_equal(voting.node.messages, 1);
+    voting_close(&voting);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -314,6 +521,11 @@ int main(void)
         cmocka_unit_test(a_peer_with_another_name_gets_no_messages),
         cmocka_unit_test(a_peer_that_takes_nothing_more_is_connected_anew),
         cmocka_unit_test(a_connection_begins_with_a_whole_frame),
+        cmocka_unit_test(a_vote_travels_back_only_if_the_hello_has_asked),
+        cmocka_unit_test(votes_pass_a_connection_that_is_full_and_none_is_torn),
+        cmocka_unit_test(votes_that_come_back_are_read_however_they_are_cut),
+        cmocka_unit_test(anything_else_that_comes_back_ends_the_connection),
+        cmocka_unit_test(the_sink_may_close_the_transport_between_two_votes),
     };
 
     (void)signal(SIGPIPE, SIG_IGN);

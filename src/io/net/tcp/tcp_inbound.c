@@ -30,6 +30,7 @@ void inbound_close(struct inbound *inbound)
     if (inbound->is_closing)
         return;
     inbound->is_closing = true;
+    votes_drop(inbound);
     tcp_listener_forget(inbound);
     channel_close(&inbound->channel, on_inbound_closed);
 }
@@ -108,7 +109,8 @@ static const char *take_hello(struct inbound *inbound, const struct frame_header
     if (fault != NULL)
         return fault;
     tcp_listener_admit(inbound, hello.from, hello.urgent);
-    hello = (struct hello){hello.cluster_id, hello.to, hello.from, hello.urgent};
+    inbound->takes_votes = hello.takes_votes;
+    hello = (struct hello){hello.cluster_id, hello.to, hello.from, hello.urgent, false};
     hello_write(&hello, data);
     /* A new connection has room for so few bytes. */
     if (channel_try_write(&inbound->channel, &buffer, 1) != (int)sizeof(data))

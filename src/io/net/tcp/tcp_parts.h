@@ -5,6 +5,7 @@
  *     tcp_wire.c       connections to peers: hello, encoding, writing
  *     tcp_listener.c   accepts connections, and bounds the number of strangers
  *     tcp_inbound.c    an accepted connection: hello, frames, decoding
+ *     tcp_votes.c      votes, which travel back on an accepted connection
  *     tcp_question.c   the one request that a stranger may make
  */
 #ifndef DECREE_NET_TCP_PARTS_H
@@ -15,6 +16,13 @@
 #include "peer_links_parts.h"
 #include "tcp.h"
 
+#define VOTES_BUFFER_BYTES 1024u /* also the largest frame that travels back */
+
+struct votes_buffer {
+    size_t size;
+    uint8_t bytes[VOTES_BUFFER_BYTES];
+};
+
 struct inbound { /* an accepted connection */
     struct tcp *tcp;
     struct inbound *previous, *next; /* in one of the two lists, oldest first */
@@ -24,6 +32,9 @@ struct inbound { /* an accepted connection */
     bool is_closing;
     struct channel channel;
     struct inbox inbox;
+    struct send_queue votes;
+    bool takes_votes;
+    bool has_backlog; /* the last flush has left some of the votes */
 };
 
 struct inbounds {
@@ -45,12 +56,18 @@ struct tcp {
     struct tcp_listener listeners[PEER_LISTENERS_MAX];
     uint32_t listener_count; /* one that has failed keeps its place */
     struct inbounds strangers, members;
+    struct inbound *voted_on; /* has had the last vote; may be NULL */
     uint64_t tls_line_due_ms; /* until then, an unwanted handshake is not logged again */
 };
 
 /* ---- tcp_wire.c ---- */
 
 extern const struct peer_wire tcp_wire;
+
+/* One system call, for a queue that is not empty. Returns the bytes written, which may be fewer than offered; or an
+ * error of libuv. */
+ssize_t tcp_write_queue(struct channel *channel, const struct send_queue *queue,
+                        size_t *ret_offered);
 
 /* ---- tcp_listener.c ---- */
 
@@ -69,6 +86,16 @@ int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_lis
 void inbound_close(
     struct inbound *inbound); /* the struct stays until libuv has closed the socket */
 void inbound_reject(struct inbound *inbound, const char *reason); /* logs, counts, closes */
+
+/* ---- tcp_votes.c ---- */
+
+bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame *frame);
+void votes_flush(struct tcp *tcp);
+void votes_drop(struct inbound *inbound); /* it is closing */
+
+/* So many more bytes have come on a link that is UP. Delivers the whole votes, and returns false if anything else has
+ * come. The sink may close the link. */
+bool votes_take(struct peer_link *link, struct votes_buffer *buffer, size_t count);
 
 /* ---- tcp_question.c ---- */
 

@@ -33,8 +33,7 @@ struct tcp_link {
     size_t writing_bytes;     /* of the frames in flight, that write is in use for; 0: it is not */
     struct send_queue flight; /* frames that libuv writes */
     char end_reason[PEER_LINKS_ERROR_BYTES];
-    size_t answer_size;
-    uint8_t answer[HELLO_FRAME_BYTES];
+    struct votes_buffer received; /* the answer to the hello, and then votes */
 };
 
 static struct tcp_link *tcp_link_of(const struct peer_link *link)
@@ -120,11 +119,11 @@ static void log_wrong_answer(const struct peer_link *link)
 static bool is_peers_answer(const struct tcp_link *link)
 {
     const struct peer_links_config *config = &link->base.links->config;
-    const uint8_t *payload = link->answer + FRAME_HEADER_BYTES;
+    const uint8_t *payload = link->received.bytes + FRAME_HEADER_BYTES;
     struct frame_header header;
     struct hello hello;
 
-    return frame_header_read(&header, link->answer, HELLO_FRAME_BYTES) == 0 &&
+    return frame_header_read(&header, link->received.bytes, HELLO_FRAME_BYTES) == 0 &&
            frame_is_sound(&header, payload) && hello_read(&hello, &header, payload) == 0 &&
            hello.cluster_id == config->cluster_id && hello.from == link->base.peer &&
            hello.to == config->self;
@@ -139,6 +138,7 @@ static void take_answer(struct tcp_link *link)
         peer_link_fail(base, uv_strerror(UV_EPROTO));
         return;
     }
+    link->received.size = 0;
     link->addresses.count = 0; /* the next connection goes to endpoint.host */
     if (peer_link_note_answer(base))
         log_info(base->links->config.logger, "link_up", "peer=%u transport=%s host=%s port=%u",
@@ -149,13 +149,13 @@ static void take_answer(struct tcp_link *link)
 static void on_answer_alloc(uv_handle_t *handle, size_t suggested_size, uv_buf_t *ret_buffer)
 {
     struct tcp_link *link = handle->data;
+    struct votes_buffer *received = &link->received;
+    size_t room = link->base.state == PEER_LINK_UP ? VOTES_BUFFER_BYTES : HELLO_FRAME_BYTES;
 
     (void)suggested_size;
-    if (link->base.state == PEER_LINK_UP) /* no more is expected, and whatever comes is an error */
-        link->answer_size = 0;
-    assert(link->answer_size < HELLO_FRAME_BYTES);
-    *ret_buffer = uv_buf_init((char *)link->answer + link->answer_size,
-                              (unsigned)(HELLO_FRAME_BYTES - link->answer_size));
+    assert(received->size < room);
+    *ret_buffer = uv_buf_init((char *)received->bytes + received->size,
+                              (unsigned)(room - received->size));
 }
 
 static void on_answer_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer)
@@ -169,13 +169,16 @@ static void on_answer_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *b
     if ((count == UV_EOF || count == UV_ECONNRESET) && !is_up &&
         !channel_handshake_failed(&link->channel))
         note_hang_up(link);
-    if (count < 0 || is_up) {
-        tcp_link_fail(link, count < 0 ? (int)count : UV_EPROTO);
-        return;
+    if (count < 0) {
+        tcp_link_fail(link, (int)count);
+    } else if (is_up) {
+        if (!votes_take(&link->base, &link->received, (size_t)count))
+            tcp_link_fail(link, UV_EPROTO);
+    } else {
+        link->received.size += (size_t)count;
+        if (link->received.size == HELLO_FRAME_BYTES)
+            take_answer(link);
     }
-    link->answer_size += (size_t)count;
-    if (link->answer_size == HELLO_FRAME_BYTES)
-        take_answer(link);
 }
 
 static int say_hello(struct tcp_link *link)
@@ -185,9 +188,9 @@ static int say_hello(struct tcp_link *link)
     uv_buf_t buffer = uv_buf_init((char *)data, sizeof(data));
     int written;
 
-    hello_write(
-        &(struct hello){config->cluster_id, config->self, link->base.peer, link->base.is_urgent},
-        data);
+    hello_write(&(struct hello){config->cluster_id, config->self, link->base.peer,
+                                link->base.is_urgent, !link->base.is_urgent},
+                data);
     written = channel_try_write(&link->channel, &buffer, 1);
     if (written < 0)
         return written;
@@ -240,7 +243,7 @@ static void on_dialled(void *context, int error, uv_os_sock_t descriptor)
                          error == UV_ECANCELED ? link->end_reason : uv_strerror(error));
         return;
     }
-    link->answer_size = 0;
+    link->received.size = 0;
     error = open_socket(link, descriptor);
     if (error == 0 && tls != NULL)
         error = channel_connect(&link->channel, tls, link->base.host, false, tcp_link_on_open);
@@ -330,17 +333,17 @@ static void on_flight_written(uv_write_t *request, int status)
         write_flight(link);
 }
 
-/* One system call. Returns the bytes written, which may be fewer than offered; or a negative error. */
-static ssize_t write_some(struct tcp_link *link, size_t *ret_offered)
+ssize_t tcp_write_queue(struct channel *channel, const struct send_queue *queue,
+                        size_t *ret_offered)
 {
     struct iovec pieces[PIECES_MAX];
     uv_buf_t buffers[PIECES_MAX];
-    uint32_t count = send_queue_gather(&link->base.queue, pieces, PIECES_MAX, ret_offered);
+    uint32_t count = send_queue_gather(queue, pieces, PIECES_MAX, ret_offered);
 
     assert(count > 0);
     for (uint32_t i = 0; i < count; i++)
         buffers[i] = (uv_buf_t){.base = pieces[i].iov_base, .len = pieces[i].iov_len};
-    return channel_try_write(&link->channel, buffers, count);
+    return channel_try_write(channel, buffers, count);
 }
 
 /* Writes until all is written, or the kernel takes no more; then the oldest frames are in flight. */
@@ -354,7 +357,7 @@ static void tcp_wire_send(struct peer_link *base)
     if (link->writing_bytes > 0)
         return;
     while (!send_queue_is_empty(queue)) {
-        written = write_some(link, &offered);
+        written = tcp_write_queue(&link->channel, queue, &offered);
         if (written < 0 && written != UV_EAGAIN) {
             peer_link_fail(base, uv_strerror((int)written));
             return;
@@ -366,6 +369,11 @@ static void tcp_wire_send(struct peer_link *base)
             return;
         }
     }
+}
+
+static void tcp_wire_flush(struct peer_link *link)
+{
+    votes_flush(tcp_of(link->links));
 }
 
 static uint64_t tcp_wire_pending_bytes(const struct peer_link *base)
@@ -400,6 +408,8 @@ const struct peer_wire tcp_wire = {.name = "tcp",
                                    .is_looking_up = tcp_wire_is_looking_up,
                                    .disconnect = tcp_wire_disconnect,
                                    .send = tcp_wire_send,
+                                   .send_back = votes_send_back,
+                                   .flush = tcp_wire_flush,
                                    .pending_bytes = tcp_wire_pending_bytes,
                                    .socket = tcp_wire_socket,
                                    .stop_listening = tcp_listener_close,

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: MIT */
+/* tcp_votes.c -- votes travel back on the connection that has brought their p2a.
+ *
+ * On a connection that carries messages one way, the kernel answers each with a packet of its own. With the votes on
+ * the same connection, each p2a and each vote carries the acknowledgement of the other, so a command takes half as
+ * many packets.
+ *
+ * A vote goes back only if the peer's hello has asked for that, and while both own links to the peer are up. Otherwise,
+ * and while the kernel has not taken the votes before it, it takes the urgent link. Votes need no order.
+ */
+#include <string.h>
+
+#include "tcp_parts.h"
+
+/* ---- the accepting side ---- */
+
+static struct inbound *votes_find_inbound(const struct tcp *tcp, decree_node_id peer)
+{
+    struct inbound *inbound = tcp->members.first;
+
+    while (inbound != NULL && (inbound->peer != peer || !inbound->takes_votes))
+        inbound = inbound->next;
+    return inbound;
+}
+
+/* One system call. Returns true if the kernel has taken all that was offered. */
+static bool votes_write_some(struct inbound *inbound)
+{
+    struct peer_links *links = &inbound->tcp->links;
+    struct peer_pair *pair = peer_links_find(links, inbound->peer);
+    size_t offered;
+    ssize_t written = tcp_write_queue(&inbound->channel, &inbound->votes, &offered);
+
+    if (written == UV_EAGAIN)
+        return false;
+    if (written <
+        0) { /* the connection stays, because it may have messages that are not read yet */
+        inbound->takes_votes = false;
+        links->counters.messages_dropped += send_queue_clear(&inbound->votes);
+        return false;
+    }
+    links->counters.writes++;
+    links->counters.messages_sent += send_queue_written(&inbound->votes, (size_t)written);
+    if (pair != NULL)
+        pair->urgent->traffic.bytes_sent += (uint64_t)written;
+    return (size_t)written == offered;
+}
+
+void votes_flush(struct tcp *tcp)
+{
+    struct inbound *inbound = tcp->voted_on;
+
+    if (inbound == NULL)
+        return;
+    while (!send_queue_is_empty(&inbound->votes) && votes_write_some(inbound))
+        continue;
+    inbound->has_backlog = !send_queue_is_empty(&inbound->votes);
+}
+
+bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame *frame)
+{
+    struct tcp *tcp = (struct tcp *)links;
+    struct inbound *inbound = votes_find_inbound(tcp, peer);
+
+    if (inbound == NULL || frame->size > VOTES_BUFFER_BYTES)
+        return false;
+    if (tcp->voted_on != inbound)
+        votes_flush(tcp);
+    tcp->voted_on = inbound;
+    if (inbound->has_backlog)
+        return false;
+    send_queue_push(&inbound->votes, frame);
+    return true;
+}
+
+void votes_drop(struct inbound *inbound)
+{
+    struct tcp *tcp = inbound->tcp;
+
+    tcp->links.counters.messages_dropped += send_queue_clear(&inbound->votes);
+    if (tcp->voted_on == inbound)
+        tcp->voted_on = NULL;
+}
+
+/* ---- the connecting side ---- */
+
+/* Returns false if the frame is not a vote. Without memory the vote is lost. */
+static bool votes_deliver(struct peer_link *link, const struct frame_header *header,
+                          const uint8_t *payload)
+{
+    struct tcp *tcp = (struct tcp *)link->links;
+    struct peer_message message;
+    struct peer_letter decoded;
+    int error;
+
+    if (header->type != DECREE_P2B || !frame_is_sound(header, payload))
+        return false;
+    error = decoder_decode(&tcp->decoder, header, payload, NULL, link->peer, tcp->links.config.self,
+                           &decoded);
+    if (error != 0)
+        return error != DECREE_CORRUPT;
+    message = peer_letter_message(&decoded);
+    peer_links_deliver(&tcp->links, &message);
+    decoder_drop(&tcp->decoder, &decoded);
+    return true;
+}
+
+bool votes_take(struct peer_link *link, struct votes_buffer *buffer, size_t count)
+{
+    struct peer_pair *pair = peer_links_find(link->links, link->peer);
+    size_t taken = 0;
+
+    pair->bytes_received += count;
+    buffer->size += count;
+    while (link->state == PEER_LINK_UP && buffer->size - taken >= FRAME_HEADER_BYTES) {
+        const uint8_t *data = buffer->bytes + taken;
+        struct frame_header header;
+
+        if (frame_header_read(&header, data, VOTES_BUFFER_BYTES) != 0)
+            return false;
+        if (buffer->size - taken < FRAME_HEADER_BYTES + header.payload_size)
+            break;
+        if (!votes_deliver(link, &header, data + FRAME_HEADER_BYTES))
+            return false;
+        taken += FRAME_HEADER_BYTES + header.payload_size;
+    }
+    buffer->size -= taken;
+    memmove(buffer->bytes, buffer->bytes + taken, buffer->size);
+    return true;
+}
