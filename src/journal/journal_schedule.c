@@ -85,6 +85,7 @@ void schedule_init(struct journal_schedule *schedule, const struct schedule_limi
     schedule->pace.lsn = start->lsn;
     schedule->needed_lsn = start->needed_lsn;
     schedule->segment.state = SEGMENT_WANTED;
+    schedule->segment.is_missed = true;
     schedule->cut_ns = NEVER;
     schedule->policy = (struct checkpoint_policy){.chosen_bytes = limits->checkpoint_bytes,
                                                   .weight = limits->weight,
@@ -414,11 +415,11 @@ static void done_direct(struct journal_schedule *schedule, const struct job *job
  * if the journal waits for it, or if it writes at a quarter of the maker's speed: then clients wait for the disk's
  * bandwidth, and not for single syncs. A reused segment needs no zeros. It is read for its edges instead (format.h),
  * which ends early for the same reasons. When records come very quickly, there is no first step to compare with either: it
- * would delay thousands of them. */
+ * would delay thousands of them. And a start writes no zeros, because the disk is busy with the member's state then. */
 
 static bool segment_hurries(const struct journal_schedule *schedule)
 {
-    return schedule->segment.is_awaited || schedule->pace.is_hasty ||
+    return schedule->segment.is_awaited || schedule->segment.is_missed || schedule->pace.is_hasty ||
            (schedule->segment.filled >= COMPARED_STEPS_MIN * schedule->limits.fill_bytes &&
             schedule->segment.journal_bytes > schedule->segment.filled / BUSY_PART);
 }
@@ -427,6 +428,7 @@ static bool segment_hurries(const struct journal_schedule *schedule)
 static void done_order(struct journal_schedule *schedule, const struct job *job)
 {
     schedule->segment.state = SEGMENT_NONE;
+    schedule->segment.is_missed = schedule->segment.is_missed && job->outcome.is_complete;
     if (!job->outcome.is_complete)
         return;
     schedule->segment.state = is_ending(schedule) ? SEGMENT_FAILED : SEGMENT_FILLING;
@@ -779,7 +781,7 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
     case JOB_TAKE_SEGMENT:
         job->u.is_made = schedule->segment.state == SEGMENT_MADE;
         schedule->segment.state = SEGMENT_NONE;
-        schedule->segment.is_awaited = false;
+        schedule->segment.is_awaited = schedule->segment.is_missed = false;
         break;
     case JOB_WRITE:
         give_records(schedule, job);

@@ -200,6 +200,7 @@ struct journal_schedule {
     struct {
         enum segment_state state;
         bool is_awaited;
+        bool is_missed;  /* the start has found none */
         uint64_t due_ns; /* of the next step; after a failure, of the next order */
         uint64_t filled,
             journal_bytes; /* written since the order, by the maker and by the writer */

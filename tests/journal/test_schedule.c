@@ -320,6 +320,34 @@ static void test_segments_get_no_zeros_while_records_come_quickly(void **state)
     assert_false(hurries_after(IDLE_NS / 2, 1));
 }
 
+/* The writer orders a segment, and takes it after one step. Returns true if that step hurries. */
+static bool next_segment_hurries(void)
+{
+    struct job *job;
+    bool hurries;
+
+    take(WORKER_WRITER, JOB_ORDER_SEGMENT)->outcome.is_complete = true;
+    done(WORKER_WRITER);
+    job = take(WORKER_SEGMENTS, JOB_FILL);
+    hurries = job->u.fill.hurries;
+    job->outcome.is_complete = true;
+    done(WORKER_SEGMENTS);
+    succeed(JOB_TAKE_SEGMENT);
+    return hurries;
+}
+
+static void test_a_segment_that_a_start_finds_missing_gets_no_zeros(void **state)
+{
+    const struct schedule_limits limits = schedule.limits;
+
+    (void)state;
+    schedule_release(&schedule);
+    schedule_init(&schedule, &limits, &(struct schedule_start){.needed_lsn = 1});
+    assert_true(next_segment_hurries());
+    schedule.segment.state = SEGMENT_WANTED;
+    assert_false(next_segment_hurries());
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -336,6 +364,7 @@ int main(void)
         STORY(test_the_writer_awaits_no_maker_that_has_ended),
         STORY(test_an_early_write_releases_values_and_reports_nothing),
         STORY(test_segments_get_no_zeros_while_records_come_quickly),
+        STORY(test_a_segment_that_a_start_finds_missing_gets_no_zeros),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

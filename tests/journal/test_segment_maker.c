@@ -66,6 +66,7 @@ static void run_maker(struct segment_maker *maker)
     struct job *job;
 
     schedule_init(&bed.schedule, &limits, &(struct schedule_start){.needed_lsn = 1});
+    bed.schedule.segment.is_missed = false; /* as for all segments after the first */
     job = schedule_next(&bed.schedule, WORKER_WRITER, 0);
     assert_int_equal(job->type, JOB_ORDER_SEGMENT);
     job->outcome.is_complete = true;
