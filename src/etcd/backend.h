@@ -134,6 +134,9 @@ struct backend_ops {
      * be called before propose. */
     bool (*room)(struct backend *backend, size_t size);
 
+    /* Whether a command that adds so many bytes may be proposed now; it then counts. NULL: always. */
+    bool (*is_in_pace)(struct backend *backend, uint32_t size);
+
     /* Asks another member to lead, if this one does. The message may be lost. */
     void (*hand_over)(struct backend *backend, uint64_t member_id);
 

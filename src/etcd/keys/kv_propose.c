@@ -74,7 +74,8 @@ static int offer_value(struct backend *backend, const struct command *command,
         error = BACKEND_MEMORY_FULL;
     else if (grows && !backend->ops->room(backend, value->size))
         error = BACKEND_NO_SPACE;
-    else if (grows && kv_outruns_disk(backend->ops->kv(backend)))
+    else if (grows && backend->ops->is_in_pace != NULL &&
+             !backend->ops->is_in_pace(backend, value->size))
         error = DECREE_FULL;
     else if (would_meet_damage(backend, command))
         error = DECREE_CORRUPT;

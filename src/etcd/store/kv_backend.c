@@ -199,6 +199,15 @@ static bool room(struct backend *backend, size_t size)
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
 }
 
+static bool is_in_pace(struct backend *base, uint32_t size)
+{
+    struct kv_backend *backend = kv_backend_of(base);
+    uint64_t rate = kv_files_write_rate(backend->stores.kv);
+
+    return rate == UINT64_MAX || write_pace_admits(&backend->write_pace, rate, size,
+                                                   tasks_now_ns(etcd_tasks(backend->etcd)));
+}
+
 static void hand_over(struct backend *base, uint64_t member_id)
 {
     struct engine *engine = backend_engine(base);
@@ -222,6 +231,7 @@ static const struct backend_ops ops = {.propose = propose,
                                        .all_know_users = backend_all_know_users,
                                        .all_hash_as_etcd = backend_all_hash_as_etcd,
                                        .room = room,
+                                       .is_in_pace = is_in_pace,
                                        .hand_over = hand_over};
 
 /* If other members know the command, the comparison of the stores shows its effect. */

@@ -13,6 +13,7 @@
 #include "kv_mending.h"
 #include "kv_quota.h"
 #include "kv_stores.h"
+#include "write_pace.h"
 
 #define KV_BACKEND_URLS_BYTES 4096u
 
@@ -44,6 +45,7 @@ struct kv_backend {
     struct etcd *etcd;   /* the services; NULL before there is a node */
     struct task tidying; /* in their queue while the store has work left */
     struct compaction_pace pace;
+    struct write_pace write_pace;
     /* Two hooks of the owner, which may be NULL. The first applies a command in place of kv_apply(). The second is
      * called after each slice of tidying, and returns the milliseconds until it needs the next, or TASKS_NEVER. */
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);

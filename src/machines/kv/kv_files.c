@@ -32,10 +32,11 @@ bool kv_files_lag(struct kv *kv)
     return false;
 }
 
-bool kv_outruns_disk(const struct kv *kv)
+uint64_t kv_files_write_rate(const struct kv *kv)
 {
-    return kv->store.folder != NULL &&
-           slab_folder_is_outrun(kv->store.folder, kv->store.memory_bytes);
+    return kv->store.folder == NULL
+               ? UINT64_MAX
+               : slab_folder_write_rate(kv->store.folder, kv->store.memory_bytes);
 }
 
 static bool has_damaged_value(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end)

@@ -16,7 +16,7 @@ bool kv_files_lag(struct kv *kv);
  * of equality does not, but it would read that value. */
 bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality);
 
-/* Returns true while writes that add data should wait, because the disk frees space more slowly than they take it. */
-bool kv_outruns_disk(const struct kv *kv);
+/* Returns the bytes a second that writes may add; UINT64_MAX unless the disk frees space more slowly than they take it. */
+uint64_t kv_files_write_rate(const struct kv *kv);
 
 #endif

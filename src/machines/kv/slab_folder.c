@@ -10,8 +10,10 @@
 
 #define FREEABLE_PART 32u /* of the live bytes: so much is worth a checkpoint, or holes in a file */
 #define HASTE_PER_FILE 2u /* that is owed */
-#define OWED_SLACKS 10u   /* writers wait if more is owed, ... */
+#define OWED_SLACKS 10u   /* writers slow down if more is owed, ... */
 #define OWED_PART 16u     /* ... and more than this part of the live bytes */
+#define SLACKS_PER_SECOND 2u /* they may write at first then */
+#define HALVINGS_MAX 5u
 #define PLANNED_SLABS 1024u /* in one call */
 
 void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
@@ -206,7 +208,7 @@ static bool file_has_twin(const struct slab_folder *folder, const struct slab_fi
  *
  * A file system may wait for the disk at each hole, and at each piece of a deleted file. One chore at a time then hardly delays
  * the journal if it rests, but falls behind writers that keep the disk busy. So while the folder grows in spite of the chores,
- * their haste rises: first the rests end, then more of them run, and at last the writers wait. */
+ * their haste rises: first the rests end, then more of them run, and at last the writers slow down. */
 
 static uint64_t folder_haste(const struct slab_folder *folder)
 {
@@ -225,11 +227,16 @@ static uint32_t folder_chores_max(const struct slab_folder *folder)
     return (uint32_t)min_u64(1 + haste - SLAB_RESTS_MAX, SLAB_CHORES_MAX - 1);
 }
 
-bool slab_folder_is_outrun(const struct slab_folder *folder, uint64_t memory_bytes)
+/* The rate halves whenever a quarter of the allowance more is owed, so it settles at the speed of the chores. */
+uint64_t slab_folder_write_rate(const struct slab_folder *folder, uint64_t memory_bytes)
 {
-    return folder->chore_count > 0 && folder_rests(folder) == 0 &&
-           folder->owed_bytes + memory_bytes >
-               max_u64(OWED_SLACKS * folder->limits.slack, folder->live_bytes / OWED_PART);
+    uint64_t allowed = max_u64(OWED_SLACKS * folder->limits.slack, folder->live_bytes / OWED_PART);
+    uint64_t owed = folder->owed_bytes + memory_bytes;
+
+    if (folder->chore_count == 0 || folder_rests(folder) > 0 || owed <= allowed)
+        return UINT64_MAX;
+    return SLACKS_PER_SECOND * folder->limits.slack >>
+           min_u64((owed - allowed) / (allowed / 4 + 1), HALVINGS_MAX);
 }
 
 static void folder_begin_chore(struct slab_folder *folder, struct slab_job *job)

@@ -114,9 +114,9 @@ void slab_folder_on_durable(struct slab_folder *folder);
 /* Returns true if a checkpoint would free much space, or shorten the next start. */
 bool slab_folder_wants_list(const struct slab_folder *folder);
 
-/* Returns true while writers should wait for the chores, because the folder would outgrow its data. The slabs in memory have so
- * many bytes. */
-bool slab_folder_is_outrun(const struct slab_folder *folder, uint64_t memory_bytes);
+/* Returns the bytes a second that writers may add, or else the folder would outgrow its data; UINT64_MAX: any number. The slabs
+ * in memory have so many bytes. */
+uint64_t slab_folder_write_rate(const struct slab_folder *folder, uint64_t memory_bytes);
 
 /* Returns true while kv_tidy() should be called every few milliseconds. */
 static inline bool slab_folder_is_busy(const struct slab_folder *folder)

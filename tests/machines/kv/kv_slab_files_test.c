@@ -473,12 +473,12 @@ static uint32_t most_chores(unsigned puts)
         most = member->bed.folder.chore_count > most ? member->bed.folder.chore_count : most;
         assert_true(sim_slabs_run(&member->bed.slabs, false));
     }
-    assert_false(kv_outruns_disk(member->kv));
+    assert_int_equal(kv_files_write_rate(member->kv), UINT64_MAX);
     member->bed.folder.limits.slack = 4096;
-    assert_int_equal(kv_outruns_disk(member->kv), puts > 0);
+    assert_int_equal(kv_files_write_rate(member->kv), puts > 0 ? 4096 / 16 : UINT64_MAX);
     assert_true(member->bed.slabs.punched_bytes > 0);
     rest(member);
-    assert_false(kv_outruns_disk(member->kv));
+    assert_int_equal(kv_files_write_rate(member->kv), UINT64_MAX);
     member_free(member);
     return most;
 }

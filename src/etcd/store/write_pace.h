@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT */
+/* write_pace.h -- holds writes to a rate, while the disk frees space more slowly than they take it; without a clock of its own.
+ *
+ * Writes must not stop meanwhile, because clients that renew a lease or a lock by a write would lose it. Those writes are
+ * small, so small ones may go ahead of the rate for a second.
+ */
+#ifndef DECREE_ETCD_WRITE_PACE_H
+#define DECREE_ETCD_WRITE_PACE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct write_pace {  /* begins as all zero */
+    uint64_t due_ns; /* of the next write */
+};
+
+/* Returns true if a write of this size may go now, and counts it. */
+bool write_pace_admits(struct write_pace *pace, uint64_t bytes_per_second, uint32_t size,
+                       uint64_t now_ns);
+
+#endif
