@@ -31,6 +31,7 @@
 #define GROWTH_BYTES_MIN ((uint64_t)256 << 20)
 #define CHECK_MS_MAX 1000u
 #define PAUSE_MS 2u
+#define SLICES_PER_TURN 3u
 #define LEASES_MS_MAX 1000u /* for which a leader waits until the log has the times of its leases */
 
 /* ---- a stream ---- */
@@ -223,13 +224,14 @@ static void stream_work(struct snapshot_stream *stream)
 
 /* ---- turns ---- */
 
-/* The streams take turns, one slice each. */
+/* The streams take turns, one slice each. A write passes the loop several times, so it must not wait a whole turn at each. */
 static void pump_work(struct task *task)
 {
     struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);
+    uint32_t slices = 0;
 
     for (bool has_room = true; has_room && !list_alone(&pump->working);
-         has_room = tasks_spend(pump->tasks)) {
+         has_room = tasks_spend(pump->tasks) && ++slices < SLICES_PER_TURN) {
         struct list_link *link = pump->working.next;
 
         list_remove(link);
