@@ -10,8 +10,6 @@
  * with each way of waiting, asleep and polling, and the faster half counts. The client always sleeps,
  * as bench/kube_load does.
  */
-#include <arpa/inet.h>
-#include <netinet/tcp.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -20,6 +18,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -61,26 +60,6 @@ static double floor_seconds(clockid_t clock)
 
     floor_check(clock_gettime(clock, &time) == 0, "read a clock");
     return (double)time.tv_sec + 1e-9 * (double)time.tv_nsec;
-}
-
-static void floor_connect(int ret_ends[2])
-{
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    struct sockaddr *any = (struct sockaddr *)&address;
-    socklen_t size = sizeof(address);
-    int listener = socket(AF_INET, SOCK_STREAM, 0), one = 1;
-
-    ret_ends[0] = socket(AF_INET, SOCK_STREAM, 0);
-    floor_check(listener >= 0 && ret_ends[0] >= 0 && bind(listener, any, size) == 0 &&
-                    listen(listener, 1) == 0 && getsockname(listener, any, &size) == 0 &&
-                    connect(ret_ends[0], any, size) == 0,
-                "connect over loopback");
-    ret_ends[1] = accept(listener, NULL, NULL);
-    floor_check(ret_ends[1] >= 0, "accept a connection");
-    for (int i = 0; i < 2; i++)
-        floor_check(setsockopt(ret_ends[i], IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one)) == 0,
-                    "set TCP_NODELAY");
-    close(listener);
 }
 
 static void floor_send(int connection, uint64_t number)

@@ -1,38 +1,50 @@
 /* SPDX-License-Identifier: MIT */
 /* floor_bandwidth.c -- how many values the disk takes from three members, if they do nothing else:
- * floor_bandwidth VALUE_BYTES SECONDS DIR.
+ * floor_bandwidth VALUE_BYTES SECONDS DIR [work].
  *
  * Each member is a thread. It appends the values of 100 clients at a time, durably and past the page
  * cache, into space that is reserved. The run ends early when the files have 1 GiB each.
+ *
+ * With "work", further threads move the bytes as a store must: each member receives the values over
+ * loopback, and writes them a second time, through the page cache, from which it would read them.
+ * No thread waits for another, unless it is far ahead of the slowest.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "floor_disk.h"
 
-#define MEMBERS 3
+#define MEMBERS 3u
 #define CLIENTS 100u
 #define FILE_BYTES (1u << 30)
+#define AHEAD_BYTES (32u << 20)
 #define BLOCK_BYTES 4096u
 #define VALUE_BYTES_MAX (1u << 20)
 #define HUGE_PAGE_BYTES ((size_t)2 << 20)
 
-struct bandwidth_member {
+enum bandwidth_job { JOURNAL, STORE, SENDER, RECEIVER, JOBS };
+
+struct bandwidth_thread {
     pthread_t thread;
-    int file;
-    const uint8_t *batch;
-    size_t batch_bytes;
-    double ends;
-    uint64_t batches;
+    enum bandwidth_job job;
+    int descriptor;
+    atomic_size_t bytes;
 };
+
+static struct bandwidth_thread threads[JOBS * MEMBERS];
+static size_t thread_count, batch_bytes;
+static uint8_t *batch;
+static double ends;
 
 static double bandwidth_now(void)
 {
@@ -42,70 +54,124 @@ static double bandwidth_now(void)
     return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
 }
 
-static void bandwidth_open(struct bandwidth_member *member, const char *directory)
+static int bandwidth_open(const char *directory, bool is_direct)
 {
     char path[PATH_MAX];
+    int file;
 
     (void)snprintf(path, sizeof(path), "%s/floor-XXXXXX", directory);
-    member->file = mkostemp(path, O_DSYNC);
-    floor_check(member->file >= 0 && unlink(path) == 0, "make a file in the directory");
-    (void)fcntl(member->file, F_SETFL, O_DIRECT);
-    (void)fallocate(member->file, 0, 0, FILE_BYTES);
+    file = mkostemp(path, is_direct ? O_DSYNC : 0);
+    floor_check(file >= 0 && unlink(path) == 0, "make a file in the directory");
+    if (is_direct)
+        (void)fcntl(file, F_SETFL, O_DIRECT);
+    (void)fallocate(file, 0, 0, FILE_BYTES);
+    return file;
+}
+
+static void bandwidth_add(enum bandwidth_job job, int descriptor)
+{
+    threads[thread_count].job = job;
+    threads[thread_count++].descriptor = descriptor;
+}
+
+static bool bandwidth_is_ahead(const struct bandwidth_thread *own)
+{
+    for (size_t i = 0; thread_count > MEMBERS && i < thread_count; i++)
+        if (own->bytes > threads[i].bytes + AHEAD_BYTES)
+            return true;
+    return false;
+}
+
+static void bandwidth_receive(struct bandwidth_thread *own)
+{
+    uint8_t buffer[256u << 10];
+
+    for (ssize_t size; (size = read(own->descriptor, buffer, sizeof(buffer))) > 0;)
+        own->bytes += (size_t)size;
+}
+
+static void bandwidth_write(struct bandwidth_thread *own)
+{
+    off_t offset = (off_t)own->bytes, size = (off_t)batch_bytes;
+
+    errno = ENOSPC; /* a short write sets none */
+    floor_check(write(own->descriptor, batch, batch_bytes) == (ssize_t)batch_bytes, "write");
+    own->bytes += batch_bytes;
+    if (own->job == STORE)
+        (void)sync_file_range(own->descriptor, offset, size, SYNC_FILE_RANGE_WRITE);
 }
 
 static void *bandwidth_run(void *argument)
 {
-    struct bandwidth_member *member = argument;
-    size_t bytes = member->batch_bytes;
+    struct bandwidth_thread *own = argument;
 
+    if (own->job == RECEIVER) {
+        bandwidth_receive(own);
+        return NULL;
+    }
     do {
-        errno = ENOSPC; /* a short write sets none */
-        floor_check(write(member->file, member->batch, bytes) == (ssize_t)bytes, "write");
-    } while ((++member->batches + 1) * bytes <= FILE_BYTES && bandwidth_now() < member->ends);
+        if (bandwidth_is_ahead(own))
+            (void)usleep(1000);
+        else
+            bandwidth_write(own);
+    } while (own->bytes + batch_bytes <= FILE_BYTES && bandwidth_now() < ends);
+    if (own->job == STORE)
+        floor_check(fdatasync(own->descriptor) == 0, "sync");
+    if (own->job == SENDER)
+        (void)shutdown(own->descriptor, SHUT_WR);
     return NULL;
 }
 
 static uint8_t *bandwidth_new_batch(size_t bytes)
 {
     size_t room = (bytes / HUGE_PAGE_BYTES + 1) * HUGE_PAGE_BYTES;
-    uint8_t *batch = aligned_alloc(HUGE_PAGE_BYTES, room);
+    uint8_t *pages = aligned_alloc(HUGE_PAGE_BYTES, room);
 
-    if (batch == NULL)
+    if (pages == NULL)
         return NULL;
-    (void)madvise(batch, room, MADV_HUGEPAGE);
-    return memset(batch, 1, room); /* some disks do not store zeros */
+    (void)madvise(pages, room, MADV_HUGEPAGE);
+    return memset(pages, 1, room); /* some disks do not store zeros */
+}
+
+static void bandwidth_add_member(const char *directory, bool works)
+{
+    int connection[2];
+
+    bandwidth_add(JOURNAL, bandwidth_open(directory, true));
+    if (!works)
+        return;
+    floor_connect(connection);
+    bandwidth_add(STORE, bandwidth_open(directory, false));
+    bandwidth_add(SENDER, connection[0]);
+    bandwidth_add(RECEIVER, connection[1]);
 }
 
 int main(int argc, char **argv)
 {
-    size_t value_bytes = argc == 4 ? strtoul(argv[1], NULL, 10) : 0;
-    double seconds = argc == 4 ? strtod(argv[2], NULL) : 0, began, values = 0;
-    struct bandwidth_member members[MEMBERS];
-    uint8_t *batch;
+    bool works = argc == 5 && strcmp(argv[4], "work") == 0;
+    size_t value_bytes = argc == 4 || works ? strtoul(argv[1], NULL, 10) : 0;
+    double seconds = value_bytes > 0 ? strtod(argv[2], NULL) : 0, began, values = 0;
 
-    if (value_bytes == 0 || value_bytes > VALUE_BYTES_MAX || value_bytes % BLOCK_BYTES != 0 ||
+    if (value_bytes > VALUE_BYTES_MAX || value_bytes % BLOCK_BYTES != 0 ||
         !(seconds > 0 && seconds < 3600)) {
         (void)fputs(
-            "usage: floor_bandwidth VALUE_BYTES SECONDS DIR; a value has 1 to 256 times 4096 bytes\n",
+            "usage: floor_bandwidth VALUE_BYTES SECONDS DIR [work]; a value has 1 to 256 times 4096 bytes\n",
             stderr);
         return 64;
     }
-    batch = bandwidth_new_batch(CLIENTS * value_bytes);
+    batch_bytes = CLIENTS * value_bytes;
+    batch = bandwidth_new_batch(batch_bytes);
     floor_check(batch != NULL, "get memory");
-    for (int i = 0; i < MEMBERS; i++) {
-        members[i] = (struct bandwidth_member){.batch = batch,
-                                               .batch_bytes = CLIENTS * value_bytes};
-        bandwidth_open(&members[i], argv[3]);
-    }
+    for (unsigned i = 0; i < MEMBERS; i++)
+        bandwidth_add_member(argv[3], works);
     began = bandwidth_now();
-    for (int i = 0; i < MEMBERS; i++) {
-        members[i].ends = began + seconds;
-        floor_check(pthread_create(&members[i].thread, NULL, bandwidth_run, &members[i]) == 0,
+    ends = began + seconds;
+    for (size_t i = 0; i < thread_count; i++)
+        floor_check(pthread_create(&threads[i].thread, NULL, bandwidth_run, &threads[i]) == 0,
                     "start a thread");
-    }
-    for (int i = 0; i < MEMBERS; i++) {
-        (void)pthread_join(members[i].thread, NULL);
-        values += (double)members[i].batches * CLIENTS / MEMBERS;
+    for (size_t i = 0; i < thread_count; i++) {
+        (void)pthread_join(threads[i].thread, NULL);
+        values += (double)threads[i].bytes / (double)(value_bytes * thread_count);
     }
     seconds = bandwidth_now() - began;
     printf("mean_us %.1f\nper_second %.0f\n", seconds * CLIENTS / values * 1e6, values / seconds);

@@ -2,9 +2,11 @@
 /* floor_disk.c -- see floor_disk.h. */
 #include "floor_disk.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +24,26 @@ void floor_check(bool has_worked, const char *step)
         return;
     (void)fprintf(stderr, "floor: cannot %s: %s\n", step, strerror(errno));
     _exit(1);
+}
+
+void floor_connect(int ret_ends[2])
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct sockaddr *any = (struct sockaddr *)&address;
+    socklen_t size = sizeof(address);
+    int listener = socket(AF_INET, SOCK_STREAM, 0), one = 1;
+
+    ret_ends[0] = socket(AF_INET, SOCK_STREAM, 0);
+    floor_check(listener >= 0 && ret_ends[0] >= 0 && bind(listener, any, size) == 0 &&
+                    listen(listener, 1) == 0 && getsockname(listener, any, &size) == 0 &&
+                    connect(ret_ends[0], any, size) == 0,
+                "connect over loopback");
+    ret_ends[1] = accept(listener, NULL, NULL);
+    floor_check(ret_ends[1] >= 0, "accept a connection");
+    for (int i = 0; i < 2; i++)
+        floor_check(setsockopt(ret_ends[i], IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one)) == 0,
+                    "set TCP_NODELAY");
+    close(listener);
 }
 
 void floor_disk_open(struct floor_disk *disk, const char *directory)

@@ -19,6 +19,9 @@ struct floor_disk {
 /* Ends the process, with errno's text, unless the step has worked. */
 void floor_check(bool has_worked, const char *step);
 
+/* Returns both ends of a TCP connection over loopback. */
+void floor_connect(int ret_ends[2]);
+
 /* The file has no name. */
 void floor_disk_open(struct floor_disk *disk, const char *directory);
 

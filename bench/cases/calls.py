@@ -53,7 +53,8 @@ def values(bench: Bench) -> None:
         for kind in systems(bench):
             with running(bench, [kind]) as (cluster,):
                 lasting(cluster, title, Call("put", "puts", kib * 1024), 100, compacts=True)
-        bench.compare(title, {"floor": program_turn(bench, "floor_bandwidth", kib * 1024, 100, with_cpu=False)})
+        bench.compare(title, {name: program_turn(bench, "floor_bandwidth", kib * 1024, 100, with_cpu=False, more=more)
+                              for name, more in (("floor", []), ("floor with work", ["work"]))})
 
 
 def keepalive_turn(cluster: Cluster, streams: int, leases: int) -> Turn:

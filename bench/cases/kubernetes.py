@@ -9,6 +9,7 @@ import math
 import statistics
 import time
 from collections.abc import Sequence
+from functools import partial
 
 from harness.bench import Bench, Figure
 from harness.cluster import Cluster, running, systems
@@ -74,6 +75,12 @@ def lose_leader(generator: Generator, title: str, seconds: float) -> None:
     cluster.read(leader)
 
 
+def floor_latency(bench: Bench) -> list[Figure]:
+    """Three threads that only sync 1000 small writes a second."""
+    got = values_of(bench.workspace.output(bench.built("bench/floor_rate"), 1, bench.options.seconds, bench.workspace.new_folder()))
+    return [Figure("p99 of writes", got["p99_us"], "us")]
+
+
 def steady(generator: Generator, name: str, factor: float) -> None:
     """Each disturbance counts for at least a twentieth of the time, because its work may continue after its answer."""
     cluster, bench, options = generator.cluster, generator.cluster.bench, generator.cluster.bench.options
@@ -105,6 +112,9 @@ def steady(generator: Generator, name: str, factor: float) -> None:
             bench.record(f"{title}, {word}", "quiet", figures)
     generator.step(f"rate={factor}", f"wait={least_s / 4}")
     lose_leader(generator, title, least_s)
+    if cluster.name == "decree":
+        cluster.settle(60)
+        bench.compare(f"{title}, quiet", {"floor": partial(floor_latency, bench)})
 
 
 def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float, disk_speed: float) -> None:

@@ -4,7 +4,7 @@
 Calls of etcd's API come from bench/kube_load, and go to random ones of --distinct-keys keys. A turn of bench/load makes a
 fixed number of calls, chosen so that it lasts about --seconds. The short runs that find the number are also the warm-up.
 """
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from harness.bench import Bench, Figure, Turn
@@ -155,11 +155,12 @@ def fill(cluster: Cluster, keys: int, value_bytes: int) -> None:
     cluster.settle(20)
 
 
-def program_turn(bench: Bench, program: str, argument: object, clients: int, with_cpu: bool = True) -> Turn:
-    """A program that starts its own three members: PROGRAM ARGUMENT SECONDS DIR."""
+def program_turn(bench: Bench, program: str, argument: object, clients: int, with_cpu: bool = True,
+                 more: Sequence[str] = ()) -> Turn:
+    """A program that starts its own three members: PROGRAM ARGUMENT SECONDS DIR MORE."""
     def turn() -> list[Figure]:
         values = values_of(bench.workspace.output(bench.built(f"bench/{program}"), argument, bench.options.seconds,
-                                                  bench.workspace.new_folder()))
+                                                  bench.workspace.new_folder(), *more))
         speed = headline(clients, Speed(values["per_second"], values["mean_us"]))
         return [speed, Figure(CPU, values["cpu_us"], "us")] if with_cpu else [speed]
     return turn
