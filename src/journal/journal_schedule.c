@@ -832,6 +832,20 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
     }
 }
 
+/* For a writer that finds the segments lent. If it has work, the end of the owner's write wakes it. Otherwise that would
+ * only keep the owner from borrowing them again, so it looks later by itself. */
+static uint64_t lender_sleeps_until(const struct journal_schedule *schedule, uint64_t now_ns)
+{
+    uint64_t until_ns = now_ns + schedule->limits.idle_ns;
+
+    if (schedule->fetch_count > 0 || schedule->members.members.contents != NULL)
+        return NEVER;
+    for (enum job_type type = JOB_FAIL; type <= JOB_ORDER_SEGMENT; type++)
+        if (type != JOB_WRITE)
+            until_ns = least(until_ns, job_due_ns(schedule, type));
+    return until_ns > now_ns ? until_ns : NEVER;
+}
+
 struct job *schedule_next(struct journal_schedule *schedule, enum worker worker, uint64_t now_ns)
 {
     static const enum job_type firsts[] = {[WORKER_WRITER] = JOB_FAIL,
@@ -846,8 +860,10 @@ struct job *schedule_next(struct journal_schedule *schedule, enum worker worker,
     assert(worker != WORKER_OWNER && job->type == JOB_NONE);
     if (worker == WORKER_WRITER && schedule->failure.code != 0) /* (3) */
         end = JOB_FAIL + 1;
-    if (worker == WORKER_WRITER && is_lent(schedule)) /* (2) */
+    if (worker == WORKER_WRITER && is_lent(schedule)) { /* (2) */
+        until_ns = lender_sleeps_until(schedule, now_ns);
         end = first;
+    }
     for (enum job_type left = first; left < end; left++, type++) {
         if (type < first || type >= end)
             type = first;

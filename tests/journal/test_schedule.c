@@ -107,6 +107,30 @@ static int end(void **state)
     return 0;
 }
 
+/* The writer's sleep ends during a write of the owner. Returns true if the end of that write wakes it. */
+static bool is_woken_after_lending(void)
+{
+    struct job *job;
+
+    append(true);
+    assert_non_null(job = schedule_flush(&schedule, now_ns));
+    job->outcome = (struct job_outcome){.count = job->u.write.count};
+    now_ns += MS;
+    assert_true(sleeps(WORKER_WRITER) > now_ns);
+    done(WORKER_OWNER);
+    return schedule.wakes != 0;
+}
+
+static void test_a_writer_that_finds_the_segments_lent_is_woken_only_for_work(void **state)
+{
+    (void)state;
+    assert_false(is_woken_after_lending());
+    assert_int_equal(schedule.workers[WORKER_WRITER].asleep_until_ns, now_ns + IDLE_NS);
+    schedule.wants_permit = true;
+    assert_true(is_woken_after_lending());
+    succeed(JOB_PERMIT);
+}
+
 static void test_the_owners_writes_wake_no_thread(void **state)
 {
     (void)state;
@@ -354,6 +378,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(test_the_owners_writes_wake_no_thread),
+        STORY(test_a_writer_that_finds_the_segments_lent_is_woken_only_for_work),
         STORY(test_after_a_long_wait_the_writer_takes_over),
         STORY(test_records_that_nobody_awaits_are_synced_after_the_idle_time),
         STORY(test_nothing_follows_a_failed_sync),
