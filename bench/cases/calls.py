@@ -48,13 +48,14 @@ def headline_rows(bench: Bench) -> None:
 
 
 def values(bench: Bench) -> None:
+    floors: dict[str, list[str]] = {"floor": [], "floor with work": ["work"]}
     for kib in (4, 64):
         title = f"put of {kib} KiB, 100 clients"
         for kind in systems(bench):
             with running(bench, [kind]) as (cluster,):
                 lasting(cluster, title, Call("put", "puts", kib * 1024), 100, compacts=True)
         bench.compare(title, {name: program_turn(bench, "floor_bandwidth", kib * 1024, 100, with_cpu=False, more=more)
-                              for name, more in (("floor", []), ("floor with work", ["work"]))})
+                              for name, more in floors.items()})
 
 
 def keepalive_turn(cluster: Cluster, streams: int, leases: int) -> Turn:

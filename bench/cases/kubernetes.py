@@ -77,7 +77,8 @@ def lose_leader(generator: Generator, title: str, seconds: float) -> None:
 
 def floor_latency(bench: Bench) -> list[Figure]:
     """Three threads that only sync 1000 small writes a second."""
-    got = values_of(bench.workspace.output(bench.built("bench/floor_rate"), 1, bench.options.seconds, bench.workspace.new_folder()))
+    got = values_of(bench.workspace.output(bench.built("bench/floor_rate"), 1, bench.options.seconds,
+                                           bench.workspace.new_folder()))
     return [Figure("p99 of writes", got["p99_us"], "us")]
 
 
