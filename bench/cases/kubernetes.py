@@ -15,7 +15,7 @@ from harness.bench import Bench, Figure
 from harness.cluster import Cluster, running, systems
 from harness.generator import Generator, Kind, Values, values_of
 from harness.usage import loopback_bytes, written_bytes
-from harness.workspace import Failure
+from harness.workspace import Failure, finish
 
 P99_US, LAG_P99_US = 50000, 250000  # a store whose watches fall behind does not carry its rate
 SEARCH_STEP = 1.12
@@ -75,11 +75,13 @@ def lose_leader(generator: Generator, title: str, seconds: float) -> None:
     cluster.read(leader)
 
 
-def floor_latency(bench: Bench) -> list[Figure]:
-    """Three threads that only sync 1000 small writes a second."""
-    got = values_of(bench.workspace.output(bench.built("bench/floor_rate"), 1, bench.options.seconds,
-                                           bench.workspace.new_folder()))
-    return [Figure("p99 of writes", got["p99_us"], "us")]
+def floor_latency(generator: Generator, step: str) -> list[Figure]:
+    """Three threads only sync 1000 small writes a second, while the cluster has nothing to do but this step, if there is one."""
+    bench = generator.cluster.bench
+    floor = bench.workspace.talk_to(bench.built("bench/floor_rate"), 1, bench.options.seconds, bench.workspace.new_folder())
+    while step and floor.poll() is None:
+        generator.beside(step)
+    return [Figure("p99 of writes", values_of(finish(floor))["p99_us"], "us")]
 
 
 def steady(generator: Generator, name: str, factor: float) -> None:
@@ -115,7 +117,8 @@ def steady(generator: Generator, name: str, factor: float) -> None:
     lose_leader(generator, title, least_s)
     if cluster.name == "decree":
         cluster.settle(60)
-        bench.compare(f"{title}, quiet", {"floor": partial(floor_latency, bench)})
+        for word, step in (("quiet", ""), ("list of everything", "list"), ("backup", "backup")):
+            bench.compare(f"{title}, {word}", {"floor": partial(floor_latency, generator, step)})
 
 
 def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float, disk_speed: float) -> None:

@@ -2,14 +2,22 @@
 """The library and the ordered log beside libraft: three processes, commands of 256 bytes, one command for each call."""
 import json
 import socket
+from functools import partial
 
 from harness.bench import Bench, Figure, Turn
 from harness.cluster import ELECTION_MS, HEARTBEAT_MS, Cluster, running
 from harness.generator import values_of
-from harness.loads import CPU, RATE, Speed, at_leader, floor_turn, headline, program_turn
+from harness.loads import CPU, LATENCY, RATE, Speed, at_leader, floor_turn, headline, program_turn
 from harness.workspace import Failure
 
 WORK_NS = "400"  # of each member for a command; at 1,000,000 a second, three take 1.2 cores
+
+
+def floor_asleep(bench: Bench) -> list[Figure]:
+    """The floor for a library that does not poll."""
+    got = values_of(bench.workspace.output(bench.built("bench/floor"), "library", 2 * bench.options.seconds,
+                                           bench.workspace.new_folder()))
+    return [Figure(LATENCY, got["asleep_us"], "us")]
 
 
 def library(bench: Bench) -> None:
@@ -18,6 +26,7 @@ def library(bench: Bench) -> None:
                  "libraft": program_turn(bench, "raft_bench", outstanding, outstanding)}
         if outstanding == 1:
             turns["floor"] = floor_turn(bench, "library")
+            turns["floor asleep"] = partial(floor_asleep, bench)
         bench.compare(f"library, {outstanding} outstanding", turns)
         if outstanding == 1:
             bench.compare("library with polling, 1 outstanding",

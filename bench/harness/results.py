@@ -13,7 +13,7 @@ from typing import TextIO
 
 OURS = "decree"
 # A row compares decree with a peer, or with one of these bounds, or with both.
-BOUNDS = ("floor", "floor with work", "data", "cold read", "without TLS", "quiet")
+BOUNDS = ("floor", "floor asleep", "floor with work", "data", "cold read", "without TLS", "quiet")
 MACHINE, PROBLEM = "machine", "problem"
 
 

@@ -90,9 +90,10 @@ class Scripts(unittest.TestCase):
 
     def test_a_run_without_problems_exits_with_0(self):
         for name, mean_us in (("node_bench", 250), ("node_bench_polling", 220), ("raft_bench", 500), ("floor", 200)):
-            self.program(name, figures(mean_us))
+            self.program(name, f"{figures(mean_us)}; echo asleep_us 240")
         self.finish(self.start_run("library"), 0)
-        self.assertIn("| library, 1 outstanding: mean latency | 250 µs | 500 µs | 2x | 200 µs | 1.2x |", self.tables())
+        self.assertIn("| library, 1 outstanding: mean latency | 250 µs | 500 µs | 2x | 200 µs | 1.2x | 240 µs | 1x |",
+                      self.tables())
         self.assertEqual(os.listdir(self.data), [])
 
     def test_failures_are_reported_and_the_run_continues(self):
