@@ -109,7 +109,11 @@ test('sim-etcd-slab-rot-1..40', simulate, suite: unsanitized, timeout: 180, args
 # In this run, only a damaged member knows the first decisions, and its journal no longer has them.
 test('sim-etcd-slab-rot-seed-23', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '23', '--nodes', '3',
   '--slab-rot', '90%', '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k'])
+# In this run, the only whole member has its last slots only in memory, so no further file may rot.
+test('sim-etcd-seed-290003941', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '290003941', '--slab-rot', '80%',
+  '--slab-bytes', '40k', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--crash', '300ms', '--partition', '700ms',
+  '--compact', '150ms', '--value-bytes', '4k', '--spare-bytes', '64k'])
 # In this run, two members are damaged beyond mending, and each first asks the other for its state.
-test('sim-etcd-seed-290003020', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '290003020', '--slab-rot', '80%',
+test('sim-etcd-seed-290003908', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '290003908', '--slab-rot', '80%',
   '--slab-bytes', '40k', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--crash', '300ms', '--partition', '700ms',
   '--compact', '150ms', '--value-bytes', '4k', '--spare-bytes', '64k'])

@@ -379,6 +379,13 @@ void sim_journal_close(struct sim_journal *journal)
 
 /* ---- for faults and for the lab ---- */
 
+bool sim_journal_is_durable(const struct sim_journal *journal)
+{
+    const struct journal_schedule *schedule = &journal->executor->driver.schedule;
+
+    return schedule->synced == schedule->appended;
+}
+
 bool sim_journal_is_syncing(const struct sim_journal *journal)
 {
     enum job_type type = job_of(journal, WORKER_WRITER)->type;

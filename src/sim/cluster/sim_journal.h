@@ -69,6 +69,9 @@ void sim_journal_thaw(struct sim_journal *journal);
 
 bool sim_journal_is_syncing(const struct sim_journal *journal);
 
+/* Returns true if a power failure would lose no record of this run. */
+bool sim_journal_is_durable(const struct sim_journal *journal);
+
 /* Returns true if the file "members" is about to change. */
 bool sim_journal_owes_members(const struct sim_journal *journal);
 

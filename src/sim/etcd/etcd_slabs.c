@@ -15,9 +15,9 @@ static bool others_are_a_quorum(const struct sim_options *options)
            options->vote_quorum < options->nodes;
 }
 
-/* Rot must leave a way to mend it. Either a whole member has all records, or a later state. Or all other members are whole,
- * and get the last slots from this member's journal or from their own votes (abstention.h). Even seeds spare the first node,
- * so that all others are often damaged at once. */
+/* Rot must leave a way to mend it. Either a whole member has all records, or a later state, and a power failure would not
+ * take them. Or all other members are whole, and get the last slots from this member's journal or from their own votes
+ * (abstention.h). Even seeds spare the first node, so that all others are often damaged at once. */
 static bool slabs_may_rot(const struct etcd_member *member)
 {
     const struct etcd_members *members = member->members;
@@ -32,6 +32,7 @@ static bool slabs_may_rot(const struct etcd_member *member)
             continue;
         are_all_whole &= is_whole;
         has_keeper |= is_whole && node->state == SIM_NODE_UP &&
+                      sim_journal_is_durable(&node->journal) &&
                       engine_applied(node->engine) >= model_now(&members->checks->model)->slot;
     }
     return others_are_a_quorum(members->options) ? has_keeper || are_all_whole
