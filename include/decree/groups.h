@@ -74,6 +74,7 @@ int decree_groups_open(struct decree_groups **ret_groups,
  * options.cluster lists the founders, in the same order at each of them; names alone are enough for those
  * in the cluster of the process. NULL stands for the members that the group has on disk, and for a new
  * group for the cluster of the process. A member that a change has added sets members.join, as a node does.
+ * options.cluster_token is by default that on disk, or that of the process; see decree_group_remove().
  * name, data_dir, network, hub, transport, tls, heartbeat_ms and election_ms belong to the process: leave
  * them empty, and also listen and storage in extras, which may be NULL. journal_bytes is 8 MiB by default,
  * or the size of the state if that is more.
@@ -87,8 +88,10 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
 /* Deletes the data of a closed group from this process. To end a group, do that at all its members. To
  * leave one that continues, first remove the member with decree_node_change().
  *
- * A group that is made again under the name begins empty, and works only with processes that have removed
- * the old one too, or never had it. Errors: NOT_FOUND, INVALID, CONFLICT, CORRUPT, IO, NOMEM. */
+ * A group that is made again under the name has nothing of the removed one, and ignores processes that still
+ * have that. It works with a later one that peers have made meanwhile. To say which later one you mean, give
+ * each a cluster_token of its own, of up to 64 bytes; an open then refuses another one on disk with IDENTITY.
+ * Errors: NOT_FOUND, INVALID, CONFLICT, CORRUPT, IO, NOMEM. */
 int decree_group_remove(struct decree_groups *groups, const char *name, char **ret_error_text);
 
 /* decree_node_recover() for a closed group. Errors: its own, INVALID, CONFLICT, FULL. */

@@ -8,6 +8,7 @@
 
 #include "fork_guard.h"
 #include "hosted_group.h"
+#include "identity.h"
 #include "logger_stderr.h"
 #include "member_forms.h"
 #include "node_files.h"
@@ -215,7 +216,7 @@ struct group_plan {
     struct decree_node_options options;
     struct cluster_spec cluster;
     struct standing standing;
-    char text[CLUSTER_TEXT_BYTES];
+    char text[CLUSTER_TEXT_BYTES], token[CLUSTER_IDENTITY_BYTES];
 };
 
 /* The founders in their order, or after a change any list with this member, fit the directory (start_plan.c). The addresses of
@@ -249,6 +250,29 @@ static void plan_take_stored(struct group_plan *plan, const struct decree_groups
         plan->options.prepare_quorum = roster->first_quorums.prepare;
         plan->options.vote_quorum = roster->first_quorums.vote;
     }
+}
+
+/* The token tells groups of one name apart, so it counts after a change of members too. The start explains a damaged identity. */
+static int plan_take_token(struct group_plan *plan, const struct decree_groups *groups,
+                           bool is_stored, char *sentence)
+{
+    const char *given = plan->options.cluster_token;
+    struct store_error ignored;
+    struct identity identity;
+
+    plan->options.cluster_token = given != NULL ? given : groups->options.cluster_token;
+    if (!is_stored ||
+        identity_read(groups->host.folders.fs, plan->options.data_dir, &identity, &ignored) != 0 ||
+        cluster_identity_read(identity.cluster_token, plan->token) == 0 ||
+        strncmp(plan->token, plan->options.cluster_token, CLUSTER_IDENTITY_TOKEN_BYTES) == 0)
+        return 0;
+    plan->options.cluster_token = plan->token;
+    return given == NULL
+               ? 0
+               : sentence_fail(sentence, DECREE_IDENTITY,
+                               "this process has a group of this name with the token '%s'; "
+                               "if that one is outdated, use decree_group_remove() first",
+                               plan->token);
 }
 
 /* Writes the list with the addresses that the process knows. */
@@ -307,6 +331,7 @@ static int plan_group(struct group_plan *plan, const struct decree_groups *group
     struct decree_node_options *options = &plan->options;
     const char *foreign = option_of_process(options, process);
     struct store_error ignored;
+    bool is_stored;
 
     if (foreign != NULL)
         return sentence_fail(sentence, DECREE_INVALID,
@@ -319,16 +344,17 @@ static int plan_group(struct group_plan *plan, const struct decree_groups *group
     options->heartbeat_ms = process->heartbeat_ms;
     options->election_ms = process->election_ms;
     options->log_level = options->log_level != 0 ? options->log_level : process->log_level;
-    if (options->cluster_token == NULL)
-        options->cluster_token = process->cluster_token;
     if (options->log == NULL) {
         options->log = process->log;
         options->log_context = process->log_context;
     }
+    is_stored = start_read_standing(groups->host.folders.fs, path, &plan->standing, &ignored) == 0;
+    if (plan_take_token(plan, groups, is_stored, sentence) != 0)
+        return DECREE_IDENTITY;
     if (options->cluster != NULL) {
         if (member_spec_parse(&plan->cluster, options->cluster, true, sentence) != 0)
             return DECREE_INVALID;
-    } else if (start_read_standing(groups->host.folders.fs, path, &plan->standing, &ignored) == 0) {
+    } else if (is_stored) {
         plan_take_stored(plan, groups);
     } else {
         plan->cluster = groups->cluster;

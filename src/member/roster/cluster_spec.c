@@ -284,7 +284,8 @@ uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *toke
 
 void cluster_identity_write(const char *token, uint64_t id, char *ret_text)
 {
-    (void)snprintf(ret_text, CLUSTER_IDENTITY_BYTES, "%.64s-%016" PRIx64, token, id);
+    (void)snprintf(ret_text, CLUSTER_IDENTITY_BYTES, "%.*s-%016" PRIx64,
+                   CLUSTER_IDENTITY_TOKEN_BYTES, token, id);
 }
 
 uint64_t cluster_identity_read(const char *text, char *ret_token)

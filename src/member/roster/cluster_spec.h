@@ -79,7 +79,9 @@ uint64_t cluster_spec_id(const struct cluster_spec *spec, const char *token,
 uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *token,
                                uint32_t prepare_quorum, uint32_t vote_quorum, char *ret_text);
 
-/* That text from its parts, and back. The token in it has at most 64 bytes. Reading returns 0 for any other text. */
+#define CLUSTER_IDENTITY_TOKEN_BYTES 64 /* that text has no more of the token */
+
+/* That text from its parts, and back. Reading returns 0 for any other text. */
 void cluster_identity_write(const char *token, uint64_t id, char *ret_text);
 uint64_t cluster_identity_read(const char *text, char *ret_token);
 
