@@ -34,7 +34,7 @@ def check_may_block() -> None:
 def check_process(pid: int) -> None:
     if pid != os.getpid():
         raise MisuseError("a node or hub cannot be used after fork(), since its threads stay in the parent; "
-                          "open it in the process that uses it")
+                          "open it in the process that uses it. Forked workers can share a Replicated, but not its .node")
 
 
 class Deadline:

@@ -186,21 +186,30 @@ static int node_members_enqueue(struct node_members *members, struct node_change
 }
 
 /* A change of a group may name a process without its address. In SET, the name of a present member keeps that member. */
-static void node_members_add_addresses(struct node_members *members, struct roster_change *change)
+static int node_members_add_addresses(struct node_members *members, struct roster_change *change,
+                                      char *sentence)
 {
+    int error = 0;
+
     uv_mutex_lock(&members->lock);
-    for (uint32_t i = 0; i < change->count; i++) {
+    for (uint32_t i = 0; i < change->count && error == 0; i++) {
         struct roster_contact *contact = &change->contacts[i];
-        decree_node_id id = contact->port == 0 ? cluster_spec_find(members->known, contact->name)
-                                               : 0;
+        decree_node_id id = cluster_spec_find(members->known, contact->name);
+        bool needs_address = contact->port == 0;
 
         for (uint32_t at = 0; change->kind == ROSTER_SET && at < members->list.count; at++)
             if (strcmp(members->list.members[at].name, contact->name) == 0)
-                id = 0;
-        if (id != 0)
+                needs_address = false;
+        if (needs_address && id != 0)
             cluster_member_contact(&members->known->members[id - 1], contact);
+        else if (needs_address && contact->name[0] != '\0' && members->known->members[0].port != 0)
+            error = sentence_fail(
+                sentence, DECREE_REFUSED,
+                "the cluster of the process has no member '%s'; write name=host:port",
+                contact->name);
     }
     uv_mutex_unlock(&members->lock);
+    return error;
 }
 
 int node_members_change(struct node_members *members, const struct decree_change *given,
@@ -224,7 +233,7 @@ int node_members_change(struct node_members *members, const struct decree_change
     else
         change->error = member_change_parse(&change->change, given, change->error_text);
     if (change->error == 0 && members->known != NULL)
-        node_members_add_addresses(members, &change->change);
+        change->error = node_members_add_addresses(members, &change->change, change->error_text);
     error = node_members_enqueue(members, change);
     if (error != 0)
         free(change);

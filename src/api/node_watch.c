@@ -73,10 +73,12 @@ static void watch_leaderless(struct node_watch *watch)
     if (names[0] == '\0')
         return;
     watch->warn_at_ms = now_ms + WARN_EVERY_MS;
-    log_warn(watch->logger, "no_leader",
-             "reason=\"no answer from %s; a majority of the members must run\" hint=\"check the "
-             "addresses, and that all have the same cluster and token\"",
-             names);
+    log_warn(
+        watch->logger, "no_leader",
+        "reason=\"no answer from %s; a majority of the members must run\" hint=\"check %s\"", names,
+        watch->carrier != NULL
+            ? "the addresses, and that these processes have this group open; they may have removed it"
+            : "the addresses, and that all have the same cluster and token");
 }
 
 /* ---- hand-over ---- */

@@ -258,12 +258,14 @@ static void group_meet_life(struct group *group, uint64_t life, uint64_t now_ns)
         group_wake(group, now_ns);
     } else if (!group->knows_other_life) {
         group->knows_other_life = true;
-        log_warn(group->logger, "group_life_differs",
-                 "life=%" PRIu64 " peer_life=%" PRIu64
-                 " reason=\"the group was removed and made again "
-                 "%s, so the two ignore each other\" hint=\"remove it and make it again %s\"",
-                 group->tenant.life, life, life > group->tenant.life ? "at a peer" : "here",
-                 life > group->tenant.life ? "here too" : "at all members, or replace this member");
+        log_warn(
+            group->logger, "group_life_differs",
+            "life=%" PRIu64 " peer_life=%" PRIu64 " reason=\"the group was removed and made again "
+            "%s, so the two ignore each other\" hint=\"%s\"",
+            group->tenant.life, life, life > group->tenant.life ? "at a peer" : "here",
+            life > group->tenant.life
+                ? "to keep its data, replace that peer; to give them up, remove the group here too"
+                : "to keep its data, replace this member; to give them up, remove the group at the peers too");
     }
 }
 

@@ -32,7 +32,8 @@ struct shard {
     _Atomic uint64_t count;
     struct decree_position position; /* of a machine on disk; this struct stands for its files */
     uv_sem_t *gate;                  /* apply waits for it */
-    bool is_copied;                  /* see copy_unfinished_group() */
+    const char *token;
+    bool is_copied; /* see copy_unfinished_group() */
 };
 
 static char root[40], cluster[128];
@@ -105,8 +106,10 @@ static void close_process(int at)
 
 static int try_open(int at, struct shard *shard, const char *name, const char *members, bool join)
 {
-    struct decree_node_options options = {
-        .cluster = members, .machine = {.context = shard, .apply = apply}, .members.join = join};
+    struct decree_node_options options = {.cluster = members,
+                                          .cluster_token = shard->token,
+                                          .machine = {.context = shard, .apply = apply},
+                                          .members.join = join};
     char *why = NULL;
     int error;
 
@@ -209,6 +212,37 @@ static void test_a_group_that_is_made_again_is_empty(void **state)
     assert_int_equal(decree_group_remove(processes[2], "a", NULL), 0);
     assert_int_equal(try_open(2, &as[2], "a", NULL, false), 0);
     assert_int_equal(read_count(&as[2]), 1);
+}
+
+static void make_again(int at, const char *token)
+{
+    decree_node_close(as[at].node);
+    assert_int_equal(decree_group_remove(processes[at], "a", NULL), 0);
+    as[at].token = token;
+    assert_int_equal(try_open(at, &as[at], "a", NULL, false), 0);
+}
+
+/* n3 misses the second group of this name, and n2 the third. So n2 and n3 have both removed one. */
+static void test_a_token_tells_groups_of_one_name_apart(void **state)
+{
+    (void)state;
+    open_everywhere(as, "a");
+    propose(&as[2]);
+    make_again(0, "second");
+    make_again(1, "second");
+    propose(&as[1]);
+    make_again(2, "third");
+    assert_int_equal(decree_node_read_wait(as[2].node, 1000, NULL, NULL), DECREE_LOST);
+    make_again(0, "third");
+    assert_int_equal(read_count(&as[2]), 0);
+
+    decree_node_close(as[1].node);
+    as[1].token = "third";
+    assert_int_equal(try_open(1, &as[1], "a", NULL, false), DECREE_IDENTITY);
+    as[1].token = NULL;
+    assert_int_equal(try_open(1, &as[1], "a", NULL, false), 0);
+    make_again(1, "third");
+    assert_int_equal(read_count(&as[1]), 0);
 }
 
 /* A machine opens in the middle of the first start. The group "half" gets the identity that "a" has then. */
@@ -398,7 +432,7 @@ static void on_changed(void *argument, int error, decree_node_id added, const ch
     (void)added;
     if (error != 0)
         print_message("%s\n", text);
-    *(atomic_int *)argument = error == 0 ? 1 : 2;
+    *(atomic_int *)argument = error == 0 ? 1 : strstr(text, "no member 'n9'") != NULL ? 2 : 3;
 }
 
 static bool is_changing(const struct shard *shard)
@@ -412,6 +446,7 @@ static bool is_changing(const struct shard *shard)
 static void test_a_group_has_its_own_members(void **state)
 {
     struct decree_change add = {.kind = DECREE_CHANGE_ADD, .to = "n3"};
+    struct decree_change unknown = {.kind = DECREE_CHANGE_ADD, .to = "n9"};
     struct decree_change removal = {.kind = DECREE_CHANGE_REMOVE, .member = 2, .force = true};
     atomic_int outcome = 0;
     const char *text;
@@ -420,6 +455,9 @@ static void test_a_group_has_its_own_members(void **state)
     for (int i = 0; i < 2; i++)
         assert_int_equal(try_open(i, &as[i], "a", "n1,n2", false), 0);
     propose(&as[0]);
+    assert_int_equal(decree_node_change(as[0].node, &unknown, on_changed, &outcome), 0);
+    WAIT_UNTIL(atomic_load(&outcome) != 0);
+    assert_int_equal(atomic_exchange(&outcome, 0), 2);
     assert_int_equal(decree_node_change(as[0].node, &add, on_changed, &outcome), 0);
     WAIT_UNTIL(atomic_load(&outcome) != 0);
     assert_int_equal(outcome, 1);
@@ -433,6 +471,9 @@ static void test_a_group_has_its_own_members(void **state)
     WAIT_UNTIL(decree_node_fate(as[1].node, NULL, &text) == DECREE_FATE_REMOVED);
     assert_null(strstr(text, "data directory")); /* that has the other groups too */
     assert_non_null(strstr(text, "decree_group_remove()"));
+    decree_node_close(as[0].node);
+    as[0].token = "of a later group";
+    assert_int_equal(try_open(0, &as[0], "a", NULL, false), DECREE_IDENTITY);
 }
 
 /* A direct write needs no sync, but a group that closes does. */
@@ -466,8 +507,10 @@ static int setup(void **state)
     assert_non_null(mkdtemp(root));
     (void)snprintf(cluster, sizeof(cluster), "n1=127.0.0.1:%u,n2=127.0.0.1:%u,n3=127.0.0.1:%u",
                    ports[0], ports[1], ports[2]);
-    for (int i = 0; i < PROCESSES; i++)
+    for (int i = 0; i < PROCESSES; i++) {
+        as[i].token = NULL;
         open_process(i);
+    }
     return 0;
 }
 
@@ -492,6 +535,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_groups_are_apart_and_survive_a_restart),
         TEST(test_a_group_that_is_made_again_is_empty),
+        TEST(test_a_token_tells_groups_of_one_name_apart),
         TEST(test_a_crash_in_the_first_open_leaves_no_group),
         TEST(test_machines_on_disk_share_threads_and_sleep),
         TEST(test_a_sleeping_group_replaces_its_leader),
