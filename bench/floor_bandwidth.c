@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* floor_bandwidth.c -- how many values the disk takes from three members, if they do nothing else:
- * floor_bandwidth VALUE_BYTES SECONDS DIR [work].
+ * floor_bandwidth VALUE_BYTES SECONDS DIR [PARTS [work]].
  *
  * Each member is a thread. It appends the values of 100 clients at a time, durably and past the page
- * cache, into space that is reserved. The run ends early when the files have 1 GiB each.
+ * cache, into space that is reserved. Nothing is overwritten or deleted meanwhile, because many disks are
+ * fast only until their cache is full. The run ends early when it has filled half of the free space. Its
+ * time is divided into parts, and each complete one has a rate of its own.
  *
  * With "work", further threads move the bytes as a store must: each member receives the values over
  * loopback, and writes them a second time, through the page cache, from which it would read them.
@@ -19,6 +21,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -26,7 +29,8 @@
 
 #define MEMBERS 3u
 #define CLIENTS 100u
-#define FILE_BYTES (1u << 30)
+#define RESERVED_BYTES (1u << 30) /* at a time */
+#define PARTS_MAX 1000u
 #define AHEAD_BYTES (32u << 20)
 #define BLOCK_BYTES 4096u
 #define VALUE_BYTES_MAX (1u << 20)
@@ -38,13 +42,15 @@ struct bandwidth_thread {
     pthread_t thread;
     enum bandwidth_job job;
     int descriptor;
-    atomic_size_t bytes;
+    _Atomic uint64_t bytes;
+    uint64_t reserved;
 };
 
 static struct bandwidth_thread threads[JOBS * MEMBERS];
 static size_t thread_count, batch_bytes;
+static uint64_t file_bytes_max;
 static uint8_t *batch;
-static double ends;
+static atomic_bool has_ended;
 
 static double bandwidth_now(void)
 {
@@ -64,7 +70,6 @@ static int bandwidth_open(const char *directory, bool is_direct)
     floor_check(file >= 0 && unlink(path) == 0, "make a file in the directory");
     if (is_direct)
         (void)fcntl(file, F_SETFL, O_DIRECT);
-    (void)fallocate(file, 0, 0, FILE_BYTES);
     return file;
 }
 
@@ -94,6 +99,13 @@ static void bandwidth_write(struct bandwidth_thread *own)
 {
     off_t offset = (off_t)own->bytes, size = (off_t)batch_bytes;
 
+    if (own->job != SENDER && own->bytes + batch_bytes > own->reserved) {
+        uint64_t left = file_bytes_max - own->reserved,
+                 more = left < RESERVED_BYTES ? left : RESERVED_BYTES;
+
+        (void)fallocate(own->descriptor, 0, (off_t)own->reserved, (off_t)more);
+        own->reserved += more;
+    }
     errno = ENOSPC; /* a short write sets none */
     floor_check(write(own->descriptor, batch, batch_bytes) == (ssize_t)batch_bytes, "write");
     own->bytes += batch_bytes;
@@ -114,7 +126,8 @@ static void *bandwidth_run(void *argument)
             (void)usleep(1000);
         else
             bandwidth_write(own);
-    } while (own->bytes + batch_bytes <= FILE_BYTES && bandwidth_now() < ends);
+    } while (own->bytes + batch_bytes <= file_bytes_max && !has_ended);
+    has_ended = true;
     if (own->job == STORE)
         floor_check(fdatasync(own->descriptor) == 0, "sync");
     if (own->job == SENDER)
@@ -146,35 +159,61 @@ static void bandwidth_add_member(const char *directory, bool works)
     bandwidth_add(RECEIVER, connection[1]);
 }
 
+static double bandwidth_values(void)
+{
+    double bytes = 0;
+
+    for (size_t i = 0; i < thread_count; i++)
+        bytes += (double)threads[i].bytes;
+    return bytes / (double)thread_count / (double)batch_bytes * CLIENTS;
+}
+
+static void bandwidth_run_parts(double seconds, unsigned long parts)
+{
+    for (unsigned long part = 1; part <= parts; part++) {
+        double began = bandwidth_now(), before = bandwidth_values();
+
+        while (!has_ended && bandwidth_now() < began + seconds / (double)parts)
+            (void)usleep(10000);
+        if (!has_ended)
+            printf("part_%lu %.0f\n", part,
+                   (bandwidth_values() - before) / (bandwidth_now() - began));
+    }
+    has_ended = true;
+}
+
 int main(int argc, char **argv)
 {
-    bool works = argc == 5 && strcmp(argv[4], "work") == 0;
-    size_t value_bytes = argc == 4 || works ? strtoul(argv[1], NULL, 10) : 0;
-    double seconds = value_bytes > 0 ? strtod(argv[2], NULL) : 0, began, values = 0;
+    bool works = argc == 6 && strcmp(argv[5], "work") == 0;
+    size_t value_bytes = argc == 4 || argc == 5 || works ? strtoul(argv[1], NULL, 10) : 0;
+    unsigned long parts = argc > 4 ? strtoul(argv[4], NULL, 10) : 1;
+    double seconds = value_bytes > 0 ? strtod(argv[2], NULL) : 0, began;
+    struct statvfs space;
 
-    if (value_bytes > VALUE_BYTES_MAX || value_bytes % BLOCK_BYTES != 0 ||
-        !(seconds > 0 && seconds < 3600)) {
+    if (value_bytes > VALUE_BYTES_MAX || value_bytes % BLOCK_BYTES != 0 || parts == 0 ||
+        parts > PARTS_MAX || !(seconds > 0 && seconds < 3600)) {
         (void)fputs(
-            "usage: floor_bandwidth VALUE_BYTES SECONDS DIR [work]; a value has 1 to 256 times 4096 bytes\n",
+            "usage: floor_bandwidth VALUE_BYTES SECONDS DIR [PARTS [work]]; a value has 1 to 256 times 4096 bytes\n",
             stderr);
         return 64;
     }
+    floor_check(statvfs(argv[3], &space) == 0, "measure the free space");
+    file_bytes_max = (uint64_t)space.f_bavail * space.f_frsize / 2 / MEMBERS / (works ? 2 : 1);
     batch_bytes = CLIENTS * value_bytes;
     batch = bandwidth_new_batch(batch_bytes);
     floor_check(batch != NULL, "get memory");
     for (unsigned i = 0; i < MEMBERS; i++)
         bandwidth_add_member(argv[3], works);
     began = bandwidth_now();
-    ends = began + seconds;
     for (size_t i = 0; i < thread_count; i++)
         floor_check(pthread_create(&threads[i].thread, NULL, bandwidth_run, &threads[i]) == 0,
                     "start a thread");
-    for (size_t i = 0; i < thread_count; i++) {
+    bandwidth_run_parts(seconds, parts);
+    for (size_t i = 0; i < thread_count; i++)
         (void)pthread_join(threads[i].thread, NULL);
-        values += (double)threads[i].bytes / (double)(value_bytes * thread_count);
-    }
     seconds = bandwidth_now() - began;
-    printf("mean_us %.1f\nper_second %.0f\n", seconds * CLIENTS / values * 1e6, values / seconds);
+    printf("mean_us %.1f\nper_second %.0f\n", seconds * CLIENTS / bandwidth_values() * 1e6,
+           bandwidth_values() / seconds);
     free(batch);
     return 0;
 }

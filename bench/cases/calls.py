@@ -3,8 +3,8 @@
 from harness.bench import Bench, Figure, Turn, counted
 from harness.cluster import Cluster, Decree, running, systems
 from harness.generator import values_of
-from harness.loads import (CPU, GET_CALL, PUT_CALL, TXN_CALL, Call, Speed, at_leader, call_turn, floor_turn, headline,
-                           lasting, program_turn)
+from harness.loads import (CPU, GET_CALL, PUT_CALL, TXN_CALL, Call, Speed, at_leader, call_turn, disk_speed, floor_turn,
+                           headline, lasting, lasting_floor, rest_disk)
 
 TLS_COST_TURN_S = 0.2
 
@@ -49,13 +49,16 @@ def headline_rows(bench: Bench) -> None:
 
 def values(bench: Bench) -> None:
     floors: dict[str, list[str]] = {"floor": [], "floor with work": ["work"]}
+    rested_speed = disk_speed(bench)
     for kib in (4, 64):
         title = f"put of {kib} KiB, 100 clients"
         for kind in systems(bench):
+            rest_disk(bench, rested_speed)
             with running(bench, [kind]) as (cluster,):
                 lasting(cluster, title, Call("put", "puts", kib * 1024), 100, compacts=True)
-        bench.compare(title, {name: program_turn(bench, "floor_bandwidth", kib * 1024, 100, with_cpu=False, more=more)
-                              for name, more in floors.items()})
+        for name, more in floors.items():
+            rest_disk(bench, rested_speed)
+            lasting_floor(bench, title, name, kib * 1024, more)
 
 
 def keepalive_turn(cluster: Cluster, streams: int, leases: int) -> Turn:

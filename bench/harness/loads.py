@@ -4,6 +4,8 @@
 Calls of etcd's API come from bench/kube_load, and go to random ones of --distinct-keys keys. A turn of bench/load makes a
 fixed number of calls, chosen so that it lasts about --seconds. The short runs that find the number are also the warm-up.
 """
+import os
+import time
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
@@ -17,6 +19,7 @@ LATENCY, RATE, CPU = "mean latency", "rate", "CPU time per call"
 OVERLOAD_CLIENTS = 5000  # from here on etcd refuses calls by design; only the successful ones count
 FILL_STEP_KEYS = 1000000
 CONNECTIONS = 10
+RESTS_MAX, RESTED_PART = 6, 0.7
 
 
 class Call(NamedTuple):
@@ -116,6 +119,30 @@ def lasting(cluster: Cluster, title: str, call: Call, clients: int, compacts: bo
     generator.step("every=0")
 
 
+def disk_speed(bench: Bench) -> float:
+    """Values of 64 KiB a second, in a burst."""
+    os.sync()
+    return values_of(bench.workspace.output(bench.built("bench/floor_bandwidth"), 65536, bench.options.seconds / 2,
+                                            bench.workspace.new_folder()))["per_second"]
+
+
+def rest_disk(bench: Bench, rested_speed: float) -> None:
+    """A disk whose cache is full would make the next load pay for the one before."""
+    for _ in range(RESTS_MAX):
+        time.sleep(bench.options.lasting_seconds / 2)
+        if disk_speed(bench) >= RESTED_PART * rested_speed:
+            return
+
+
+def lasting_floor(bench: Bench, title: str, name: str, value_bytes: int, more: Sequence[str]) -> None:
+    """As long as a lasting load, and in the same parts. A disk that is too small for one part has one shorter turn."""
+    options = bench.options
+    values = values_of(bench.workspace.output(bench.built("bench/floor_bandwidth"), value_bytes, options.lasting_seconds,
+                                              bench.workspace.new_folder(), options.rounds, *more))
+    for rate in [rate for key, rate in values.items() if key.startswith("part_")] or [values["per_second"]]:
+        bench.record(title, name, [Figure(RATE, rate, "/s")])
+
+
 def at_leader(cluster: Cluster, program: str, *flags: object) -> list[object]:
     """The first words of the command of a load generator."""
     leader = cluster.leader()
@@ -155,12 +182,11 @@ def fill(cluster: Cluster, keys: int, value_bytes: int) -> None:
     cluster.settle(20)
 
 
-def program_turn(bench: Bench, program: str, argument: object, clients: int, with_cpu: bool = True,
-                 more: Sequence[str] = ()) -> Turn:
-    """A program that starts its own three members: PROGRAM ARGUMENT SECONDS DIR MORE."""
+def program_turn(bench: Bench, program: str, argument: object, clients: int, with_cpu: bool = True) -> Turn:
+    """A program that starts its own three members: PROGRAM ARGUMENT SECONDS DIR."""
     def turn() -> list[Figure]:
         values = values_of(bench.workspace.output(bench.built(f"bench/{program}"), argument, bench.options.seconds,
-                                                  bench.workspace.new_folder(), *more))
+                                                  bench.workspace.new_folder()))
         speed = headline(clients, Speed(values["per_second"], values["mean_us"]))
         return [speed, Figure(CPU, values["cpu_us"], "us")] if with_cpu else [speed]
     return turn
