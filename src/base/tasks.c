@@ -4,6 +4,8 @@
 
 #define TURN_NS UINT64_C(1000000)
 #define TURN_STEPS 4096u
+#define BULK_NS UINT64_C(300000) /* between two pauses; to send its results takes as long again */
+#define WRITES_MS 200u           /* without a write; then nothing pauses */
 
 static struct task *task_at(const struct list_link *link)
 {
@@ -165,6 +167,26 @@ void tasks_turn(struct tasks *tasks)
         run_first(&tasks->timers);
     tasks_run_rounds(tasks);
     tasks->is_turning = false;
+    if (tasks->has_bulk)
+        tasks->bulk_ns += tasks_now_ns(tasks) - (tasks->until_ns - TURN_NS);
+    tasks->has_bulk = false;
+}
+
+void tasks_note_bulk(struct tasks *tasks, uint64_t writes)
+{
+    assert(tasks->is_turning);
+    if (writes != tasks->writes)
+        tasks->writes_end_ms = tasks_now_ms(tasks) + WRITES_MS;
+    tasks->writes = writes;
+    tasks->has_bulk = tasks_now_ms(tasks) < tasks->writes_end_ms;
+}
+
+bool tasks_take_pause(struct tasks *tasks)
+{
+    if (tasks->bulk_ns < BULK_NS)
+        return false;
+    tasks->bulk_ns = 0;
+    return true;
 }
 
 uint64_t tasks_next_ms(const struct tasks *tasks)

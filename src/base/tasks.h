@@ -14,6 +14,9 @@
  * the first turn after their time. Tasks that try again, later or by polling, may be thousands too. They have a round
  * of their own, and while both rounds have work, each comes first in every other turn.
  *
+ * A loop that never sleeps keeps its core from other threads for a whole tick of the scheduler, and a write needs several of
+ * them. So while clients write, bulk work earns short pauses, which the owner takes between two turns.
+ *
  * The queue has no clock of its own and never waits: its owner gives it turns.
  */
 #ifndef DECREE_BASE_TASKS_H
@@ -53,7 +56,9 @@ struct tasks {
     uint64_t poll_ms;
     uint64_t until_ns; /* with steps_left: the budget of this turn */
     uint32_t steps_left, steps_max;
-    bool is_turning, is_stopped;
+    uint64_t bulk_ns;               /* of work since the last pause */
+    uint64_t writes, writes_end_ms; /* see tasks_note_bulk() */
+    bool is_turning, is_stopped, has_bulk;
     bool round_is_first; /* the retries have used up the last turn */
 };
 
@@ -84,6 +89,12 @@ void tasks_turn(struct tasks *tasks);
 
 /* For a task that takes several small steps at a time: counts one, and says if this turn has room for it. */
 bool tasks_spend(struct tasks *tasks);
+
+/* For a running task that has much to send. writes is any number that changes when a client writes. */
+void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
+
+/* Returns true once for each pause that is due. */
+bool tasks_take_pause(struct tasks *tasks);
 
 /* When the next turn has to come; 0: at once. */
 uint64_t tasks_next_ms(const struct tasks *tasks);

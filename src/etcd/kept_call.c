@@ -155,6 +155,8 @@ static void deferred_call_run(struct task *task)
         deferred_call_drop(task);
         return;
     }
+    if (deferred->is_bulk)
+        tasks_note_bulk(call_tasks(deferred->call), (uint64_t)kv_revision(call_kv(deferred->call)));
     state = deferred->step(deferred, false);
     if (state == DEFERRED_WORKS)
         tasks_add(call_tasks(deferred->call), task);

@@ -81,6 +81,7 @@ struct deferred_call {
     /* Does a bounded piece of work. stop: nobody waits for the answer any more, or the server closes.
      * This is then the last step, and returns DEFERRED_DONE. */
     enum deferred_state (*step)(struct deferred_call *deferred, bool stop);
+    bool is_bulk; /* see tasks_note_bulk() */
 };
 
 /* call and step are set; the first step comes later. After tasks_stop(), the only step comes at once,

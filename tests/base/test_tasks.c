@@ -18,8 +18,9 @@ static struct world {
         struct task task;
         unsigned runs_left;
         uint64_t cost_ns;
+        bool is_bulk;
     } workers[5];
-    uint64_t now_ns;
+    uint64_t now_ns, writes;
     unsigned wakes;
     char trace[32]; /* a to e: a worker has run; A to E: it was dropped */
 } world;
@@ -45,6 +46,8 @@ static void run(struct task *task)
 
     world.trace[strlen(world.trace)] = (char)('a' + (worker - world.workers));
     world.now_ns += worker->cost_ns;
+    if (worker->is_bulk)
+        tasks_note_bulk(&world.tasks, world.writes);
     if (worker->runs_left-- > 1)
         tasks_add(&world.tasks, task);
 }
@@ -180,10 +183,39 @@ static void test_a_stop_drops_all_that_do_not_outlast_it(void **state)
     assert_string_equal(turn(), "c");
 }
 
+static unsigned pauses_in(unsigned turns)
+{
+    unsigned pauses = 0;
+
+    for (unsigned i = 0; i < turns; i++) {
+        assert_string_equal(turn(), "a");
+        pauses += tasks_take_pause(&world.tasks);
+    }
+    return pauses;
+}
+
+static void test_bulk_work_pauses_only_while_clients_write(void **state)
+{
+    (void)state;
+    open_world(0);
+    world.workers[0].runs_left = 1000;
+    world.workers[0].cost_ns = MS_NS / 10;
+    tasks_add(&world.tasks, task_of('a'));
+    world.writes++;
+    assert_int_equal(pauses_in(30), 0);
+    world.workers[0].is_bulk = true;
+    assert_int_equal(pauses_in(30), 10);
+    world.now_ns += 1000 * MS_NS;
+    assert_int_equal(pauses_in(30), 0);
+    world.writes++;
+    assert_int_equal(pauses_in(30), 10);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_round_runs_each_task_once_in_order),
+        cmocka_unit_test(test_bulk_work_pauses_only_while_clients_write),
         cmocka_unit_test(test_the_budget_ends_a_turn_and_starves_nobody),
         cmocka_unit_test(test_waiting_tasks_cause_no_early_turn),
         cmocka_unit_test(test_timers_do_not_wait_for_the_round),

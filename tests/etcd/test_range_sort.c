@@ -25,7 +25,7 @@ static void put(const char *key, const char *value)
 {
     struct command command = {.op = COMMAND_PUT,
                               .u.put = {.key = bytes_of(key), .value = bytes_of(value)}};
-    uint8_t data[64];
+    uint8_t data[4200];
     size_t size = command_size(&command);
     struct kv_result result;
 
@@ -265,6 +265,52 @@ static void test_a_page_takes_its_count_from_an_earlier_one(void **state)
     assert_true(read_page(&members[0], 1, (char[32]){"k"}, revision + 1, 5001) > 1);
 }
 
+static void add_bytes(void *context, const struct kv_pair *pair)
+{
+    *(size_t *)context += pair->key.size + pair->value.size;
+}
+
+/* Returns the KiB that are read at once, in steps that are all short. */
+static size_t read_at_once(const struct range_request *request, bool is_whole)
+{
+    struct range_reader reader;
+    size_t bytes = 0, before;
+    bool more;
+
+    assert_int_equal(range_reader_init(&reader, kv, request, 0), KV_OK);
+    do {
+        before = bytes;
+        more = range_reader_step(&reader, add_bytes, &bytes);
+        assert_in_range(bytes - before, 1, 132 << 10);
+    } while (more && range_reader_may_be_short(&reader, bytes - before, bytes));
+    assert_int_equal(!more, is_whole);
+    range_reader_release(&reader);
+    return bytes >> 10;
+}
+
+static void test_only_a_short_range_is_read_at_once(void **state)
+{
+    struct range_request request = {.key = bytes_of("p"), .range_end = bytes_of("q")};
+    static char value[4096 - 4 + 1];
+
+    (void)state;
+    memset(value, 'v', sizeof(value) - 1);
+    for (int i = 0; i < 600; i++) {
+        char key[16];
+
+        (void)snprintf(key, sizeof(key), "p%03d", i);
+        put(key, value);
+    }
+    assert_int_equal(read_at_once(&request, false), 128);
+    request.limit = 500;
+    assert_int_equal(read_at_once(&request, false), 128);
+    request.limit = 200;
+    assert_int_equal(read_at_once(&request, true), 800);
+    request.limit = 0;
+    request.revision = kv_revision(kv) - 1; /* the count of the past is not known in advance */
+    assert_int_equal(read_at_once(&request, false), 1024);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -275,6 +321,7 @@ int main(void)
         cmocka_unit_test(test_future_revision),
         cmocka_unit_test(test_many_pairs_are_sorted_a_bit_at_a_time),
         cmocka_unit_test(test_a_page_takes_its_count_from_an_earlier_one),
+        cmocka_unit_test(test_only_a_short_range_is_read_at_once),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);

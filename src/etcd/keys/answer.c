@@ -140,7 +140,17 @@ static struct answer_part *add_part(struct answer *answer)
     return &parts[answer->part_count - 1];
 }
 
-/* A range that one slice cannot finish becomes a part as a whole, so that out stays small. */
+/* Returns false if it has given up. Clients ask for many short ranges at a time, and only a few large answers are written at a time. */
+static bool write_short_range(struct range_reader *reader, bool is_deleted, struct byte_buffer *out)
+{
+    for (size_t begin = out->size, before = begin; write_some(reader, is_deleted, out, NULL);
+         before = out->size)
+        if (!range_reader_may_be_short(reader, out->size - before, out->size - begin))
+            return false;
+    return true;
+}
+
+/* Any other range becomes a part as a whole, so that out stays small. */
 static enum kv_error add_range(struct answer *answer, const struct range_request *request,
                                uint64_t moment, bool is_deleted)
 {
@@ -156,7 +166,7 @@ static enum kv_error add_range(struct answer *answer, const struct range_request
         range_reader_count_in(&reader, &call_services(answer->call)->large_answers->page_counts,
                               call_backend(answer->call)->store_changes);
     if ((before >= FRAME_BYTES && moment != 0) ||
-        write_some(&reader, is_deleted, answer->out, NULL)) {
+        !write_short_range(&reader, is_deleted, answer->out)) {
         answer->out->size = before;
         range_reader_rewind(&reader);
         part = add_part(answer);
@@ -558,9 +568,10 @@ static void answer_later(struct answer *answer)
         etcd_fail(call, ETCD_NO_MEMORY);
         return;
     }
-    *large = (struct large_answer){.deferred = {.call = call, .step = large_answer_step},
-                                   .answer = *answer,
-                                   .kv = call_kv(call)};
+    *large = (struct large_answer){
+        .deferred = {.call = call, .step = large_answer_step, .is_bulk = true},
+        .answer = *answer,
+        .kv = call_kv(call)};
     if (answer->part_count > 0) {
         large->frame = take_frame(answer->out);
         answers->count++;

@@ -3,7 +3,7 @@
  *
  *     answer_begin -> append to answer.out, answer_range(), answer_deleted() -> answer_end
  *
- * What a slice can read is written at once, and mostly that is all. The rest of a large range is a
+ * A range of up to about 1 MiB is written at once, and mostly that is all. The rest of a large range is a
  * part: it is written later, in slices as a task, and the call is kept until then.
  * Parts pin the store, so they show it as it is now.
  *

@@ -3,8 +3,12 @@
  * visited. */
 #include "range_reader.h"
 
+#include "arithmetic.h"
+
 #define VISITS_PER_STEP 1024u
-#define BYTES_PER_STEP ((size_t)1 << 20)
+#define BYTES_PER_STEP \
+    ((size_t)128 << 10) /* a write waits for a step at each of its passes through the loop */
+#define SHORT_BYTES ((size_t)1 << 20)
 
 static struct kv_pair pair_in_store(const void *context, uint64_t place)
 {
@@ -26,10 +30,14 @@ enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv
         .keys_only = request->keys_only && !is_sorted,
         .count_only = request->count_only,
     };
+    enum kv_error error;
 
     *reader = (struct range_reader){.request = request, .is_sorted = is_sorted};
     range_sort_begin(&reader->sort, request, (struct range_source){kv, pair_in_store, NULL});
-    return kv_reader_init(&reader->reader, kv, &wanted);
+    error = kv_reader_init(&reader->reader, kv, &wanted);
+    if (error == KV_OK && !is_sorted)
+        kv_reader_narrow(&reader->reader, UINT32_MAX, BYTES_PER_STEP);
+    return error;
 }
 
 void range_reader_sort_in(struct range_reader *reader, const struct allocator *heap)
@@ -124,6 +132,19 @@ bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *conte
         return true;
     reader->is_ordered = true;
     return !reader->sort.failed && visit_some(reader, visit, context);
+}
+
+/* A step that has ended for its keys has taken long enough. The pairs so far stand for the rest. */
+bool range_reader_may_be_short(const struct range_reader *reader, size_t step_bytes, size_t bytes)
+{
+    const struct kv_reader *inner = &reader->reader;
+    uint64_t limit = inner->request.limit > 0 ? inner->request.limit : UINT64_MAX;
+    uint64_t shown = limit - inner->left,
+             pairs = inner->is_counted ? min_u64(limit, inner->count) : limit;
+
+    if (reader->is_sorted || step_bytes < BYTES_PER_STEP || bytes >= SHORT_BYTES)
+        return false;
+    return pairs == UINT64_MAX || pairs <= SHORT_BYTES * shown / bytes;
 }
 
 bool range_reader_result(const struct range_reader *reader, struct kv_range_result *ret_result)

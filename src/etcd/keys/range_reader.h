@@ -46,4 +46,8 @@ bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *conte
 bool range_reader_result(const struct range_reader *reader, struct kv_range_result *ret_result);
 void range_reader_release(struct range_reader *reader);
 
+/* After a step that has left more: returns true if all of the range may have at most 1 MiB, and so is worth another step at
+ * once. The arguments are what the visitor has written in that step, and in all. */
+bool range_reader_may_be_short(const struct range_reader *reader, size_t step_bytes, size_t bytes);
+
 #endif

@@ -227,16 +227,16 @@ static struct range_stream *range_stream_new(struct grpc_call *call,
 
     if (stream == NULL)
         return NULL;
-    *stream = (struct range_stream){.deferred = {.call = call, .step = range_stream_step},
-                                    .revision = request->revision > 0 ? request->revision
-                                                                      : revision,
-                                    .header_revision = revision,
-                                    .left = request->count_only  ? 0
-                                            : request->limit > 0 ? (uint64_t)request->limit
-                                                                 : UINT64_MAX,
-                                    .keys_only = request->keys_only,
-                                    .count_only = request->count_only,
-                                    .chunk.heap = memory != NULL ? &memory->spool_heap : NULL};
+    *stream = (struct range_stream){
+        .deferred = {.call = call, .step = range_stream_step, .is_bulk = true},
+        .revision = request->revision > 0 ? request->revision : revision,
+        .header_revision = revision,
+        .left = request->count_only  ? 0
+                : request->limit > 0 ? (uint64_t)request->limit
+                                     : UINT64_MAX,
+        .keys_only = request->keys_only,
+        .count_only = request->count_only,
+        .chunk.heap = memory != NULL ? &memory->spool_heap : NULL};
     byte_buffer_append(&stream->key, request->key.data, request->key.size);
     if (request->range_end.size > 0)
         byte_buffer_append(&stream->range_end, request->range_end.data, request->range_end.size);

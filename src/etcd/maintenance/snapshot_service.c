@@ -230,6 +230,8 @@ static void pump_work(struct task *task)
     struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);
     uint32_t slices = 0;
 
+    if (!list_alone(&pump->working))
+        tasks_note_bulk(pump->tasks, (uint64_t)kv_revision(pump->backend->ops->kv(pump->backend)));
     for (bool has_room = true; has_room && !list_alone(&pump->working);
          has_room = tasks_spend(pump->tasks) && ++slices < SLICES_PER_TURN) {
         struct list_link *link = pump->working.next;

@@ -2,6 +2,10 @@
 /* task_loop.c -- see task_loop.h. */
 #include "task_loop.h"
 
+#include <time.h>
+
+#define PAUSE_NS 20000 /* the kernel adds about 50 us */
+
 static uint64_t task_loop_now_ms(void *context)
 {
     return uv_now(((const struct task_loop *)context)->loop);
@@ -33,10 +37,13 @@ static void task_loop_schedule(void *context)
     loop_part_set_timer(&task_loop->part, at_ms > now_ms ? at_ms - now_ms : 0, 0);
 }
 
+/* The scheduler may ignore a yield, but not a sleep. The timers of libuv are too coarse for it. */
 static void task_loop_on_turn(void *context)
 {
     struct task_loop *task_loop = context;
 
+    if (tasks_take_pause(task_loop->tasks))
+        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
     task_loop->turn(task_loop->context);
     task_loop_schedule(task_loop);
 }
