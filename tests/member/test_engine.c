@@ -285,6 +285,43 @@ static void records_go_before_messages_and_messages_before_completions(void **st
     close_bed(bed);
 }
 
+/* Node 2 leads. Returns the slot of the last vote that has left since the call before; 0: none. */
+static decree_slot accept_slot(struct bed *bed, uint64_t round, decree_slot slot,
+                               decree_slot decided)
+{
+    struct decree_pvalue pvalue = {.ballot = {.round = round, .node = 2}, .slot = slot};
+    struct decree_message p2a = {.type = DECREE_P2A,
+                                 .from = 2,
+                                 .to = 1,
+                                 .ballot = pvalue.ballot,
+                                 .slot = slot,
+                                 .decided = decided,
+                                 .pvalues = &pvalue,
+                                 .pvalue_count = 1};
+
+    bed->sent[DECREE_P2B].slot = 0;
+    persist(bed); /* the slot before */
+    engine_on_message(bed->engine, &p2a);
+    engine_turn(bed->engine);
+    return bed->sent[DECREE_P2B].slot;
+}
+
+static void a_vote_stays_at_home_only_if_its_leader_has_decided(void **state)
+{
+    struct bed *bed = open_bed(3, 64);
+
+    (void)state;
+    start(bed);
+    assert_int_equal(accept_slot(bed, 1, 1, 0), 0);
+    assert_int_equal(accept_slot(bed, 1, 2, 0), 1);
+    assert_int_equal(accept_slot(bed, 1, 3, 2), 0);
+    assert_int_equal(accept_slot(bed, 1, 4, 2), 3);
+    assert_int_equal(accept_slot(bed, 2, 2, 1),
+                     4); /* a new ballot, which does not know of slot 2 */
+    assert_int_equal(accept_slot(bed, 2, 3, 1), 2);
+    close_bed(bed);
+}
+
 static void more_than_fit_are_refused_and_fit_later(void **state)
 {
     struct bed *bed = open_bed(1, 64);
@@ -454,6 +491,7 @@ int main(void)
         cmocka_unit_test(a_proposal_is_journalled_then_applied_then_completed),
         cmocka_unit_test(a_journal_may_report_from_inside_append),
         cmocka_unit_test(records_go_before_messages_and_messages_before_completions),
+        cmocka_unit_test(a_vote_stays_at_home_only_if_its_leader_has_decided),
         cmocka_unit_test(more_than_fit_are_refused_and_fit_later),
         cmocka_unit_test(reads_answer_after_what_was_decided),
         cmocka_unit_test(closing_completes_what_is_open_with_lost),

@@ -3,7 +3,7 @@
  *
  * The order in which the effects of a take are handed out only affects latency: the core itself
  * holds back every message that needs a durable record.
- *   1. Records, so that the disk, which is the slowest part, starts at once.
+ *   1. Records, flushed at once, so that the disk, which is the slowest part, works while the messages are sent.
  *   2. Messages, flushed at once: other nodes work on them while this one applies decisions.
  *   3. Decisions and their completions: only clients of this node wait for them.
  *   4. Reads, which are answered from the state after these decisions.
@@ -14,6 +14,7 @@
  */
 #include "engine_inside.h"
 
+#include "ballot.h"
 #include "numbers.h"
 #include "register_members.h"
 #include "registers_core.h"
@@ -108,10 +109,20 @@ static bool engine_refuses_commands(const struct engine *engine, bool is_own)
     return engine->applier != NULL && !applier_has_room(engine->applier, is_own);
 }
 
+/* A vote that comes after its leader has decided the slots would only wake that leader. Only the leader's own word counts:
+ * one that does not know of a decision needs the vote. */
+static bool engine_vote_is_late(const struct engine *engine, const struct decree_message *vote)
+{
+    return vote->count > 0 && ballot_equal(vote->ballot, engine->told.ballot) &&
+           vote->slot + vote->count - 1 <= engine->told.decided;
+}
+
 static void engine_send_own(struct engine *engine, struct decree_message own)
 {
     struct peer_message message = {PEER_PAXOS, {.paxos = &own}};
 
+    if (own.type == DECREE_P2B && engine_vote_is_late(engine, &own))
+        return;
     if (own.type == DECREE_CATCH_UP && engine_gets_state(engine))
         return; /* these slots come with the checkpoint */
     if (own.type == DECREE_CATCH_UP && engine_refuses_commands(engine, false))
@@ -214,12 +225,12 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
         engine_make_way(engine);
     engine->view.is_busy = true;
     engine_append(engine, effects, foreign != NULL && engine_append_foreign(engine, foreign));
+    journal_port_flush(engine->journal);
     flush = foreign != NULL && engine_send_foreign(engine, foreign);
     for (uint32_t i = 0; i < effects->message_count; i++)
         engine_send_own(engine, effects->messages[i]);
     if (flush || effects->message_count > 0)
         engine->transport->ops->flush(engine->transport);
-    journal_port_flush(engine->journal); /* the peers' writes have further to go */
     if (effects->decision_count > 0)
         members_check_twin(engine);
     for (uint32_t i = 0; i < effects->decision_count; i++)
@@ -334,6 +345,9 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
             &engine->abilities, message,
             engine->registers.core == NULL ? NULL : peers_find(&engine->peers, message->from));
         engine_carry_out(engine);
+    } else if (message->type == DECREE_P2A && message->from == message->ballot.node) {
+        engine->told.ballot = message->ballot;
+        engine->told.decided = message->decided;
     } else if (message->type == DECREE_HAND_OVER) {
         preference_on_hand_over(&engine->preference, message->from);
     } else if (message->type == DECREE_CATCH_UP) {

@@ -44,7 +44,11 @@ struct engine {
     uint32_t asking_again;     /* the seats of peers that have asked for the same slots before */
     uint64_t warn_ns;          /* the earliest time for a difference that is repeated */
     uint64_t round, round_sent_ns; /* of the last round of heartbeats */
-    uint64_t tail_bytes;           /* as the journal was last told */
+    struct {
+        struct decree_ballot ballot;
+        decree_slot decided;
+    } told;              /* by the last p2a */
+    uint64_t tail_bytes; /* as the journal was last told */
     struct engine_counters counters;
     uint64_t paused_ns; /* the owner's clock is so far ahead; see engine_rest.h */
 
