@@ -10,6 +10,8 @@
 #include "value.h"
 
 #define SMALL_RING_SLOTS 32u
+#define RECENT_RING_SLOTS 512u
+#define RECENT_SHIFT 6u
 #define AHEAD_SLOTS 12u
 
 static uint32_t log_value_size(const struct decree_pvalue *pvalue)
@@ -30,6 +32,7 @@ void log_init(struct log *log, struct decree_pvalue *pvalues, uint32_t capacity)
     *log = (struct log){.pvalues = pvalues,
                         .capacity = capacity,
                         .ring = capacity,
+                        .busy_shift = 1,
                         .window = capacity / 2,
                         .first = 1};
 }
@@ -44,6 +47,13 @@ void log_shrink(struct log *log)
 {
     assert(log->first > log->last);
     log->ring = log->capacity < SMALL_RING_SLOTS ? log->capacity : SMALL_RING_SLOTS;
+}
+
+void log_keep_recent(struct log *log)
+{
+    assert(log->first > log->last);
+    log->ring = log->capacity < RECENT_RING_SLOTS ? log->capacity : RECENT_RING_SLOTS;
+    log->busy_shift = RECENT_SHIFT;
 }
 
 /* Invariant R5. */
@@ -83,8 +93,8 @@ static void log_double_ring(struct log *log)
 
 static void log_make_room(struct log *log)
 {
-    if (log->ring < log->capacity &&
-        log->first + log->ring / 2 > min_u64(log->settled, log->delivered))
+    if (log->ring < log->capacity && log->first + log->ring - (log->ring >> log->busy_shift) >
+                                         min_u64(log->settled, log->delivered))
         log_double_ring(log);
     else
         log_forget_first(log);

@@ -25,8 +25,8 @@
  *
  * Pvalues of successive slots are adjacent in memory, so a message can point to a run of them.
  *
- * A ring may begin with a small part of its capacity. It then doubles only when more than half of it is not settled and
- * delivered. So a log with few commands under way touches little memory.
+ * A ring may begin with a small part of its capacity. It then doubles only when more than a certain part of it is not
+ * settled and delivered. So a log with few commands under way touches little memory.
  */
 #ifndef DECREE_PAXOS_LOG_H
 #define DECREE_PAXOS_LOG_H
@@ -39,9 +39,10 @@
 
 struct log {
     struct decree_pvalue *pvalues;
-    uint32_t capacity; /* slots, a power of two */
-    uint32_t ring;     /* the slots of it that are in use, a power of two */
-    uint32_t window;   /* slots, half of the capacity */
+    uint32_t capacity;   /* slots, a power of two */
+    uint32_t ring;       /* the slots of it that are in use, a power of two */
+    uint32_t busy_shift; /* that part is ring >> busy_shift */
+    uint32_t window;     /* slots, half of the capacity */
     decree_slot first, loaded, settled, delivered, decided, recorded, last;
     decree_slot end;      /* 0: none */
     uint64_t kept_bytes;  /* of values in [first, delivered] */
@@ -51,8 +52,11 @@ struct log {
 void log_init(struct log *log, struct decree_pvalue *pvalues, uint32_t capacity);
 void log_release(struct log *log);
 
-/* Lets the ring of an empty log begin small. */
+/* Lets the ring of an empty log begin small, and keep at least as many slots as are under way. */
 void log_shrink(struct log *log);
+
+/* The same with 63 times as many. */
+void log_keep_recent(struct log *log);
 
 /* The pvalue of a slot in [first, first + ring). */
 static inline struct decree_pvalue *log_at(const struct log *log, decree_slot slot)

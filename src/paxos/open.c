@@ -328,6 +328,11 @@ void paxos_rest(struct decree_paxos *paxos)
     core_give_tables(paxos);
 }
 
+void paxos_keep_recent(struct decree_paxos *paxos)
+{
+    log_keep_recent(&paxos->log);
+}
+
 bool paxos_rise(struct decree_paxos *paxos)
 {
     if (paxos->outbox.held != NULL)

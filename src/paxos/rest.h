@@ -19,6 +19,9 @@ int paxos_open_in(struct decree_paxos **ret_paxos, const struct decree_config *c
 /* After a take. Returns true if nothing waits, and each slot that the node knows of is decided, delivered and durable. */
 bool paxos_is_calm(const struct decree_paxos *paxos);
 
+/* Before anything else: the core keeps only recent slots in memory (log.h), and fetches older ones from the journal. */
+void paxos_keep_recent(struct decree_paxos *paxos);
+
 /* Gives the tables back if the core is calm, has pages, and has no vote for an undecided slot.
  * Then it must rise before the next step or take. */
 void paxos_rest(struct decree_paxos *paxos);

@@ -198,6 +198,28 @@ static void test_a_small_ring_grows_only_for_slots_under_way(void **state)
         assert_int_equal(slots[i].slot, 0);
 }
 
+static void test_a_log_of_recent_slots_keeps_many_for_each_under_way(void **state)
+{
+    static struct decree_pvalue slots[16384];
+    struct log log;
+
+    (void)state;
+    log_init(&log, slots, 16384);
+    log_keep_recent(&log);
+    for (decree_slot slot = 1; slot <= 1000; slot++) {
+        accept(&log, slot, 1);
+        decide_and_deliver(&log, slot);
+    }
+    assert_int_equal(log.first, 1000 - 511);
+    for (decree_slot slot = 1001; slot <= 20000; slot++) {
+        accept(&log, slot, 1);
+        if (slot > 1100)
+            decide_and_deliver(&log, slot - 100);
+    }
+    assert_int_equal(log.first, 20000 - 8191);
+    log_release(&log);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +230,7 @@ int main(void)
         cmocka_unit_test(test_trim_keeps_what_is_not_delivered_or_not_settled),
         cmocka_unit_test(test_a_run_ends_at_a_gap_at_the_wrap_and_at_the_bytes),
         cmocka_unit_test(test_a_small_ring_grows_only_for_slots_under_way),
+        cmocka_unit_test(test_a_log_of_recent_slots_keeps_many_for_each_under_way),
     };
 
     return cmocka_run_group_tests_name("log", tests, NULL, NULL);

@@ -87,6 +87,8 @@ static int open_engine(struct host *host, const struct host_options *options,
     };
 
     config.pages = options->pages;
+    /* Without a bound from its owner, a node uses the same few pages again, instead of 16 MiB of new ones. */
+    config.keeps_recent = options->data_dir != NULL && options->memory.log_bytes == 0;
     if (options->carrier != NULL)
         config.core.log_slots_max = options->carrier->log_slots_max;
     config.disk.machine = options->disk_machine;

@@ -85,6 +85,7 @@ struct engine_config {
     struct engine_disk disk; /* in place of the machine; see engine_machine.h */
     struct engine_hooks hooks;
     uint64_t vote_bytes_max;   /* see log_core_has_room(); 0: no bound */
+    bool keeps_recent;         /* see paxos_keep_recent() */
     const struct pages *pages; /* for the large tables; borrowed; NULL: the C library */
 };
 

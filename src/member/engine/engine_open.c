@@ -6,6 +6,7 @@
 
 #include "engine_cores.h"
 #include "registers_core.h"
+#include "rest.h"
 
 #define ROUND_TRIP_FIRST_NS UINT64_C(100000) /* the first bucket, as in etcd */
 #define ROUND_TRIP_BOUNDS 16u
@@ -123,6 +124,8 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
         engine_free(engine);
         return error;
     }
+    if (config->keeps_recent)
+        paxos_keep_recent(engine->log.paxos);
     if (config->machine.load_begin != NULL || config->disk.machine != NULL)
         engine->abilities.loading = roster_seat_bit(engine->view.self);
     if (config->members != NULL)
