@@ -14,6 +14,7 @@ from functools import partial
 from harness.bench import Bench, Figure
 from harness.cluster import Cluster, running, systems
 from harness.generator import Generator, Kind, Values, values_of
+from harness.loads import disk_speed, rest_disk
 from harness.usage import loopback_bytes, written_bytes
 from harness.workspace import Failure, finish
 
@@ -96,8 +97,6 @@ def steady(generator: Generator, name: str, factor: float) -> None:
         got = generator.step(f"wait={max(least_s - took_s, 0)}")
         bench.record(f"{title}, {word}", cluster.name, [*latencies(got), Figure("time", took_s * 1e6, "us")])
 
-    generator.step("compact", "compact")
-    cluster.settle()
     before, began = [written_bytes(cluster, i) for i in cluster.members], time.monotonic()
     generator.step(f"rate={factor}", f"wait={least_s}", "compact")
     for _ in range(options.rounds):
@@ -121,7 +120,7 @@ def steady(generator: Generator, name: str, factor: float) -> None:
             bench.compare(f"{title}, {word}", {"floor": partial(floor_latency, generator, step)})
 
 
-def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float, disk_speed: float) -> None:
+def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float, bytes_per_second: float) -> None:
     """The bytes are all that pass the loopback device meanwhile."""
     cluster.settle(60)
     before, began = loopback_bytes(), time.monotonic()
@@ -130,28 +129,27 @@ def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float, dis
     cluster.bench.record(title, cluster.name, [Figure("time", (time.monotonic() - began) * 1e6, "us"),
                                                Figure("bytes sent", loopback_bytes() - before, "bytes")])
     if cluster.name == "decree":
-        cluster.bench.record(title, "floor", [Figure("time", needed_bytes / disk_speed * 1e6, "us")])
+        cluster.bench.record(title, "floor", [Figure("time", needed_bytes / bytes_per_second * 1e6, "us")])
         cluster.bench.record(title, "data", [Figure("bytes sent", needed_bytes, "bytes")])
 
 
 def returning_members(generator: Generator, live_bytes: float) -> None:
     """The floor is the time in which the disk writes the bytes that the member lacks."""
     cluster, bench = generator.cluster, generator.cluster.bench
-    floor = values_of(bench.workspace.output(bench.built("bench/floor_bandwidth"), 65536, bench.options.seconds,
-                                             bench.workspace.new_folder()))
-    disk_speed, away = 3 * 65536 * floor["per_second"], (cluster.leader() + 1) % 3
+    bytes_per_second, away = 3 * 65536 * disk_speed(bench), (cluster.leader() + 1) % 3
     generator.step("compact", "compact")
     cluster.read(away)
     cluster.settle(60)
     cluster.kill(away)
     missed = generator.step(f"history={MISSED_BYTES_PER_KEY * bench.options.distinct_keys}")["put_bytes"]
     generator.close()
-    catch_up(cluster, "a member was away", away, missed, disk_speed)
-    catch_up(cluster, "a new member", cluster.add_member(), live_bytes + missed, disk_speed)
+    catch_up(cluster, "a member was away", away, missed, bytes_per_second)
+    catch_up(cluster, "a new member", cluster.add_member(), live_bytes + missed, bytes_per_second)
 
 
 def profile(bench: Bench, name: str, kinds: Sequence[Kind], has_returns: bool = False) -> None:
     factors: list[float] = []
+    rested_speed = disk_speed(bench)
     for system in reversed(systems(bench)):
         with running(bench, [system]) as (cluster,):
             generator = Generator(cluster, kinds, cluster.members)
@@ -162,6 +160,9 @@ def profile(bench: Bench, name: str, kinds: Sequence[Kind], has_returns: bool = 
             factor = min(1, highest * (2 / 3 if cluster.name == "decree" else 1 / 2))
             factors += [factor] if not factors or factor > 1.5 * factors[0] else []
             for factor in factors:
+                generator.step("compact", "compact")
+                cluster.settle(60)
+                rest_disk(bench, rested_speed)
                 steady(generator, name, factor)
             if has_returns:
                 returning_members(generator, live_bytes)
