@@ -85,7 +85,14 @@ static void flush(struct transport *transport)
     note(bed_of_transport(transport), "flush");
 }
 
+static void begin_write(struct journal *journal)
+{
+    note((struct bed *)journal, "write");
+}
+
 static const struct journal_ops journal_ops = {.append = append, .fetch = fetch};
+static const struct journal_ops flushed_ops = {
+    .append = append, .flush = begin_write, .fetch = fetch};
 static const struct transport_ops transport_ops = {.send = send_message, .flush = flush};
 
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
@@ -282,6 +289,17 @@ static void records_go_before_messages_and_messages_before_completions(void **st
     engine_turn(bed->engine);
     assert_memory_equal(bed->script, "append send send flush apply done ", 34);
     assert_int_equal(bed->last_argument, 1);
+
+    bed->journal.ops = &flushed_ops;
+    bed->sync_at_once = false;
+    for (unsigned commands = 1; commands <= 50; commands += 49) {
+        bed->script[0] = '\0';
+        for (unsigned i = 0; i < commands; i++)
+            assert_int_equal(propose(bed, 1, 3), 0);
+        engine_turn(bed->engine);
+        assert_string_equal(bed->script, commands == 1 ? "append send flush write send flush write "
+                                                       : "append send send flush write ");
+    }
     close_bed(bed);
 }
 

@@ -3,8 +3,9 @@
  *
  * The order in which the effects of a take are handed out only affects latency: the core itself
  * holds back every message that needs a durable record.
- *   1. Records, flushed at once, so that the disk, which is the slowest part, works while the messages are sent.
- *   2. Messages, flushed at once: other nodes work on them while this one applies decisions.
+ *   1. Records.
+ *   2. Messages, flushed at once: other nodes work on them while this one applies decisions. The
+ *      journal is flushed after them, or after those that a majority needs.
  *   3. Decisions and their completions: only clients of this node wait for them.
  *   4. Reads, which are answered from the state after these decisions.
  *   5. Fetches for peers. Their answers may arrive during the call, so nothing may use the effects
@@ -20,7 +21,8 @@
 #include "registers_core.h"
 
 #define TAKES_PER_TURN_MAX 64u /* then the loop serves its sockets first */
-#define RECORDS_AT_ONCE 64u    /* of the registers */
+#define EARLY_COMMANDS_MAX 8u
+#define RECORDS_AT_ONCE 64u /* of the registers */
 
 /* ---- handing out the effects of the cores ---- */
 
@@ -215,6 +217,18 @@ static void engine_fetch(struct engine *engine, const struct decree_effects *eff
         engine->journal->ops->fetch(engine->journal, &fetches[i]);
 }
 
+/* The leader's own write is one of a majority, so it need not wait until all peers have a proposal. Returns the messages
+ * that leave before it; 0: all. The others are encoded again, which is too dear for many commands. */
+static uint32_t engine_early_messages(const struct engine *engine,
+                                      const struct decree_effects *effects)
+{
+    if (engine->journal->ops->flush == NULL || effects->message_count < 2 ||
+        effects->messages[0].type != DECREE_P2A ||
+        effects->messages[0].pvalue_count > EARLY_COMMANDS_MAX)
+        return 0;
+    return (effects->message_count + 1) / 2;
+}
+
 /* foreign: the effects of the registers; NULL: none. */
 static void engine_hand_out(struct engine *engine, const struct decree_effects *effects,
                             const struct decree_register_effects *foreign)
@@ -225,12 +239,18 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
         engine_make_way(engine);
     engine->view.is_busy = true;
     engine_append(engine, effects, foreign != NULL && engine_append_foreign(engine, foreign));
-    journal_port_flush(engine->journal);
     flush = foreign != NULL && engine_send_foreign(engine, foreign);
-    for (uint32_t i = 0; i < effects->message_count; i++)
+    for (uint32_t i = 0, early = engine_early_messages(engine, effects); i < effects->message_count;
+         i++) {
         engine_send_own(engine, effects->messages[i]);
+        if (i + 1 == early) {
+            engine->transport->ops->flush(engine->transport);
+            journal_port_flush(engine->journal);
+        }
+    }
     if (flush || effects->message_count > 0)
         engine->transport->ops->flush(engine->transport);
+    journal_port_flush(engine->journal); /* the peers' writes have further to go */
     if (effects->decision_count > 0)
         members_check_twin(engine);
     for (uint32_t i = 0; i < effects->decision_count; i++)
