@@ -59,6 +59,7 @@ struct grpc_call {
     bool has_timeout;
     bool is_taken;     /* its handler has not returned FULL */
     bool was_full;     /* ... but has done so before */
+    bool has_proposed; /* set by a handler: the call may change the store */
     bool is_once_only; /* set by a handler: see grpc_fail_unknown() */
     bool requires_leader;
     bool is_of_decree;            /* its user-agent is that of the program decree */

@@ -139,7 +139,7 @@ static void spoil(struct grpc_call *call)
     if (!shows_keys(call) || strstr(call_method(call)->path, ".Lease/") != NULL ||
         strstr(call_method(call)->path, ".Lock/") != NULL)
         return;
-    if (call->is_once_only)
+    if (call->is_once_only || call->has_proposed)
         grpc_fail_unknown(call, "a file of this member is damaged");
     else
         etcd_fail(call, ETCD_DAMAGED);

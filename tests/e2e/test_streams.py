@@ -7,7 +7,7 @@ import re
 
 import pytest
 import rpc
-from etcd_operator import join
+from etcd_operator import join, metric
 from load import brought_up_to_date
 from nodes import Cluster
 from wait import wait_until
@@ -158,6 +158,26 @@ def test_a_lost_file_whose_records_are_compacted_elsewhere_is_replaced_by_a_stat
     read_whole(node, range(10, 100))
     assert_equal(cluster.nodes)
     assert "slab_not_mended" in node.text_of_log()
+
+
+def test_a_value_that_is_damaged_everywhere_shows_until_it_is_gone(cluster):
+    def troubles():
+        return [metric(node, "decree_trouble") for node in cluster.nodes]
+
+    stop(cluster.nodes)
+    for node in cluster.nodes:
+        flip(node, b"<value 0070>")
+    cluster.start()
+    for node in cluster.nodes:
+        brought_up_to_date(node)
+        with pytest.raises(rpc.Failure, match="damaged; ask another member"):
+            node.client.range(key_of(70))
+    assert troubles() == [1, 1, 1]
+    with pytest.raises(rpc.Failure, match="damaged; the change may or may not have been performed"):
+        node.client.put(key_of(70), value_of(70), prev_kv=True)
+    assert node.client.range(key_of(70)).kvs[0].value == value_of(70)
+    compact(node, node.client.put(b"later", b"1").header.revision)
+    wait_until(lambda: troubles() == [0, 0, 0], 60, "the damaged value is gone")
 
 
 def test_a_new_member_gets_everything(cluster):

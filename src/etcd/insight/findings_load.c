@@ -46,7 +46,8 @@ static struct finding heavy_head(const struct findings *findings, const struct h
                                  bool is_grave)
 {
     return (struct finding){
-        "heavy_client", "`decree top` shows all load. A client that polls should watch instead.",
+        "heavy_client",
+        "`decree top` shows all load. If the client polls, it should watch instead.",
         is_grave ? SEVERITY_WARNING : SEVERITY_NOTICE,
         findings->insight->services->backend->member_id,
         .other = checksum(row->label, row->label_size, 0)};

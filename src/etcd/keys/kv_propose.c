@@ -100,6 +100,21 @@ struct decree_value *command_value_of_call(const struct grpc_call *call,
     return command_value(&named);
 }
 
+/* The mark comes first, because a backend may answer at once. */
+static int offer_for_call(struct grpc_call *call, const struct command *command,
+                          struct decree_value *value, decree_done *done)
+{
+    bool had_proposed = call->has_proposed;
+    int error;
+
+    grpc_keep(call);
+    call->has_proposed = true;
+    error = offer_value(call_backend(call), command, value, done, call);
+    if (error != 0)
+        call->has_proposed = had_proposed;
+    return error;
+}
+
 static int ask_for_user(struct grpc_call *call, const struct command *command, decree_done *done)
 {
     struct decree_value *value = command_value_of_call(call, command);
@@ -111,16 +126,14 @@ static int ask_for_user(struct grpc_call *call, const struct command *command, d
         decree_value_unref(value);
         return KEPT_CALL_UNPERMITTED;
     }
-    grpc_keep(call);
-    return offer_value(call_backend(call), command, value, done, call);
+    return offer_for_call(call, command, value, done);
 }
 
 int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done)
 {
     if (kv_auth_is_enabled(call_kv(call)))
         return ask_for_user(call, command, done);
-    grpc_keep(call);
-    return kv_offer(call_backend(call), command, done, call);
+    return offer_for_call(call, command, command_value(command), done);
 }
 
 static void kv_on_applied(void *argument, int error, decree_slot slot, void *result)

@@ -135,6 +135,7 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
 {
     struct kv_backend *backend = kv_backend_of(base);
     const struct kv_node_port *node = &backend->node;
+    struct kv_damage damage;
     struct kv_stats stats;
 
     *ret_status = (struct backend_status){0};
@@ -156,6 +157,9 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
         note_held(backend, ret_status);
     if (node->describe != NULL)
         node->describe(node->context, ret_status);
+    if (ret_status->trouble == NULL && kv_damage_next(backend->stores.kv, 0, &damage))
+        ret_status->trouble =
+            "a slab file has damage that no peer has mended yet; see slab_damaged in the log";
 }
 
 static struct engine_progress get_progress(struct backend *backend, decree_node_id member)

@@ -41,7 +41,8 @@ static void mending_give_up(struct kv_mending *mending, const struct kv *kv, uin
         log_warn(
             logger, "slab_not_mended",
             "file=%016" PRIx64 ".slabs revisions=%" PRId64 "..%" PRId64
-            " reason=\"no member that runs has a whole copy of these records; this member %s\"",
+            " reason=\"no member that runs has a whole copy of these records; this member %s\""
+            " hint=\"start all members; if slab_damaged names a key at all of them, put or delete it, and compact\"",
             damage->file, damage->range.first.main, damage->range.last.main,
             mending->state_asks > 0 ? "asks for a later state" : "asks again from time to time");
     mending->rest = 1u << mending->failures;

@@ -351,13 +351,13 @@ static void report_damage(const struct slab_files *files, const struct slab_even
         files->options.logger, "slab_damaged",
         "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
         "%s%s%s reason=\"%s have a wrong checksum, or cannot be read\" effect=\"%s\""
-        " hint=\"peers repair it; without one, put back a copy of this file, or restore a snapshot\"",
+        " hint=\"peers repair it; without one, %sput back a copy of this file, or restore a snapshot\"",
         path, event->first, event->last, key[0] != '\0' ? " key=\"" : "", key,
         key[0] != '\0' ? "\"" : "",
         event->kind == SLAB_VALUE_DAMAGED   ? "values"
         : event->kind == SLAB_TABLE_DAMAGED ? "keys"
                                             : "records",
-        effect);
+        effect, key[0] != '\0' ? "put or delete the key and compact, or " : "");
 }
 
 static int errno_of(int error)
