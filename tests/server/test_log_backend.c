@@ -57,9 +57,47 @@ static void rights_count_as_of_the_decision(void **state)
     kv_free(users);
 }
 
+static void saves_may_overlap_and_each_has_its_own_moment(void **state)
+{
+    static const struct cluster_spec cluster = {.count = 1};
+    static const struct decree_log_value value = {(const uint8_t *)"v", 1};
+    const struct decree_machine *machine;
+    struct decree_value *command;
+    struct log_backend backend;
+    struct machines machines;
+    size_t sizes[3] = {0};
+    void *saves[3];
+
+    (void)state;
+    machines_init(&machines);
+    OK(log_backend_init(&backend, &cluster, 1, &machines));
+    machine = &machines.by_byte[LOG_MACHINE];
+    OK(log_backend_make(&backend, &(struct command_caller){0}, 0, &value, 1, &command));
+    for (int i = 0; i < 3; i++) {
+        OK(decide(&machines, command, command->size));
+        assert_non_null(saves[i] = machine->save_begin(machine->context));
+    }
+    for (int i = 0; i < 3; i++) {
+        for (int more = 1; more != 0;) {
+            uint8_t data[4096];
+            size_t size = 0;
+
+            more = machine->save_next(machine->context, saves[i], data, sizeof(data), &size);
+            assert_true(more >= 0);
+            sizes[i] += size;
+        }
+        machine->save_end(machine->context, saves[i]);
+    }
+    assert_true(sizes[0] < sizes[1] && sizes[1] < sizes[2]);
+    decree_value_unref(command);
+    log_backend_release(&backend);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(rights_count_as_of_the_decision)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(rights_count_as_of_the_decision),
+        cmocka_unit_test(saves_may_overlap_and_each_has_its_own_moment)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -54,7 +54,7 @@ void log_reading_end(struct log_reading *reading)
 
 static uint64_t lowest_needed(const struct log_backend *backend)
 {
-    uint64_t lowest = backend->save != NULL ? log_save_lowest(backend->save) : UINT64_MAX;
+    uint64_t lowest = UINT64_MAX;
 
     for (struct list_link *link = backend->readings.next; link != &backend->readings;
          link = link->next)
@@ -89,31 +89,30 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
 
 /* ---- the state ---- */
 
+/* A checkpoint and the streams to several peers may all save at the same time. */
 static void *save_begin(void *context)
 {
-    struct log_backend *backend = context;
+    struct log_reading *reading = malloc(sizeof(*reading));
 
-    assert(backend->save == NULL);
-    backend->save = log_save_new(backend->items);
-    return backend->save;
+    if (reading != NULL && log_reading_begin(reading, context))
+        return reading;
+    free(reading);
+    return NULL;
 }
 
 static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
 {
-    struct log_backend *backend = context;
+    struct log_reading *reading = save;
 
-    if (save != backend->save)
-        return DECREE_LOST; /* another state was loaded meanwhile */
-    return log_save_next(save, data, size, ret_size);
+    (void)context;
+    return reading->is_lost ? DECREE_LOST : log_save_next(reading->save, data, size, ret_size);
 }
 
 static void save_end(void *context, void *save)
 {
-    struct log_backend *backend = context;
-
-    if (backend->save == save)
-        backend->save = NULL;
-    log_save_free(save);
+    (void)context;
+    log_reading_end(save);
+    free(save);
 }
 
 static void *load_begin(void *context)
@@ -138,7 +137,6 @@ static int load_end(void *context, void *load, bool accept)
         return accept ? DECREE_CORRUPT : 0;
     ordered_log_free(backend->items);
     backend->items = items;
-    backend->save = NULL;
     for (struct list_link *link = backend->readings.next; link != &backend->readings;
          link = link->next)
         list_owner(link, struct log_reading, link)->is_lost = true;

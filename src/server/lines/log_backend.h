@@ -17,8 +17,7 @@ struct log_backend {
     struct host *host;     /* NULL: not yet, no more, or just being opened again */
     struct backend *store; /* that holds the users; NULL: this member has no store */
     struct ordered_log *items;
-    struct log_save *save;            /* the state that is being saved, if any */
-    struct list_link readings;        /* of snapshots */
+    struct list_link readings;        /* of checkpoints, streams and snapshots */
     struct log_limits limits;         /* that this member wants; 0: those of the others */
     bool limits_due;                  /* they are still to be compared and proposed */
     struct ordered_log_result result; /* of the last command applied */
@@ -39,7 +38,7 @@ void log_backend_release(struct log_backend *backend);
 void log_backend_attach(struct log_backend *backend, struct host *host);
 void log_backend_detach(struct log_backend *backend);
 
-/* A save beside that of a checkpoint. Dropped items stay in memory until it has passed them. */
+/* One of any number of saves. Dropped items stay in memory until it has passed them. */
 struct log_reading {
     struct list_link link;
     struct log_save *save; /* NULL: it has not begun, or has ended */
