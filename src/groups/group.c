@@ -450,7 +450,8 @@ uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy)
 
 static int group_enter_as(struct group *group, decree_node_id self, uint64_t wire_id, uint64_t life)
 {
-    static const struct transport_ops ops = {group_send, group_flush, group_close_transport};
+    static const struct transport_ops ops = {
+        .send = group_send, .flush = group_flush, .close = group_close_transport};
     int error;
 
     group->transport.ops = &ops;

@@ -340,7 +340,7 @@ void process_remove_group(struct sim_group *member)
 
 void process_init(struct sim_process *process, unsigned index)
 {
-    static const struct transport_ops ops = {world_send, flush_nothing, NULL};
+    static const struct transport_ops ops = {.send = world_send, .flush = flush_nothing};
 
     EXPECT(disk_new(&process->disk, prng_next(&world.prng)) == 0);
     (void)snprintf(process->name, sizeof(process->name), "n%u", index % PROCESSES + 1);

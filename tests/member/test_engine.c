@@ -93,7 +93,8 @@ static void begin_write(struct journal *journal)
 static const struct journal_ops journal_ops = {.append = append, .fetch = fetch};
 static const struct journal_ops flushed_ops = {
     .append = append, .flush = begin_write, .fetch = fetch};
-static const struct transport_ops transport_ops = {.send = send_message, .flush = flush};
+static const struct transport_ops transport_ops = {
+    .send = send_message, .flush = flush, .flushes_early = true};
 
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {

@@ -84,7 +84,7 @@ class SvgTest(unittest.TestCase):
         many = self.texts(self.draw("--seed", "7", "--events", "100"))
         self.assertLess(len(few), len(many))
         times = [float(text.split()[0]) for text in
-                 self.texts(self.draw("--seed", "7", "--roster", "0", "--from", "500ms", "--to", "520ms", "--events", "1000"))
+                 self.texts(self.draw("--calm", "--seed", "7", "--roster", "0", "--from", "500ms", "--to", "520ms", "--events", "1000"))
                  if re.match(r"^\d+\.\d{3} ms$", text)]
         self.assertGreaterEqual(min(times), 500)
         self.assertLess(min(times), 520)  # what is sent in the window may arrive after it

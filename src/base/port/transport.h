@@ -26,6 +26,9 @@ struct transport_ops {
     /* Begins to close; closed(context) is called, from the loop, when nothing is left. Frees itself
      * then. */
     void (*close)(struct transport *transport, void (*closed)(void *context), void *context);
+
+    /* A flush may also come between the messages of one turn. Failpoints and traces need a turn's messages together. */
+    bool flushes_early;
 };
 
 /* What went to a peer and came from it, since the transport opened; of one that counts. */

@@ -365,7 +365,7 @@ struct transport *failpoints_transport(struct failpoints *failpoints, struct tra
                                                       struct decree_status *ret_status),
                                        void *status_context)
 {
-    static const struct transport_ops ops = {on_send, on_flush, on_close};
+    static const struct transport_ops ops = {.send = on_send, .flush = on_flush, .close = on_close};
 
     assert(failpoints->transport == NULL);
     assert(transport != NULL);

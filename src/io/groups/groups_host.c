@@ -315,7 +315,8 @@ static struct decree_value *give_no_roster(void *context)
 /* With a source of rosters, the links admit strangers. A node that calls this port has another cluster id. */
 static int host_open_transport(struct groups_host *host, char *sentence)
 {
-    static const struct transport_ops nobody_ops = {nobody_send, nobody_flush, nobody_close};
+    static const struct transport_ops nobody_ops = {
+        .send = nobody_send, .flush = nobody_flush, .close = nobody_close};
     const struct groups_host_options *options = &host->options;
     struct transport_sink sink = sharing_transport_sink(&host->sharing);
     uint64_t cluster_id = checksum(options->token, strlen(options->token),

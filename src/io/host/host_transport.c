@@ -125,7 +125,8 @@ static void solo_close(struct transport *transport, void (*closed)(void *context
     closed(context);
 }
 
-static const struct transport_ops solo_ops = {solo_send, solo_flush, solo_close};
+static const struct transport_ops solo_ops = {
+    .send = solo_send, .flush = solo_flush, .close = solo_close};
 
 /* ---- opening ---- */
 

@@ -345,7 +345,8 @@ int peer_links_init(struct peer_links *links, const struct peer_wire *wire, uv_l
                     const struct loop_part_calls *calls, const struct peer_links_config *config,
                     const struct transport_sink *sink)
 {
-    static const struct transport_ops ops = {send_message, flush_links, close_links};
+    static const struct transport_ops ops = {
+        .send = send_message, .flush = flush_links, .close = close_links, .flushes_early = true};
     char *listen_host = config->listen_host == NULL ? NULL : strdup(config->listen_host);
 
     assert(config->self != 0);

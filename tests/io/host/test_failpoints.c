@@ -69,7 +69,7 @@ static void give_status(void *context, struct decree_status *ret_status)
 
 static void open_bed(struct bed *bed, decree_node_id self, uint32_t count)
 {
-    static const struct transport_ops ops = {on_send, on_flush, on_close};
+    static const struct transport_ops ops = {.send = on_send, .flush = on_flush, .close = on_close};
     struct failpoints_options options = {
         .self = self, .member_count = count, .name = "n2", .die = on_die, .die_context = bed};
 

@@ -280,7 +280,8 @@ static void memory_close(struct transport *transport, void (*closed)(void *conte
     closed(context);
 }
 
-static const struct transport_ops memory_ops = {memory_send, memory_flush, memory_close};
+static const struct transport_ops memory_ops = {
+    .send = memory_send, .flush = memory_flush, .close = memory_close};
 
 int memory_transport_open(struct transport **ret_transport, struct decree_hub *hub,
                           const struct memory_config *config, const struct transport_sink *sink)

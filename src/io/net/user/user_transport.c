@@ -467,7 +467,8 @@ static void user_close(struct transport *transport, void (*closed)(void *context
     closed(context);
 }
 
-static const struct transport_ops user_ops = {user_send, user_flush, user_close};
+static const struct transport_ops user_ops = {
+    .send = user_send, .flush = user_flush, .close = user_close};
 
 int user_transport_open(struct transport **ret_transport, struct decree_transport *user,
                         const struct user_transport_config *config,
