@@ -80,6 +80,8 @@ struct backend_status {
     uint64_t storage_in_use_bytes; /* the part of these that records need */
     int64_t storage_quota_bytes;   /* writes fail when more are in use; negative: unlimited */
     uint64_t journal_bytes, checkpoint_bytes; /* on disk */
+    bool is_disk_low;                         /* so it refuses writes that add data */
+    bool is_disk_full;                        /* so it votes for nothing */
     /* Without a leader: why there may be none, for people; borrowed until the next status. NULL:
      * unknown. */
     const char *leaderless_reason;

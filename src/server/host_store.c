@@ -201,6 +201,8 @@ static void node_describe(void *context, struct backend_status *status)
     char members[HOST_STORE_REASON_BYTES - 64] = "";
 
     host_disk_bytes(store->host, &status->journal_bytes, &status->checkpoint_bytes);
+    status->is_disk_low = store->backend.quota.is_disk_low;
+    status->is_disk_full = host_disk_is_full(store->host);
     status->trouble = host_trouble(store->host);
     if (host_catching_up(store->host, store->catching_up, sizeof(store->catching_up)))
         status->catching_up = store->catching_up;

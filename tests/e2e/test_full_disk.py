@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: MIT
 """test_full_disk.py -- a full disk: nothing acknowledged is lost, and space is all it takes to go on."""
+import json
 import os
 import subprocess
 import time
@@ -49,6 +50,14 @@ def write_until_full(node, limit):
     raise AssertionError("the disk never filled")
 
 
+def diagnosis(node):
+    """The margin, and the texts of the findings by kind."""
+    done = subprocess.run([DECREE, "diagnose", "--json", "--no-probe", "--endpoints", node.endpoint],
+                          capture_output=True, timeout=60)
+    found = json.loads(done.stdout)
+    return found["quorum"], {each["kind"]: each["text"] for each in found["findings"]}
+
+
 def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, small_disk):
     cluster = make_cluster(1)
     node = cluster.nodes[0]
@@ -59,6 +68,9 @@ def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, smal
     acknowledged = write_until_full(node, 2000)
     assert node.is_running(), "a full disk ended the process"
     assert node.client.range(b"before", serializable=True).kvs[0].value == b"x"
+    quorum, findings = diagnosis(node)
+    assert "is full" in findings["disk_full"] and "disk_stuck" not in findings
+    assert quorum["running"] == 0 and "takes no writes" in quorum["text"]
     os.remove(ballast)
 
     def writes():
@@ -82,7 +94,16 @@ def test_a_full_disk_on_one_node_stops_no_cluster(make_cluster, small_disk):
     ballast = fill(small_disk)
     with Load(cluster, threads=16) as load:
         wait_until(lambda: load.count() > 1000, 60, "the cluster goes on with one full disk")
+    wait_until(lambda: cluster.nodes[1].client.put(b"more", bytes(1000000)) and "journal_stuck" in victim.text_of_log(), 60,
+               "the journal has used up its file")
+
+    def is_named():
+        quorum, findings = diagnosis(cluster.nodes[1])
+        has_no_margin = quorum["survives"] == 0 and "one more failure stops" in quorum["text"]
+        return has_no_margin and victim.name in findings.get("disk_full", "")
+    wait_until(is_named, 60, "a full disk counts as a failure")
     os.remove(ballast)
+    wait_until(lambda: diagnosis(cluster.nodes[1])[0]["survives"] == 1, 60, "the member counts again")
     wait_until(cluster.leader, 60, "there is one leader")
     load.check()
 

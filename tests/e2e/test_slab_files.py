@@ -13,7 +13,7 @@ from etcd_operator import join, metric, restore
 from nodes import DECREE
 from rpc import messages
 from test_checkpoint import MIB, compact, last_values, value_of, values, write
-from test_full_disk import small_disk  # noqa: F401, a fixture
+from test_full_disk import diagnosis, small_disk  # noqa: F401, a fixture
 from test_takeover import member, swap  # noqa: F401, a fixture
 from wait import wait_until
 
@@ -153,6 +153,7 @@ def test_a_store_that_outgrows_its_disk_can_be_emptied(make_cluster, small_disk)
     while puts(b"last"):
         pass
     assert "journal_stuck" not in node.text_of_log() and "disk_low" in node.text_of_log()
+    assert "disk_low" in diagnosis(node)[1]
     node.kill()
     cluster.started()
     compact(node, node.client.delete(b"k0000", b"k0500").header.revision)

@@ -86,14 +86,19 @@ void merged_findings_add(struct merged_findings *merged, const Decree__V1__Diagn
 {
     if (is_better_view(diagnosis, merged->best))
         merged->best = diagnosis;
-    for (size_t i = 0; i < diagnosis->n_findings; i++)
+    for (size_t i = 0; i < diagnosis->n_findings; i++) {
         merge_finding(merged, diagnosis, diagnosis->findings[i]);
+        if (strcmp(diagnosis->findings[i]->kind, "disk_full") == 0 &&
+            merged->full_count < SURVEY_MEMBERS_MAX)
+            merged->full_ids[merged->full_count++] = diagnosis->member_id;
+    }
 }
 
 void merged_findings_of(struct merged_findings *ret_merged, const struct survey *survey)
 {
     ret_merged->best = NULL;
     ret_merged->count = 0;
+    ret_merged->full_count = 0;
     for (size_t i = 0; i < survey->count; i++)
         if (survey->members[i].diagnosis != NULL)
             merged_findings_add(ret_merged, survey->members[i].diagnosis);
@@ -102,6 +107,48 @@ void merged_findings_of(struct merged_findings *ret_merged, const struct survey 
 bool merged_findings_are_grave(const struct merged_findings *merged)
 {
     return merged->count > 0 && gravity(merged->list[0].finding) > 0;
+}
+
+/* ---- the margin ---- */
+
+struct margin {
+    uint32_t running, survives;
+    char text[SENTENCE_BYTES];
+};
+
+static bool has_full_disk(const struct merged_findings *merged, uint64_t id)
+{
+    for (size_t i = 0; i < merged->full_count; i++)
+        if (merged->full_ids[i] == id)
+            return true;
+    return false;
+}
+
+/* A member hears its peers, but only they know that their disks are full. */
+static struct margin margin_of(const struct merged_findings *merged)
+{
+    const Decree__V1__Diagnosis *best = merged->best;
+    const Decree__V1__Quorum *quorum = best->quorum;
+    struct margin margin = {quorum->running, quorum->survives, ""};
+    char outlook[64] = "the cluster takes no writes";
+
+    for (size_t i = 0; i < best->n_members && margin.running > 0; i++)
+        if (best->members[i]->is_counted && has_full_disk(merged, best->members[i]->id))
+            margin.running--;
+    if (margin.running == quorum->running) {
+        shown_copy(margin.text, sizeof(margin.text), quorum->text);
+        return margin;
+    }
+    margin.survives = margin.running > quorum->needed ? margin.running - quorum->needed : 0;
+    if (margin.survives > 0)
+        (void)snprintf(outlook, sizeof(outlook), "the cluster survives %u more failure%s",
+                       margin.survives, margin.survives > 1 ? "s" : "");
+    else if (margin.running == quorum->needed)
+        (void)snprintf(outlook, sizeof(outlook), "one more failure stops the cluster");
+    (void)snprintf(margin.text, sizeof(margin.text),
+                   "%u of %u voters run and have space on their disks: %s.", margin.running,
+                   quorum->voters, outlook);
+    return margin;
 }
 
 /* ---- printing ---- */
@@ -130,12 +177,8 @@ static void print_paragraph(FILE *stream, const char *label, const char *sentenc
 
 void merged_findings_print_quorum(const struct merged_findings *merged, FILE *stream)
 {
-    char text[SENTENCE_BYTES];
-
-    if (merged->best == NULL)
-        return;
-    shown_copy(text, sizeof(text), merged->best->quorum->text);
-    fprintf(stream, "%s\n", text);
+    if (merged->best != NULL)
+        fprintf(stream, "%s\n", margin_of(merged).text);
 }
 
 void merged_findings_print(const struct merged_findings *merged, FILE *stream,
@@ -167,10 +210,11 @@ void merged_findings_print(const struct merged_findings *merged, FILE *stream,
 void merged_findings_print_json(const struct merged_findings *merged)
 {
     const Decree__V1__Quorum *quorum = merged->best->quorum;
+    struct margin margin = margin_of(merged);
 
     printf("\"quorum\":{\"voters\":%u,\"running\":%u,\"needed\":%u,\"survives\":%u,\"text\":",
-           quorum->voters, quorum->running, quorum->needed, quorum->survives);
-    string_json_print(stdout, quorum->text);
+           quorum->voters, margin.running, quorum->needed, margin.survives);
+    string_json_print(stdout, margin.text);
     printf("},\"findings\":[");
     for (size_t i = 0; i < merged->count; i++) {
         const struct merged_finding *entry = &merged->list[i];

@@ -15,6 +15,8 @@ struct merged_finding {
 
 struct merged_findings {               /* all zero at first; borrows from the diagnoses */
     const Decree__V1__Diagnosis *best; /* of the leader, or else of the member that reaches most */
+    size_t full_count;
+    uint64_t full_ids[SURVEY_MEMBERS_MAX]; /* of the members whose disks are full */
     size_t count;
     struct merged_finding list[MERGED_FINDINGS_MAX]; /* the gravest first */
 };

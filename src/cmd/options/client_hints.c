@@ -65,7 +65,7 @@ static const struct hint answer_hints[] = {
     {"no password user",
      "This user is known by a certificate: leave out --user, and add --certs DIR."},
     {"database space exceeded",
-     "`decree du` shows what fills the store, and `decree alarm disarm --help` how to free it."},
+     "`decree diagnose` says whether the quota, a disk or the memory is full. `decree du` shows what fills the store, and `decree alarm disarm --help` how to free it."},
     {"root user does not exist", "`decree user add root` adds that user."},
     {"authentication is not enabled", "Clients need no token until `decree auth enable`."},
     {"user name not found", "`decree user list` lists the users, and `decree user add` adds one."},

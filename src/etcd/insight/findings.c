@@ -35,19 +35,22 @@ struct shown insight_member_name(struct backend *backend, uint64_t member_id,
 
 /* ---- the quorum ---- */
 
+bool insight_is_counted(struct backend *backend, const struct roster_member *member)
+{
+    struct engine_progress progress = backend->ops->progress(backend, member->id);
+
+    return (member->flags & ROSTER_VOTER) != 0 && progress.heard && !progress.in_doubt &&
+           !progress.emptied;
+}
+
 struct quorum_view insight_quorum(struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
     struct quorum_view quorum = {0, 0, 1};
 
     for (uint32_t i = 0; roster != NULL && i < roster->count; i++) {
-        struct engine_progress progress;
-
-        if ((roster->members[i].flags & ROSTER_VOTER) == 0)
-            continue;
-        progress = backend->ops->progress(backend, roster->members[i].id);
-        quorum.voters++;
-        quorum.running += progress.heard && !progress.in_doubt && !progress.emptied;
+        quorum.voters += (roster->members[i].flags & ROSTER_VOTER) != 0;
+        quorum.running += insight_is_counted(backend, &roster->members[i]);
     }
     if (quorum.voters > 0)
         quorum.needed = roster_quorums_need(roster->quorums, quorum.voters);
@@ -156,6 +159,26 @@ static void find_in_peer(struct findings *findings, const struct roster_member *
 }
 
 /* ---- this member ---- */
+
+static void find_no_room(struct findings *findings, uint64_t self_id,
+                         const struct backend_status *status)
+{
+    if (status->is_disk_full)
+        findings_add(findings,
+                     &(struct finding){"disk_full",
+                                       "Free space on that disk, but delete nothing in the data "
+                                       "folder. The member then continues by itself.",
+                                       SEVERITY_CRITICAL, self_id,
+                                       .since_ms = findings->insight->vitals.disk_waits_ms},
+                     "The disk of %s is full, so it votes for nothing.", findings->self.text);
+    else if (status->is_disk_low)
+        findings_add(findings,
+                     &(struct finding){"disk_low",
+                                       "Free space on that disk, or delete keys and compact.",
+                                       SEVERITY_CRITICAL, .subject = self_id},
+                     "%s refuses writes that add data, because its disk is nearly full.",
+                     findings->self.text);
+}
 
 static void find_in_disk(struct findings *findings, uint64_t self_id)
 {
@@ -286,8 +309,10 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
     findings->count = 0;
     find_no_quorum(findings, backend);
     find_in_store(findings, backend, &status);
+    find_no_room(findings, backend->member_id, &status);
     find_trouble(findings, backend, &status);
-    find_in_disk(findings, backend->member_id);
+    if (!status.is_disk_full)
+        find_in_disk(findings, backend->member_id);
     find_in_process(findings, backend->member_id);
     for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
         find_in_peer(findings, &roster->members[i], &status);

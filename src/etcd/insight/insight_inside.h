@@ -104,6 +104,8 @@ void insight_take_reading(struct insight *insight);
 /* Fills insight->findings, the gravest first. Watchers cost a walk over all streams. */
 void findings_judge(struct insight *insight, enum audience audience, bool with_watchers);
 
+/* Whether it is among the running voters. */
+bool insight_is_counted(struct backend *backend, const struct roster_member *member);
 struct quorum_view insight_quorum(struct backend *backend);
 void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size);
 bool insight_has_alarm(struct backend *backend, enum alarm_type type);

@@ -111,6 +111,7 @@ static void member_view_write(struct byte_buffer *out, const struct insight *ins
     number_write(out, 6,
                  insight_wall_ms(insight, peer->id != 0 ? peer->since_ms : insight->started_ms));
     number_write(out, 7, is_heard && !peer->is_broken ? peer->round_trip_us : 0);
+    number_write(out, 8, insight_is_counted(backend, member));
     message_end(out, begun);
 }
 

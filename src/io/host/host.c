@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "host_inside.h"
+#include "store_error.h"
 
 #define ROUNDS_PER_TURN_MAX \
     16u /* completions that ask for more are served at once, but not for ever */
@@ -228,6 +229,11 @@ void host_status(struct host *host, struct decree_status *ret_status)
 const struct decree_status *host_latest_status(const struct host *host)
 {
     return &host->status;
+}
+
+bool host_disk_is_full(const struct host *host)
+{
+    return store_errno_is_full(host->trouble_errno);
 }
 
 const char *host_trouble(const struct host *host)

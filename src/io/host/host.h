@@ -137,6 +137,9 @@ bool host_catching_up(const struct host *host, char *ret_text, size_t size);
  * Borrowed until the next turn. */
 const char *host_trouble(const struct host *host);
 
+/* Whether the journal waits for space, so that this member votes for nothing. */
+bool host_disk_is_full(const struct host *host);
+
 /* See engine_compare.h. */
 struct engine_comparison host_comparison(const struct host *host);
 bool host_is_disputed(const struct host *host);

@@ -79,6 +79,7 @@ struct host {
     const struct logger *logger;
     struct failpoints *failpoints; /* NULL: none */
     char trouble[HOST_TROUBLE_BYTES];
+    int trouble_errno;
     struct histogram turn_ns;
     uint64_t traces[HOST_TRACES], votes, leader_changes;
     void (*after_turn)(void *context);

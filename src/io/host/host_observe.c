@@ -79,6 +79,7 @@ void host_on_trouble(void *context, int system_errno, const char *what)
     struct host *host = context;
 
     assert(what != NULL);
+    host->trouble_errno = system_errno;
     /* The journal logs this itself; the text is for the status. */
     if (system_errno == 0)
         host->trouble[0] = '\0';
