@@ -72,8 +72,16 @@ def read_whole(node, numbers):
 
 
 def assert_equal(nodes):
+    """A member that was killed before the next checkpoint has its old damage back, and refuses a hash until it is mended."""
+    def hash_of(node):
+        try:
+            return node.client.hash_kv(revision, timeout=60)
+        except rpc.Failure as failure:
+            assert "is damaged" in str(failure)
+            return None
+
     revision = max(brought_up_to_date(node) for node in nodes)
-    assert len({node.client.hash_kv(revision, timeout=60).hash for node in nodes}) == 1
+    assert len({wait_until(lambda node=node: hash_of(node), 60, f"{node.name} is mended").hash for node in nodes}) == 1
 
 
 def stop(nodes):
