@@ -101,6 +101,7 @@ static bool take_command(struct bed *bed, const uint8_t *data, size_t size)
         bed->again = kv_new(&(struct kv_options){.keys_per_step = 1});
     }
     kv_query(bed->plain, data, size, &first);
+    kv_prefetch(bed->plain, &(struct kv_bytes){data, size}, 1);
     kv_apply(bed->plain, data, size, &first);
     if (!command_decode(data, size, &command)) {
         assert(first.error == KV_MALFORMED);

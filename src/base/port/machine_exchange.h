@@ -30,6 +30,7 @@
 
 #define EXCHANGE_HINT_BYTES_MAX 4096u
 #define EXCHANGE_ROOM_BYTES_MIN (64u << 10)
+#define EXCHANGE_PREFETCH_MAX 32u
 
 enum exchange_step { /* or an error, which is negative and ends the stream */
                      EXCHANGE_DONE = 0,
@@ -48,6 +49,10 @@ struct exchange_hint { /* its meaning is the machine's; size 0 asks for the whol
 
 struct machine_exchange { /* all zero: the machine's checkpoints go to peers as they are */
     void *context;        /* NULL: that of the struct decree_machine */
+
+    /* These commands will probably be applied next, so the machine may ask the processor for what they will read. count
+     * is at most EXCHANGE_PREFETCH_MAX. May be NULL. */
+    void (*prefetch)(void *context, const struct decree_value *const *commands, uint32_t count);
 
     /* ---- checkpoints ---- */
 

@@ -181,6 +181,14 @@ static void *joint_mend_begin(void *context, struct exchange_hint *hint)
     return joint_take(context, store->mend_begin(store->context, hint), JOINT_PART, hint);
 }
 
+static void joint_prefetch(void *context, const struct decree_value *const *commands,
+                           uint32_t count)
+{
+    const struct machine_exchange *store = &((struct joint_exchange *)context)->store;
+
+    store->prefetch(store->context, commands, count);
+}
+
 static bool joint_is_damaged(void *context)
 {
     const struct machine_exchange *store = &((struct joint_exchange *)context)->store;
@@ -249,6 +257,7 @@ struct machine_exchange joint_exchange_port(struct joint_exchange *joint)
 {
     return (struct machine_exchange){
         .context = joint,
+        .prefetch = joint->store.prefetch != NULL ? joint_prefetch : NULL,
         .local_begin = joint_local_begin,
         .on_checkpoint = joint_on_checkpoint,
         .wants_checkpoint = joint_wants_checkpoint,

@@ -183,6 +183,15 @@ static void *mend_begin(void *context, struct exchange_hint *hint)
     return taking;
 }
 
+static void prefetch(void *context, const struct decree_value *const *values, uint32_t count)
+{
+    struct kv_bytes commands[EXCHANGE_PREFETCH_MAX];
+
+    for (uint32_t i = 0; i < count; i++)
+        commands[i] = (struct kv_bytes){values[i]->data, values[i]->size};
+    kv_prefetch(((struct kv_backend *)context)->stores.kv, commands, count);
+}
+
 static bool is_damaged(void *context)
 {
     struct kv_damage damage;
@@ -294,6 +303,7 @@ struct machine_exchange kv_exchange_port(struct kv_backend *backend)
 {
     backend->can_hold = true;
     return (struct machine_exchange){.context = backend,
+                                     .prefetch = prefetch,
                                      .local_begin = kv_backend_local_begin,
                                      .on_checkpoint = kv_backend_on_checkpoint,
                                      .wants_checkpoint = kv_backend_wants_checkpoint,

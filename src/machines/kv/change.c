@@ -104,6 +104,7 @@ static void put_again(struct kv *kv, struct index_cursor *cursor, struct record 
     struct key_index *key_index = index_at(&kv->index, cursor);
     bool alive = key_index_alive(*key_index);
 
+    leaf_learn(cursor->leaf, cursor->at, record->key);
     key_index_append(key_index, &kv->allocator, append(kv, record), false);
     if (!alive)
         index_revived(&kv->index, cursor);

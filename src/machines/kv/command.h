@@ -284,6 +284,9 @@ void command_encode(const struct command *command, uint8_t *data, size_t size);
  * ret_command are borrowed from data. */
 bool command_decode(const uint8_t *data, size_t size, struct command *ret_command);
 
+/* The key of a put or a deletion, or the first one in a txn; else empty. Reads no further, so the command may be malformed. */
+struct kv_bytes command_first_key(const uint8_t *data, size_t size);
+
 /* The next item of what was decoded: a txn, a checkpoint, a member, ids; reader is over its items. */
 struct command_compare command_read_compare(struct reader *reader);
 struct command command_read_op(struct reader *reader);

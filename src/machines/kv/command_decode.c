@@ -305,3 +305,27 @@ bool command_decode(const uint8_t *data, size_t size, struct command *ret_comman
     *ret_command = command;
     return true;
 }
+
+struct kv_bytes command_first_key(const uint8_t *data, size_t size)
+{
+    struct reader reader;
+    unsigned op;
+
+    reader_init(&reader, data, size);
+    if (read_u8(&reader) != COMMAND_MACHINE_KV)
+        return (struct kv_bytes){NULL, 0};
+    op = read_u8(&reader);
+    (void)read_u8(&reader);
+    if (op == COMMAND_TXN) {
+        bool has_compares = read_varint(&reader) > 0;
+
+        (void)read_varint(&reader);
+        (void)read_varint(&reader);
+        if (has_compares)
+            return command_read_compare(&reader).key;
+        op = read_u8(&reader);
+        (void)read_u8(&reader);
+    }
+    return op >= COMMAND_PUT && op <= COMMAND_RANGE ? read_sized_bytes(&reader)
+                                                    : (struct kv_bytes){NULL, 0};
+}

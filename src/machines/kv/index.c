@@ -169,6 +169,36 @@ void index_expect(const struct index *index, const struct index_cursor *cursor)
         store_expect(index->store, key_index_last(leaf_key_indexes(cursor->leaf)[ahead]));
 }
 
+void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys, unsigned count)
+{
+    struct leaf *leaves[INDEX_KEYS_AT_ONCE];
+    struct key_index found[INDEX_KEYS_AT_ONCE];
+    struct index_cursor cursor;
+    unsigned found_count = 0;
+
+    assert(count <= INDEX_KEYS_AT_ONCE);
+    if (index->root == NULL)
+        return;
+    for (unsigned i = 0; i < count; i++) {
+        (void)find_leaf(index, keys[i], &cursor);
+        leaves[i] = cursor.leaf;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        unsigned at = leaf_guess(leaves[i], keys[i]);
+
+        if (at < leaves[i]->count) {
+            found[found_count] = leaf_key_indexes(leaves[i])[at];
+            key_index_prefetch(found[found_count++]);
+        }
+    }
+    for (unsigned i = 0; i < found_count; i++)
+        key_index_prefetch_last(found[i]);
+    for (unsigned i = 0; i < found_count; i++)
+        store_prefetch(index->store, key_index_last(found[i]));
+    for (unsigned i = 0; i < found_count; i++)
+        store_prefetch_further(index->store, key_index_last(found[i]));
+}
+
 bool index_same(const struct index_cursor *a, const struct index_cursor *b)
 {
     return a->leaf == b->leaf && a->at == b->at;

@@ -68,6 +68,11 @@ void index_prefetch(const struct index *index, const struct index_cursor *cursor
 /* The same for a caller that also reads their values, which may be on disk. */
 void index_expect(const struct index *index, const struct index_cursor *cursor);
 
+/* Asks the processor for all that a put of each of these keys will read. That is a chain of four to six places for each,
+ * which are seldom in the cache. Taking one step for all keys at a time lets the memory fetch them at once. */
+#define INDEX_KEYS_AT_ONCE 32u
+void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys, unsigned count);
+
 /* Of two cursors over which index_at() has been called: are they at the same place? */
 bool index_same(const struct index_cursor *a, const struct index_cursor *b);
 

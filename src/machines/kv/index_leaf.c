@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* index_leaf.c -- search by hints, then by keys; a prefix that shrinks when a stranger comes and is
+/* index_leaf.c -- search by hints, then by tags and keys; a prefix that shrinks when a stranger comes and is
  * measured anew when a split leaves closer relatives together.
  *
  * A leaf is allocated for what it holds, in steps of LEAF_STEP keys: half-full leaves, which splits
@@ -15,6 +15,7 @@
 
 #define LEAF_STEP 8u
 #define HINT_BYTES 4u
+#define TAGGED_ROUNDS 2u /* of a search; with many equal tags, halving is quicker */
 #define PREFETCHED_ROUNDS 3u
 #define CACHE_LINE_BYTES 64u
 
@@ -57,10 +58,32 @@ static uint32_t hint_of(struct kv_bytes key, uint32_t prefix)
     return hint;
 }
 
+static uint8_t tag_of(struct kv_bytes key)
+{
+    uint8_t tag = (uint8_t)quick_checksum(key.data, key.size);
+
+    return tag != 0 ? tag : 1;
+}
+
+static uint8_t *leaf_tags(struct leaf *leaf)
+{
+    return (uint8_t *)(leaf_key_indexes(leaf) + leaf->capacity);
+}
+
 static size_t leaf_size(unsigned capacity)
 {
     assert(capacity % 2 == 0);
-    return offsetof(struct leaf, hints) + capacity * (sizeof(uint32_t) + sizeof(struct key_index));
+    return offsetof(struct leaf, hints) +
+           capacity * (sizeof(uint32_t) + sizeof(struct key_index) + sizeof(uint8_t));
+}
+
+static void move_keys(struct leaf *to, unsigned to_at, struct leaf *from, unsigned from_at,
+                      unsigned count)
+{
+    memmove(to->hints + to_at, from->hints + from_at, count * sizeof(uint32_t));
+    memmove(leaf_key_indexes(to) + to_at, leaf_key_indexes(from) + from_at,
+            count * sizeof(struct key_index));
+    memmove(leaf_tags(to) + to_at, leaf_tags(from) + from_at, count);
 }
 
 struct leaf *leaf_new(struct allocator *allocator)
@@ -103,8 +126,7 @@ static void leaf_resize(struct leaf **leaf, struct allocator *allocator, unsigne
     resized = allocator_new(allocator, leaf_size(capacity));
     *resized = *old;
     resized->capacity = (uint16_t)capacity;
-    memcpy(resized->hints, old->hints, old->count * sizeof(uint32_t));
-    memcpy(leaf_key_indexes(resized), leaf_key_indexes(old), old->count * sizeof(struct key_index));
+    move_keys(resized, 0, old, 0, old->count);
     allocator_free(allocator, old, leaf_size(old->capacity));
     *leaf = resized;
 }
@@ -124,7 +146,15 @@ struct leaf *leaf_load(struct allocator *allocator, unsigned count, uint32_t pre
     *leaf = (struct leaf){
         .count = (uint16_t)count, .capacity = (uint16_t)capacity, .prefix = prefix};
     memcpy(leaf->tail, tail, LEAF_TAIL_BYTES);
+    memset(leaf_tags(leaf), 0, count);
     return leaf;
+}
+
+void leaf_learn(struct leaf *leaf, unsigned at, struct kv_bytes key)
+{
+    assert(at < leaf->count);
+    if (leaf_tags(leaf)[at] == 0)
+        leaf_tags(leaf)[at] = tag_of(key);
 }
 
 /* The first key whose hint is at least this one. As in inner nodes, no branch depends on the hints. */
@@ -137,6 +167,34 @@ static unsigned first_hint(const struct leaf *leaf, uint32_t hint)
     for (unsigned left = leaf->count; left > 1; left -= left / 2)
         low += leaf->hints[low + left / 2] < hint ? left / 2 : 0;
     return low + (leaf->hints[low] < hint);
+}
+
+/* The end of the run of keys with this hint that begins at low; low if there is none. */
+static unsigned run_end(const struct leaf *leaf, unsigned low, uint32_t hint)
+{
+    if (low == leaf->count || leaf->hints[low] != hint)
+        return low;
+    if (low + 1 == leaf->count || leaf->hints[low + 1] != hint)
+        return low + 1;
+    return hint == UINT32_MAX ? leaf->count : first_hint(leaf, hint + 1);
+}
+
+/* The first key from low on that has the tag, or high. */
+static unsigned first_tagged(struct leaf *leaf, unsigned low, unsigned high, uint8_t tag)
+{
+    const uint8_t *at = memchr(leaf_tags(leaf) + low, tag, high - low);
+
+    return at != NULL ? (unsigned)(at - leaf_tags(leaf)) : high;
+}
+
+unsigned leaf_guess(struct leaf *leaf, struct kv_bytes key)
+{
+    uint32_t hint = hint_of(key, leaf->prefix);
+    unsigned at = first_hint(leaf, hint), high = run_end(leaf, at, hint);
+
+    if (high - at > 1)
+        at = first_tagged(leaf, at, high, tag_of(key));
+    return at < high ? at : leaf->count;
 }
 
 /* A search among keys with equal hints reads one record after the other, and waits for the memory each time. This asks
@@ -176,11 +234,39 @@ static int prefix_compare(struct leaf *leaf, const struct store *store, struct k
     return key_compare(key, prefix);
 }
 
+/* Searches the keys from low to before high, which have equal hints. */
+static unsigned search_run(struct leaf *leaf, const struct store *store, struct kv_bytes key,
+                           unsigned low, unsigned high, bool *ret_found)
+{
+    uint8_t tag = high - low > 1 ? tag_of(key) : 0;
+
+    for (unsigned round = 0, halvings = 0; low < high; round++) {
+        unsigned at = tag != 0 && round < TAGGED_ROUNDS ? first_tagged(leaf, low, high, tag) : high;
+        int order;
+
+        if (at == high) {
+            at = low + (high - low) / 2;
+            if (halvings++ % PREFETCHED_ROUNDS == 0 && high - low > 1)
+                prefetch_probes(leaf, store, low, high, PREFETCHED_ROUNDS);
+        }
+        order = key_compare(key, leaf_key(leaf, store, at));
+        if (order == 0) {
+            *ret_found = true;
+            return at;
+        }
+        if (order < 0)
+            high = at;
+        else
+            low = at + 1;
+    }
+    return low;
+}
+
 unsigned leaf_search(struct leaf *leaf, const struct store *store, struct kv_bytes key,
                      uint32_t known, bool *ret_found)
 {
     uint32_t hint = hint_of(key, leaf->prefix);
-    unsigned low, high;
+    unsigned low;
     int order;
 
     *ret_found = false;
@@ -190,24 +276,7 @@ unsigned leaf_search(struct leaf *leaf, const struct store *store, struct kv_byt
     order = prefix_compare(leaf, store, key, known);
     if (order != 0)
         return order < 0 ? 0 : leaf->count;
-    for (high = low; high < leaf->count && leaf->hints[high] == hint; high++)
-        ;
-    for (unsigned round = 0; low < high; round++) {
-        unsigned middle = low + (high - low) / 2;
-
-        if (round % PREFETCHED_ROUNDS == 0 && high - low > 1)
-            prefetch_probes(leaf, store, low, high, PREFETCHED_ROUNDS);
-        order = key_compare(key, leaf_key(leaf, store, middle));
-        if (order == 0) {
-            *ret_found = true;
-            return middle;
-        }
-        if (order < 0)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    return low;
+    return search_run(leaf, store, key, low, run_end(leaf, low, hint), ret_found);
 }
 
 unsigned leaf_find(struct leaf *leaf, const struct store *store, struct kv_bytes key)
@@ -237,8 +306,10 @@ struct leaf *leaf_build(struct allocator *allocator, const struct kv_bytes *keys
     struct leaf *leaf = leaf_load(allocator, count, 0, (const uint8_t[LEAF_TAIL_BYTES]){0});
 
     set_prefix(leaf, keys[0], key_shared(keys[0], keys[count - 1]));
-    for (unsigned i = 0; i < count; i++)
+    for (unsigned i = 0; i < count; i++) {
         leaf->hints[i] = hint_of(keys[i], leaf->prefix);
+        leaf_learn(leaf, i, keys[i]);
+    }
     memcpy(leaf_key_indexes(leaf), key_indexes, count * sizeof(key_indexes[0]));
     return leaf;
 }
@@ -282,11 +353,10 @@ void leaf_insert(struct leaf **leaf, struct allocator *allocator, const struct s
     }
     if (at == 0 || after == 0) /* a key between two others shares their prefix */
         shorten_prefix(into, store, key);
-    memmove(into->hints + at + 1, into->hints + at, after * sizeof(uint32_t));
-    memmove(leaf_key_indexes(into) + at + 1, leaf_key_indexes(into) + at,
-            after * sizeof(struct key_index));
+    move_keys(into, at + 1, into, at, after);
     into->hints[at] = hint_of(key, into->prefix);
     leaf_key_indexes(into)[at] = key_index;
+    leaf_tags(into)[at] = tag_of(key);
     into->count++;
 }
 
@@ -298,9 +368,7 @@ void leaf_remove(struct leaf **leaf, struct allocator *allocator, unsigned at)
 
     assert(at < from->count);
     key_index_release(&leaf_key_indexes(from)[at], allocator);
-    memmove(from->hints + at, from->hints + at + 1, after * sizeof(uint32_t));
-    memmove(leaf_key_indexes(from) + at, leaf_key_indexes(from) + at + 1,
-            after * sizeof(struct key_index));
+    move_keys(from, at, from, at + 1, after);
     from->count--;
     if (2u * from->count <= from->capacity)
         leaf_resize(leaf, allocator, capacity_for(from->count));
@@ -336,8 +404,7 @@ struct leaf *leaf_split(struct leaf **leaf, struct allocator *allocator, const s
     right->count = (uint16_t)count;
     right->prefix = left->prefix;
     memcpy(right->tail, left->tail, LEAF_TAIL_BYTES);
-    memcpy(right->hints, left->hints + at, count * sizeof(uint32_t));
-    memcpy(leaf_key_indexes(right), leaf_key_indexes(left) + at, count * sizeof(struct key_index));
+    move_keys(right, 0, left, at, count);
     left->count = (uint16_t)at;
     leaf_resize(leaf, allocator, capacity_for(at));
     lengthen_prefix(*leaf, store);

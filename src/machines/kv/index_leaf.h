@@ -6,6 +6,10 @@
  * bytes as a number, zeros past the end of the key. Hints order as keys do, but keys with equal
  * hints must be looked at. A key that is sought may lack the prefix: the way down the tree has
  * shown some bytes of it to be right, and the leaf's copy of its tail mostly answers for the rest.
+ *
+ * Paths such as /pods/ns-7/name and /pods/ns-8/name have long runs of equal hints, so each key also
+ * has a tag: a byte of its checksum, or 0 if that is not known. Tags only choose which key of a run
+ * is looked at first, so no result depends on them.
  */
 #ifndef DECREE_KV_INDEX_LEAF_H
 #define DECREE_KV_INDEX_LEAF_H
@@ -24,7 +28,7 @@ struct leaf {
     uint16_t count, capacity;      /* keys */
     uint32_t prefix;               /* bytes that all keys share, of which hints say nothing */
     uint8_t tail[LEAF_TAIL_BYTES]; /* the last of these bytes, or all of them and then anything */
-    uint32_t hints[];              /* capacity of them; then as many key_index */
+    uint32_t hints[];              /* capacity of them; then as many key_index, and tags */
 };
 
 /* capacity is even, so that these are aligned. */
@@ -62,6 +66,12 @@ void leaf_prefetch(const struct leaf *leaf);
  * keys begin with. */
 unsigned leaf_search(struct leaf *leaf, const struct store *store, struct kv_bytes key,
                      uint32_t known, bool *ret_found);
+
+/* Where the key probably is, for which no key's bytes are read; the leaf's count: probably not here. */
+unsigned leaf_guess(struct leaf *leaf, struct kv_bytes key);
+
+/* Tells which key is at this place. A leaf from leaf_load() has no tags before that. */
+void leaf_learn(struct leaf *leaf, unsigned at, struct kv_bytes key);
 
 /* Where a key is that the leaf has. Mostly its hint alone tells, and no key's bytes are read. */
 unsigned leaf_find(struct leaf *leaf, const struct store *store, struct kv_bytes key);

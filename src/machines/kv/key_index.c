@@ -125,6 +125,18 @@ uint64_t key_index_last(struct key_index key_index)
     return list_of(key_index)->marks[list_of(key_index)->count - 1] >> POSITION_SHIFT;
 }
 
+void key_index_prefetch(struct key_index key_index)
+{
+    if ((key_index.word & LIST) != 0)
+        __builtin_prefetch(list_of(key_index));
+}
+
+void key_index_prefetch_last(struct key_index key_index)
+{
+    if ((key_index.word & LIST) != 0)
+        __builtin_prefetch(&list_of(key_index)->marks[list_of(key_index)->count - 1]);
+}
+
 /* The number of marks, of count, that were there at the horizon. */
 static uint32_t marks_visible(const uint64_t *marks, uint32_t count, const struct store *store,
                               const struct horizon *horizon)

@@ -55,6 +55,10 @@ void key_index_bury_doomed(struct key_index *key_index, struct allocator *alloca
 /* The position of the latest revision, be it a put or a tombstone. */
 uint64_t key_index_last(struct key_index key_index);
 
+/* Ask the processor for the two places that key_index_last() reads. The second function reads the first place. */
+void key_index_prefetch(struct key_index key_index);
+void key_index_prefetch_last(struct key_index key_index);
+
 /* Finds the put that the key had at the horizon; false if the key was not there. */
 bool key_index_get(struct key_index key_index, const struct store *store,
                    const struct horizon *horizon, uint64_t *ret_position);

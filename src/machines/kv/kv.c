@@ -221,6 +221,20 @@ void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
     end_command(kv, ret_result);
 }
 
+void kv_prefetch(const struct kv *kv, const struct kv_bytes *commands, unsigned count)
+{
+    struct kv_bytes keys[INDEX_KEYS_AT_ONCE];
+    unsigned key_count = 0;
+
+    if (kv->is_incomplete)
+        return;
+    for (unsigned i = 0; i < count && key_count < INDEX_KEYS_AT_ONCE; i++) {
+        keys[key_count] = command_first_key(commands[i].data, commands[i].size);
+        key_count += keys[key_count].size > 0;
+    }
+    index_prefetch_keys(&kv->index, keys, key_count);
+}
+
 void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result *ret_result)
 {
     struct command command;

@@ -232,6 +232,9 @@ bool kv_waits(const struct kv *kv);
 /* Applies a command. data may be any bytes. ret_result is always written. */
 void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result *ret_result);
 
+/* These commands, which may be any bytes, will be applied next. Changes nothing, but makes that quicker. */
+void kv_prefetch(const struct kv *kv, const struct kv_bytes *commands, unsigned count);
+
 /* Evaluates a txn command without writes in either branch. Any other command is MALFORMED. */
 void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result *ret_result);
 

@@ -77,6 +77,19 @@ void slab_table_prefetch(const struct slab_table *table, uint32_t name)
     __builtin_prefetch(table->bytes + (size_t)table_guess(table, name) * SLAB_ENTRY_BYTES);
 }
 
+void slab_table_prefetch_item(const struct slab_table *table, uint32_t name)
+{
+    uint32_t at = slab_table_search(table, name), begin;
+
+    if (at == table->count)
+        return;
+    begin = image_get_u32(table->bytes + (size_t)at * SLAB_ENTRY_BYTES + 4);
+    if (begin < table->size)
+        __builtin_prefetch(table->bytes + begin);
+    if ((uint64_t)begin + KV_RECORD_USUAL_HEAD_BYTES < table->size)
+        __builtin_prefetch(table->bytes + begin + KV_RECORD_USUAL_HEAD_BYTES);
+}
+
 /* ---- reading ---- */
 
 static uint32_t item_check(uint64_t checksum, uint32_t name, uint32_t at)

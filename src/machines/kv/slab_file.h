@@ -81,6 +81,9 @@ const uint8_t *slab_table_head(const struct slab_table *table, uint32_t name);
 /* Asks the processor for the entry of a name. */
 void slab_table_prefetch(const struct slab_table *table, uint32_t name);
 
+/* Reads that entry, which may be damaged, and asks for its item. */
+void slab_table_prefetch_item(const struct slab_table *table, uint32_t name);
+
 /* Checks the value of an item that was read. */
 bool slab_item_is_whole(const struct slab_item *item);
 

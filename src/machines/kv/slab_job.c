@@ -10,6 +10,7 @@
 #include "array.h"
 #include "slab_sums.h"
 
+#define PREFETCHED_RECORDS 8u
 #define OUT_BYTES ((size_t)512 << 10) /* of one write */
 #define PAGE_BYTES 4096u
 #define HOLE_BLOCKS_MIN 2u /* one block is not worth a request to the disk */
@@ -40,6 +41,9 @@ static bool walk_memory(struct source_walk *walk, struct slab_item *ret_item)
 
         if (next == NULL)
             return walk_fail(walk);
+        /* Records mostly have similar sizes, and without this each head would wait for the one before. */
+        if ((size_t)(next - at) < (source->table.end - walk->at) / PREFETCHED_RECORDS)
+            __builtin_prefetch(at + (size_t)(next - at) * PREFETCHED_RECORDS);
         ret_item->name = walk->at;
         ret_item->size = (uint32_t)(next - at);
         ret_item->head = (struct kv_bytes){at, ret_item->size};

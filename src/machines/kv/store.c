@@ -275,6 +275,16 @@ void store_prefetch(const struct store *store, uint64_t position)
         slab_table_prefetch(&slab->filed->table, (uint32_t)position);
 }
 
+void store_prefetch_further(const struct store *store, uint64_t position)
+{
+    const struct slab *slab = slab_at(store, position);
+
+    if (slab->filed != NULL)
+        slab_table_prefetch_item(&slab->filed->table, (uint32_t)position);
+    else if (slab->used - (uint32_t)position > KV_RECORD_USUAL_HEAD_BYTES)
+        __builtin_prefetch(slab->bytes + (uint32_t)position + KV_RECORD_USUAL_HEAD_BYTES);
+}
+
 /* The number of slabs that begin at or before the revision. */
 static uint32_t slabs_begun(const struct store *store, int64_t revision)
 {

@@ -160,6 +160,9 @@ struct kv_bytes store_key(const struct store *store, uint64_t position);
 /* Asks the processor for the beginning of a record that will be read soon. */
 void store_prefetch(const struct store *store, uint64_t position);
 
+/* A while after that: asks for the rest of its head, to which the beginning leads. */
+void store_prefetch_further(const struct store *store, uint64_t position);
+
 struct horizon store_horizon(const struct store *store, int64_t revision);
 
 /* Was the record there at the horizon? */

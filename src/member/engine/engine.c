@@ -163,7 +163,7 @@ static bool engine_offer_command(struct engine *engine, const struct decree_pval
     return false;
 }
 
-void engine_apply(struct engine *engine, const struct decree_pvalue *decision)
+static void engine_apply_one(struct engine *engine, const struct decree_pvalue *decision)
 {
     const struct decree_command *command = &decision->command;
     bool configures = (command->incarnation & DECREE_CONFIGURES) != 0;
@@ -189,6 +189,28 @@ void engine_apply(struct engine *engine, const struct decree_pvalue *decision)
         log_core_complete(&engine->log, decision, is_loaded ? DECREE_LOST : 0, result);
     if (engine->config.compares)
         compare_on_decision(&engine->compare, decision);
+}
+
+static void engine_prefetch(struct engine *engine, const struct decree_pvalue *decisions,
+                            uint32_t count)
+{
+    const struct decree_value *commands[EXCHANGE_PREFETCH_MAX];
+    uint32_t command_count = 0;
+
+    for (uint32_t i = 0; i < count && i < EXCHANGE_PREFETCH_MAX; i++)
+        if (decisions[i].command.value != NULL && decisions[i].slot > engine->view.machine_slot)
+            commands[command_count++] = decisions[i].command.value;
+    if (command_count > 1 && engine->view.held_slot == 0)
+        engine->exchange.prefetch(engine->exchange.context, commands, command_count);
+}
+
+void engine_apply(struct engine *engine, const struct decree_effects *effects)
+{
+    for (uint32_t i = 0; i < effects->decision_count; i++) {
+        if (i % EXCHANGE_PREFETCH_MAX == 0 && engine->exchange.prefetch != NULL)
+            engine_prefetch(engine, effects->decisions + i, effects->decision_count - i);
+        engine_apply_one(engine, &effects->decisions[i]);
+    }
 }
 
 static void engine_complete_read(struct engine *engine, uint64_t name)
@@ -253,8 +275,7 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
     journal_port_flush(engine->journal); /* the peers' writes have further to go */
     if (effects->decision_count > 0)
         members_check_twin(engine);
-    for (uint32_t i = 0; i < effects->decision_count; i++)
-        engine_apply(engine, &effects->decisions[i]);
+    engine_apply(engine, effects);
     for (uint32_t i = 0; i < effects->read_count; i++)
         engine_complete_read(engine, effects->reads[i]);
     if (foreign != NULL)

@@ -133,8 +133,8 @@ static inline bool engine_has_state(const struct engine *engine)
 /* The sinks. */
 void engine_connect_sinks(struct engine *engine);
 
-/* Applies a decision, and completes the proposal if it was made here. */
-void engine_apply(struct engine *engine, const struct decree_pvalue *decision);
+/* Applies the decisions, and completes the proposals that were made here. */
+void engine_apply(struct engine *engine, const struct decree_effects *effects);
 
 /* ---- engine_machine.c ---- */
 

@@ -222,8 +222,7 @@ static bool engine_apply_restored(struct engine *engine)
     assert(effects.record_count == 0);
     assert(effects.message_count == 0);
     engine->view.is_busy = true;
-    for (uint32_t i = 0; i < effects.decision_count; i++)
-        engine_apply(engine, &effects.decisions[i]);
+    engine_apply(engine, &effects);
     engine->view.is_busy = false;
     return effects.decision_count > 0;
 }

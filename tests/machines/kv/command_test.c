@@ -221,7 +221,9 @@ static void assert_stable(const uint8_t *data, size_t size)
 {
     struct command first, second;
     uint8_t again[64], once_more[64];
+    struct kv_bytes key = command_first_key(data, size);
 
+    assert_true(key.size == 0 || (key.data > data && key.data + key.size <= data + size));
     if (!command_decode(data, size, &first))
         return;
     assert_true(command_size(&first) <= size);
@@ -265,6 +267,33 @@ static void any_bytes_are_read_without_harm(void **state)
     }
 }
 
+static void assert_first_key(const struct command *command, const char *expected)
+{
+    uint8_t data[64];
+
+    command_encode(command, data, command_size(command));
+    assert_same_bytes(command_first_key(data, command_size(command)), text(expected));
+}
+
+static void the_first_key_of_a_command_is_found(void **state)
+{
+    struct command put = {.op = COMMAND_PUT, .u.put = {.key = text("put"), .value = text("v")}};
+    struct command_compare compare = {.target = COMPARE_MOD, .key = text("compared")};
+    struct command txn = {.op = COMMAND_TXN};
+
+    (void)state;
+    assert_first_key(&put, "put");
+    assert_first_key(
+        &(struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = text("gone")}, "gone");
+    assert_first_key(&(struct command){.op = COMMAND_COMPACT, .u.compact = 1}, "");
+    assert_first_key(&txn, "");
+    txn.u.txn = (struct command_txn){.success = &put, .success_count = 1};
+    assert_first_key(&txn, "put");
+    txn.u.txn.compares = &compare;
+    txn.u.txn.compare_count = 1;
+    assert_first_key(&txn, "compared");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -277,6 +306,7 @@ int main(void)
         cmocka_unit_test(what_members_tell_has_these_bytes),
         cmocka_unit_test(every_part_of_a_command_is_refused),
         cmocka_unit_test(any_bytes_are_read_without_harm),
+        cmocka_unit_test(the_first_key_of_a_command_is_found),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

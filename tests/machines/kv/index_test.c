@@ -151,6 +151,7 @@ static void check_seek(struct tree *tree, const struct key *key)
     size_t low = 0, high = tree->count;
     bool found = index_seek(&tree->index, bytes_of(key), &cursor);
 
+    index_prefetch_keys(&tree->index, &(struct kv_bytes){key->data, key->size}, 1);
     while (low < high) {
         size_t middle = low + (high - low) / 2;
 
@@ -288,7 +289,43 @@ static void keys_in_order_fill_their_leaves(void **state)
     whole = tree.allocator.bytes;
     index_release(&tree.index);
     index_bytes = whole - tree.allocator.bytes;
-    assert_true(index_bytes < 14 * (uint64_t)count); /* 12 in full leaves, and the nodes above */
+    assert_true(index_bytes < 15 * (uint64_t)count); /* 13 in full leaves, and the nodes above */
+    tree_release(&tree);
+}
+
+static struct key pod_key(unsigned number)
+{
+    struct key key = {0};
+
+    key.size = (uint32_t)snprintf((char *)key.data, KEY_BYTES_MAX, "/pods/%u/a-long-name-%u",
+                                  number % 500, number * 2654435761u);
+    return key;
+}
+
+/* Each leaf has a few directories, whose keys have equal hints. */
+static void tags_tell_keys_apart_through_splits_and_removals(void **state)
+{
+    unsigned count = 10000, right = 0;
+    struct index_cursor cursor;
+    struct tree tree;
+    struct key key;
+
+    (void)state;
+    tree_init(&tree, 2 * count);
+    for (unsigned i = 0; i < 2 * count; i++) {
+        key = pod_key(i);
+        add(&tree, &key);
+    }
+    for (unsigned i = count; i < 2 * count; i++) {
+        toggle(&tree, &tree.keys[i]);
+        index_find(&tree.index, bytes_of(&tree.keys[i]), &cursor);
+        index_remove(&tree.index, &cursor);
+    }
+    for (unsigned i = 0; i < count; i++) {
+        assert_true(index_seek(&tree.index, bytes_of(&tree.keys[i]), &cursor));
+        right += leaf_guess(cursor.leaf, bytes_of(&tree.keys[i])) == cursor.at;
+    }
+    assert_in_range(right, count * 9 / 10, count);
     tree_release(&tree);
 }
 
@@ -344,6 +381,7 @@ int main(void)
         cmocka_unit_test(keys_of_few_bytes),
         cmocka_unit_test(keys_of_zeros),
         cmocka_unit_test(keys_in_order_fill_their_leaves),
+        cmocka_unit_test(tags_tell_keys_apart_through_splits_and_removals),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
