@@ -353,7 +353,7 @@ int decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_met
 enum decree_fate decree_node_fate(struct decree_node *node, int *ret_errno, const char **ret_text);
 
 /* Lets the loop thread poll for up to spin_us microseconds before it sleeps, while events come that often
- * and its core is free. This trades CPU time for the latency of single commands; 250 suits one machine or
+ * and its core is free. This trades CPU time for the latency of single commands; 500 suits one machine or
  * a fast network. The default, 0, switches it off. Any thread may call this. Errors: INVALID above 10,000;
  * MISUSE for a node of member.h or groups.h. */
 int decree_node_spin(struct decree_node *node, uint32_t spin_us);

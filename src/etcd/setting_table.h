@@ -131,9 +131,9 @@
     X(cached_writes, SWITCH, false, .own = "cached-writes", .group = GROUP_LATENCY, \
       .help = "Write the journal through the page cache, and only from a thread. This is slower, but the member keeps " \
               "answering while its file system is frozen (default: direct writes on ext4, XFS and btrfs)") \
-    X(spin_us, NUMBER, 250, .own = "spin-us", .word = "N", .most = SPIN_US_MAX, .group = GROUP_LATENCY, \
+    X(spin_us, NUMBER, 500, .own = "spin-us", .word = "N", .most = SPIN_US_MAX, .group = GROUP_LATENCY, \
       .help = "Microseconds for which a busy member polls for its next event before it sleeps. This trades idle CPU time for " \
-              "latency; 0 switches it off (default 250, or 0 with less than two cores or such a CPU quota)") \
+              "latency; 0 switches it off (default 500, or 0 with less than two cores or such a CPU quota)") \
     \
     /* ---- limits ---- */ \
     X(register_versions, NUMBER, 0, .own = "register-versions", .word = "N", .least = 1, .most = UINT32_MAX, \
