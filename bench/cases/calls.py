@@ -3,8 +3,8 @@
 from harness.bench import Bench, Figure, Turn, counted
 from harness.cluster import Cluster, Decree, running, systems
 from harness.generator import values_of
-from harness.loads import (CPU, GET_CALL, PUT_CALL, TXN_CALL, Call, Speed, at_leader, call_turn, disk_speed, floor_turn,
-                           headline, lasting, lasting_floor, rest_disk)
+from harness.loads import (CPU, GET_CALL, PUT_CALL, TXN_CALL, Call, Speed, at_leader, call_turn, close_rounds, disk_speed,
+                           floor_turn, headline, lasting, lasting_floor, rest_disk)
 
 TLS_COST_TURN_S = 0.2
 
@@ -40,7 +40,7 @@ def headline_rows(bench: Bench) -> None:
     with running(bench) as clusters:
         for call, floor in ((PUT_CALL, "put"), (TXN_CALL, "put"), (GET_CALL, "get")):
             turns = {cluster.name: call_turn(cluster, call, 1, with_cpu=False) for cluster in clusters}
-            bench.compare(f"{call.name}, 1 client", {**turns, "floor": floor_turn(bench, floor)})
+            bench.compare(f"{call.name}, 1 client", {**turns, "floor": floor_turn(bench, floor)}, close_rounds(bench))
         for call in (GET_CALL, PUT_CALL):
             for cluster in clusters:
                 lasting(cluster, f"{call.name}, 1000 clients", call, 1000)

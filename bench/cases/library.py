@@ -7,7 +7,7 @@ from functools import partial
 from harness.bench import Bench, Figure, Turn
 from harness.cluster import ELECTION_MS, HEARTBEAT_MS, Cluster, running
 from harness.generator import values_of
-from harness.loads import CPU, LATENCY, RATE, Speed, at_leader, floor_turn, headline, program_turn
+from harness.loads import CPU, LATENCY, RATE, Speed, at_leader, close_rounds, floor_turn, headline, program_turn
 from harness.workspace import Failure
 
 WORK_NS = "400"  # of each member for a command; at 1,000,000 a second, three take 1.2 cores
@@ -27,7 +27,7 @@ def library(bench: Bench) -> None:
         if outstanding == 1:
             turns["floor"] = floor_turn(bench, "library")
             turns["floor asleep"] = partial(floor_asleep, bench)
-        bench.compare(f"library, {outstanding} outstanding", turns)
+        bench.compare(f"library, {outstanding} outstanding", turns, close_rounds(bench) if outstanding == 1 else 0)
         if outstanding == 1:
             bench.compare("library with polling, 1 outstanding",
                           {"decree": program_turn(bench, "node_bench_polling", 1, 1), "libraft": turns["libraft"]})

@@ -192,6 +192,11 @@ def program_turn(bench: Bench, program: str, argument: object, clients: int, wit
     return turn
 
 
+def close_rounds(bench: Bench) -> int:
+    """For rows whose sides differ by less than the machine's drift."""
+    return 4 * bench.options.rounds - 3
+
+
 def floor_turn(bench: Bench, case: str) -> Turn:
     """The same hops and syncs as one call has, and nothing else."""
     return program_turn(bench, "floor", case, 1, with_cpu=case == "library")
