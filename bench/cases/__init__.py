@@ -30,7 +30,7 @@ class Case(NamedTuple):
 
 
 CASES = {
-    "headline": Case(calls.headline_rows, True, "put, txn, get of one client; lasting gets and puts of 1000", 8, 9, lastings=4),
+    "headline": Case(calls.headline_rows, True, "put, txn, get of one client; lasting gets and puts of 1000", 8, 27, lastings=4),
     "nodes": Case(kubernetes.nodes, True, "Kubernetes' node leases: highest rate, p99 under disturbances", 80, lastings=11),
     "pods": Case(kubernetes.pods, True, "the same with large pods; a member that was away, and a new one", 320, lastings=11),
     "size": Case(size.size, True, "one member with --store-gb: bytes written, memory, disk, restart", 10, per_gb_s=40),
@@ -41,7 +41,7 @@ CASES = {
     "keepalive": Case(calls.keepalive, True, "keep-alives of 1, 100 and 1000 leases", 2, 7),
     "values": Case(calls.values, True, "lasting puts of 4 KiB and 64 KiB, by 100 clients", 10, 2, lastings=4),
     "tls": Case(calls.tls, True, "the same calls with TLS for clients and between members", 24, 20),
-    "library": Case(library.library, True, "the library beside libraft", 1, 13),
+    "library": Case(library.library, True, "the library beside libraft", 1, 26),
     "registers": Case(registers.registers, True, "sets of registers beside puts into the log", 6, 6),
     "members": Case(growth.members, True, "puts with 3, 5 and 7 members", 12, 8, 4),
     "distance": Case(distance.distance, True, "members that are a round trip of 20 ms apart; two sites", 30, 0, 12),

@@ -278,7 +278,7 @@ static void assert_first_key(const struct command *command, const char *expected
 static void the_first_key_of_a_command_is_found(void **state)
 {
     struct command put = {.op = COMMAND_PUT, .u.put = {.key = text("put"), .value = text("v")}};
-    struct command_compare compare = {.target = COMPARE_MOD, .key = text("compared")};
+    struct command_compare compare = {.target = COMPARE_VERSION, .key = text("compared")};
     struct command txn = {.op = COMMAND_TXN};
 
     (void)state;
