@@ -415,6 +415,24 @@ static int own_load_end(void *context, void *load, bool accept)
     return error;
 }
 
+/* The store sees commands without their envelopes, as in member_apply(). */
+static void prefetch_unwrapped(void *context, const struct decree_value *const *commands,
+                               uint32_t count)
+{
+    struct decree_value inner[EXCHANGE_PREFETCH_MAX];
+    const struct decree_value *unwrapped[EXCHANGE_PREFETCH_MAX];
+
+    for (uint32_t i = 0; i < count; i++) {
+        inner[i] = *commands[i];
+        if (inner[i].size > SIM_MACHINE_COMMAND_BYTES) {
+            inner[i].data += SIM_MACHINE_COMMAND_BYTES;
+            inner[i].size -= SIM_MACHINE_COMMAND_BYTES;
+        }
+        unwrapped[i] = &inner[i];
+    }
+    kv_exchange_port(context).prefetch(context, unwrapped, count);
+}
+
 /* Small portions let commands and faults come between them. */
 static int store_give_next(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size)
 {
@@ -447,6 +465,7 @@ static struct machine_exchange guest_exchange(void *context, struct sim_node *no
                                             .other = sim_state_machine(node),
                                             .local_begin = member_local_begin,
                                             .owner = member};
+    member->joint.store.prefetch = prefetch_unwrapped;
     member->joint.store.give_next = store_give_next;
     member->joint.store.take_switch = store_take_switch;
     member->joint.other.load_end = own_load_end;
