@@ -62,7 +62,7 @@ struct slab_files {
     _Atomic uint64_t written_ns;
     /* The owner's: */
     bool is_calm;
-    long read_blocks;
+    uint64_t read_blocks;
     uint64_t look_ns, cold_until_ns;
 };
 
@@ -279,17 +279,26 @@ static void files_prefetch(void *context, const uint8_t *bytes, size_t size)
                       (size_t)min_u64(size + before - at, PREFETCH_BYTES), MADV_WILLNEED);
 }
 
+static uint64_t files_count_reads(void *context)
+{
+    struct rusage usage;
+
+    (void)context;
+    return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_inblock : 0;
+}
+
 /* While all is in the cache, an advice for each value would only cost time. */
 static bool files_is_cold(void *context)
 {
     struct slab_files *files = context;
     uint64_t now_ns = thread_now_ns();
-    struct rusage usage;
 
-    if (now_ns >= files->look_ns && getrusage(RUSAGE_THREAD, &usage) == 0) {
-        if (usage.ru_inblock != files->read_blocks)
+    if (now_ns >= files->look_ns) {
+        uint64_t read_blocks = files_count_reads(files);
+
+        if (read_blocks != files->read_blocks)
             files->cold_until_ns = now_ns + COLD_NS;
-        files->read_blocks = usage.ru_inblock;
+        files->read_blocks = read_blocks;
         files->look_ns = now_ns + LOOK_NS;
     }
     return now_ns < files->cold_until_ns;
@@ -549,6 +558,7 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
                                      .prepare = files_prepare,
                                      .discard = files_discard,
                                      .is_cold = files_is_cold,
+                                     .count_reads = files_count_reads,
                                      .create = files_create,
                                      .open = files_open,
                                      .close = files_close,

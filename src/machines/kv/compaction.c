@@ -159,12 +159,13 @@ static uint32_t trim_key(struct kv *kv, struct kv_bytes key, uint32_t count_max)
 static void trim_some(struct kv *kv)
 {
     uint64_t next = kv->trim_begun ? kv->trim_at : store_seek(&kv->store, kv->trimmed);
+    struct key_slice slice = {.left = TRIMS_PER_TIDY};
     uint32_t wastes_left = WASTES_PER_TIDY;
     struct record record;
     uint64_t place;
 
     kv->trim_begun = true;
-    for (uint32_t trims = 0; trims < TRIMS_PER_TIDY && wastes_left > 0; trims++) {
+    for (; slice.left > 0 && wastes_left > 0; key_slice_count(&slice, &kv->store)) {
         kv->trim_at = next;
         if (!store_next_head(&kv->store, &next, &record, &place) ||
             record.revision.main > kv->forgotten) {

@@ -209,7 +209,7 @@ static void delete_some_of_range(struct kv *kv, struct deletion *deletion)
 {
     struct kv_bytes key = deletion->has_place ? store_key(&kv->store, deletion->place)
                                               : deletion->key;
-    uint32_t keys_left = kv->keys_per_step;
+    struct key_slice slice = {.left = kv->keys_per_step};
     struct span span;
 
     if (!span_find(kv, key, deletion->range_end, &span))
@@ -218,22 +218,24 @@ static void delete_some_of_range(struct kv *kv, struct deletion *deletion)
         struct key_index *key_index = span_at(kv, &span);
 
         assert(key_index != NULL);
-        if (keys_left-- == 0) {
+        if (slice.left == 0) {
             deletion->place = key_index_last(*key_index);
             deletion->has_place = true;
             return;
         }
         index_prefetch(&kv->index, &span.from);
         write_tombstone(kv, deletion, key_index);
+        key_slice_count(&slice, &kv->store);
     }
 }
 
 static void delete_some_of_lease(struct kv *kv, struct deletion *deletion)
 {
+    struct key_slice slice = {.left = kv->keys_per_step};
     struct index_cursor cursor;
     struct kv_bytes key;
 
-    for (uint32_t i = 0; i < kv->keys_per_step && deletion->left > 0; i++) {
+    for (; slice.left > 0 && deletion->left > 0; key_slice_count(&slice, &kv->store)) {
         bool found = lease_keys_next(&deletion->keys, &deletion->next_key, &key);
 
         assert(found);

@@ -73,15 +73,18 @@ static void find_place(const struct kv_hasher *hasher, struct index_cursor *ret_
     (void)index_seek(&hasher->kv->index, key, ret_cursor);
 }
 
-static void hash_some(struct kv_hasher *hasher, size_t keys_max, size_t bytes_max)
+static void hash_some(struct kv_hasher *hasher, uint32_t keys_max, size_t bytes_max)
 {
+    struct key_slice slice = {.left = keys_max};
     struct index_cursor cursor;
     struct key_index *key_index;
 
     find_place(hasher, &cursor);
     for (; (key_index = index_at(&hasher->kv->index, &cursor)) != NULL; index_next(&cursor)) {
-        if (keys_max-- > 0 && hash_key(hasher, *key_index, &bytes_max))
+        if (slice.left > 0 && hash_key(hasher, *key_index, &bytes_max)) {
+            key_slice_count(&slice, &hasher->kv->store);
             continue;
+        }
         hasher->next = key_index_at(*key_index, 0);
         hasher->begun = true;
         return;
@@ -97,7 +100,7 @@ enum kv_error kv_hash(const struct kv *kv, int64_t revision, uint64_t *ret_hash)
     if (error != KV_OK)
         return error;
     while (!kv_settle(kv, hasher.horizon.revision)) {}
-    hash_some(&hasher, SIZE_MAX, SIZE_MAX);
+    hash_some(&hasher, KEY_SLICE_WHOLE, SIZE_MAX);
     *ret_hash = hasher.sum;
     return KV_OK;
 }

@@ -10,8 +10,11 @@
 #include <assert.h>
 #include <stddef.h>
 
-#define PREFETCH_KEYS 8u
-#define CACHED_LEVELS 2u /* from the root; their few nodes stay in the processor's cache */
+#include "arithmetic.h"
+
+#define PREFETCH_KEYS 32u /* at a time */
+#define EXPECTED_KEYS 4u  /* ahead */
+#define CACHED_LEVELS 2u  /* from the root; their few nodes stay in the processor's cache */
 
 void index_init(struct index *index, struct allocator *allocator, const struct store *store)
 {
@@ -151,18 +154,31 @@ void index_next(struct index_cursor *cursor)
     cursor->at++;
 }
 
+/* Each step needs what the one before has fetched. */
+static void prefetch_last_records(const struct index *index, const struct key_index *keys,
+                                  unsigned count)
+{
+    for (unsigned i = 0; i < count; i++)
+        key_index_prefetch(keys[i]);
+    for (unsigned i = 0; i < count; i++)
+        key_index_prefetch_last(keys[i]);
+    for (unsigned i = 0; i < count; i++)
+        store_prefetch(index->store, key_index_last(keys[i]));
+    for (unsigned i = 0; i < count; i++)
+        store_prefetch_further(index->store, key_index_last(keys[i]));
+}
+
 void index_prefetch(const struct index *index, const struct index_cursor *cursor)
 {
-    unsigned ahead = cursor->at + PREFETCH_KEYS;
-
     assert(cursor->leaf != NULL);
-    if (ahead < cursor->leaf->count)
-        store_prefetch(index->store, key_index_last(leaf_key_indexes(cursor->leaf)[ahead]));
+    if (cursor->at % PREFETCH_KEYS == 0)
+        prefetch_last_records(index, leaf_key_indexes(cursor->leaf) + cursor->at,
+                              (unsigned)min_u64(PREFETCH_KEYS, index_leaf_rest(cursor)));
 }
 
 void index_expect(const struct index *index, const struct index_cursor *cursor)
 {
-    unsigned ahead = cursor->at + PREFETCH_KEYS / 2;
+    unsigned ahead = cursor->at + EXPECTED_KEYS;
 
     index_prefetch(index, cursor);
     if (ahead < cursor->leaf->count)
@@ -186,17 +202,10 @@ void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys,
     for (unsigned i = 0; i < count; i++) {
         unsigned at = leaf_guess(leaves[i], keys[i]);
 
-        if (at < leaves[i]->count) {
-            found[found_count] = leaf_key_indexes(leaves[i])[at];
-            key_index_prefetch(found[found_count++]);
-        }
+        if (at < leaves[i]->count)
+            found[found_count++] = leaf_key_indexes(leaves[i])[at];
     }
-    for (unsigned i = 0; i < found_count; i++)
-        key_index_prefetch_last(found[i]);
-    for (unsigned i = 0; i < found_count; i++)
-        store_prefetch(index->store, key_index_last(found[i]));
-    for (unsigned i = 0; i < found_count; i++)
-        store_prefetch_further(index->store, key_index_last(found[i]));
+    prefetch_last_records(index, found, found_count);
 }
 
 bool index_same(const struct index_cursor *a, const struct index_cursor *b)

@@ -20,6 +20,7 @@
 #include "allocator.h"
 #include "index.h"
 #include "key_index.h"
+#include "key_slice.h"
 #include "kv.h"
 #include "lease.h"
 #include "member_list.h"

@@ -21,7 +21,7 @@ enum kv_error kv_check_revision(const struct kv *kv, int64_t revision)
 /* ---- slices ---- */
 
 struct slice { /* what is left of it */
-    uint32_t keys;
+    struct key_slice keys;
     size_t bytes;
     kv_visit *visit;
     void *context;
@@ -70,10 +70,10 @@ static bool read_now(struct kv_reader *reader, struct span *span, struct slice *
     const struct kv *kv = reader->kv;
     struct key_index *key_index;
 
-    for (; reader->left > 0 && slice->keys > 0 && slice->bytes > 0 &&
+    for (; reader->left > 0 && slice->keys.left > 0 && slice->bytes > 0 &&
            (key_index = span_at(kv, span)) != NULL;
          index_next(&span->from)) {
-        slice->keys--;
+        key_slice_count(&slice->keys, &kv->store);
         if (!key_index_alive(*key_index))
             continue;
         look_ahead(reader, span);
@@ -107,9 +107,9 @@ static bool read_past(struct kv_reader *reader, struct span *span, struct slice 
         horizon = store_horizon(&kv->store, reader->request.revision);
     for (; (reader->left > 0 || !reader->is_counted) && (key_index = span_at(kv, span)) != NULL;
          index_next(&span->from)) {
-        if (slice->keys == 0 || slice->bytes == 0)
+        if (slice->keys.left == 0 || slice->bytes == 0)
             return true;
-        slice->keys--;
+        key_slice_count(&slice->keys, &kv->store);
         if (reader->left > 0)
             look_ahead(reader, span);
         if (!find_put(kv, *key_index, &horizon, &position))
@@ -148,7 +148,7 @@ enum kv_error kv_reader_init(struct kv_reader *reader, const struct kv *kv,
 
 bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context)
 {
-    struct slice slice = {reader->keys_per_step, reader->bytes_per_step, visit, context};
+    struct slice slice = {{.left = reader->keys_per_step}, reader->bytes_per_step, visit, context};
     const struct kv *kv = reader->kv;
     struct kv_bytes key = reader->has_place ? store_key(&kv->store, reader->place)
                                             : reader->request.key;
@@ -224,7 +224,7 @@ enum kv_error kv_range(const struct kv *kv, const struct kv_range_request *reque
 
     if (error != KV_OK)
         return error;
-    reader.keys_per_step = UINT32_MAX;
+    reader.keys_per_step = KEY_SLICE_WHOLE;
     reader.bytes_per_step = SIZE_MAX;
     while (kv_reader_step(&reader, visit, context)) {}
     *ret_result = kv_reader_result(&reader);

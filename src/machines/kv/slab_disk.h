@@ -65,6 +65,8 @@ struct slab_disk {
     void (*discard)(void *context, uint8_t *bytes, size_t size, bool has_file);
     /* Returns true if this thread has lately waited for mapped bytes. May be NULL; otherwise prefetch() is not. */
     bool (*is_cold)(void *context);
+    /* Returns a number that grows whenever this thread reads from the disk. May be NULL. */
+    uint64_t (*count_reads)(void *context);
 
     /* ---- for any thread ---- */
 

@@ -572,6 +572,77 @@ static void a_cold_get_reads_little_more_than_its_value(void **state)
     member_free(member);
 }
 
+static uint64_t disk_reads, disk_reads_per_look;
+
+static uint64_t count_disk_reads(void *context)
+{
+    (void)context;
+    return disk_reads += disk_reads_per_look;
+}
+
+static void count_pair(void *context, const struct kv_pair *pair)
+{
+    (void)pair;
+    ++*(unsigned *)context;
+}
+
+struct slice_counts {
+    unsigned list, hash, deletion, compaction;
+};
+
+static struct slice_counts slices_for_1000_keys(bool is_cold)
+{
+    struct member *member = member_new(1, LIMITS);
+    struct kv_range_request all = {.key = text("k"), .range_end = text("l")};
+    struct slice_counts slices = {0};
+    struct kv_hasher *hasher;
+    struct kv_reader reader;
+    unsigned seen = 0;
+
+    for (unsigned i = 0; i < 1000; i++)
+        put_number(member, i, 20, 0);
+    checkpoint(member);
+    member->kv->keys_per_step = 500;
+    member->bed.folder.disk.count_reads = count_disk_reads;
+    disk_reads_per_look = is_cold;
+
+    assert_int_equal(kv_reader_init(&reader, member->kv, &all), KV_OK);
+    while (kv_reader_step(&reader, count_pair, &seen))
+        slices.list++;
+    assert_int_equal(seen, 1000);
+
+    assert_int_equal(kv_hasher_new(member->kv, 0, &hasher), KV_OK);
+    while (kv_hasher_step(hasher))
+        slices.hash++;
+    assert_true(kv_hasher_sum(hasher) == hash_of(member->plain));
+    kv_hasher_free(hasher);
+
+    apply_both(member, &(struct command){.op = COMMAND_DELETE_RANGE,
+                                         .u.delete_range = {all.key, all.range_end}});
+    while (kv_delete_some(member->kv))
+        slices.deletion++;
+
+    compact(member, member->kv->revision);
+    for (; member->kv->trimmed <= member->kv->forgotten; slices.compaction++)
+        if (!kv_tidy(member->kv))
+            (void)sim_slabs_run(&member->bed.slabs, true);
+    assert_same_at_rest(member);
+    member_free(member);
+    return slices;
+}
+
+static void long_work_has_short_slices_while_it_reads_the_disk(void **state)
+{
+    struct slice_counts warm = slices_for_1000_keys(false), cold = slices_for_1000_keys(true);
+
+    (void)state;
+    assert_true(warm.list <= 2 && warm.hash <= 2 && warm.deletion <= 2 && warm.compaction <= 10);
+    assert_in_range(cold.list, 50, 70);
+    assert_in_range(cold.hash, 50, 70);
+    assert_in_range(cold.deletion, 50, 70);
+    assert_in_range(cold.compaction, 50, 140);
+}
+
 static void slabs_stay_within_their_bound_and_in_memory_on_a_full_disk(void **state)
 {
     struct member *member = member_new(1,
@@ -857,6 +928,7 @@ int main(void)
         cmocka_unit_test(more_holes_are_made_at_a_time_only_while_the_folder_grows),
         cmocka_unit_test(a_flush_rests_less_as_the_memory_fills),
         cmocka_unit_test(a_cold_get_reads_little_more_than_its_value),
+        cmocka_unit_test(long_work_has_short_slices_while_it_reads_the_disk),
         cmocka_unit_test(slabs_stay_within_their_bound_and_in_memory_on_a_full_disk),
         cmocka_unit_test(a_failed_list_is_not_repeated_before_its_file_is_written),
         cmocka_unit_test(each_flipped_bit_is_harmless_or_found_and_mended),
