@@ -167,8 +167,10 @@ void tasks_turn(struct tasks *tasks)
         run_first(&tasks->timers);
     tasks_run_rounds(tasks);
     tasks->is_turning = false;
-    if (tasks->has_bulk)
-        tasks->bulk_ns += tasks_now_ns(tasks) - (tasks->until_ns - TURN_NS);
+    if (tasks->has_bulk) {
+        tasks->bulk_ended_ns = tasks_now_ns(tasks);
+        tasks->bulk_ns += tasks->bulk_ended_ns - (tasks->until_ns - TURN_NS);
+    }
     tasks->has_bulk = false;
 }
 
@@ -179,6 +181,13 @@ void tasks_note_bulk(struct tasks *tasks, uint64_t writes)
         tasks->writes_end_ms = tasks_now_ms(tasks) + WRITES_MS;
     tasks->writes = writes;
     tasks->has_bulk = tasks_now_ms(tasks) < tasks->writes_end_ms;
+}
+
+uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most)
+{
+    uint64_t earned = (tasks_now_ns(tasks) - tasks->bulk_ended_ns) / BULK_NS;
+
+    return tasks->has_bulk && earned < most ? (uint32_t)earned + 1 : most;
 }
 
 bool tasks_take_pause(struct tasks *tasks)

@@ -57,6 +57,7 @@ struct tasks {
     uint64_t until_ns; /* with steps_left: the budget of this turn */
     uint32_t steps_left, steps_max;
     uint64_t bulk_ns;               /* of work since the last pause */
+    uint64_t bulk_ended_ns;         /* the last turn with such work */
     uint64_t writes, writes_end_ms; /* see tasks_note_bulk() */
     bool is_turning, is_stopped, has_bulk;
     bool round_is_first; /* the retries have used up the last turn */
@@ -92,6 +93,10 @@ bool tasks_spend(struct tasks *tasks);
 
 /* For a running task that has much to send. writes is any number that changes when a client writes. */
 void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
+
+/* After that: how many slices of 0.1 ms the task may take. A write passes the loop about six times, and waits for them at each.
+ * So while clients write it is one, unless other work has taken so long that the task would fall behind. */
+uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most);
 
 /* Returns true once for each pause that is due. */
 bool tasks_take_pause(struct tasks *tasks);

@@ -21,7 +21,7 @@ static struct world {
         bool is_bulk;
     } workers[5];
     uint64_t now_ns, writes;
-    unsigned wakes;
+    unsigned wakes, slices;
     char trace[32]; /* a to e: a worker has run; A to E: it was dropped */
 } world;
 
@@ -45,9 +45,11 @@ static void run(struct task *task)
     struct worker *worker = list_owner(task, struct worker, task);
 
     world.trace[strlen(world.trace)] = (char)('a' + (worker - world.workers));
-    world.now_ns += worker->cost_ns;
-    if (worker->is_bulk)
+    if (worker->is_bulk) {
         tasks_note_bulk(&world.tasks, world.writes);
+        world.slices = tasks_bulk_slices(&world.tasks, 3);
+    }
+    world.now_ns += worker->cost_ns;
     if (worker->runs_left-- > 1)
         tasks_add(&world.tasks, task);
 }
@@ -211,11 +213,37 @@ static void test_bulk_work_pauses_only_while_clients_write(void **state)
     assert_int_equal(pauses_in(30), 10);
 }
 
+static unsigned slices_after(uint64_t other_work_ns)
+{
+    world.now_ns += other_work_ns;
+    assert_string_equal(turn(), "a");
+    return world.slices;
+}
+
+static void test_bulk_work_is_brief_beside_few_writes_and_keeps_up_with_many(void **state)
+{
+    (void)state;
+    open_world(0);
+    world.workers[0].runs_left = 1000;
+    world.workers[0].cost_ns = MS_NS / 2;
+    world.workers[0].is_bulk = true;
+    tasks_add(&world.tasks, task_of('a'));
+    world.writes++;
+    (void)turn();
+    assert_int_equal(slices_after(MS_NS / 10), 1);
+    assert_int_equal(slices_after(MS_NS / 2), 2);
+    assert_int_equal(slices_after(5 * MS_NS), 3);
+    assert_int_equal(slices_after(0), 1);
+    (void)slices_after(1000 * MS_NS);
+    assert_int_equal(slices_after(0), 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_round_runs_each_task_once_in_order),
         cmocka_unit_test(test_bulk_work_pauses_only_while_clients_write),
+        cmocka_unit_test(test_bulk_work_is_brief_beside_few_writes_and_keeps_up_with_many),
         cmocka_unit_test(test_the_budget_ends_a_turn_and_starves_nobody),
         cmocka_unit_test(test_waiting_tasks_cause_no_early_turn),
         cmocka_unit_test(test_timers_do_not_wait_for_the_round),

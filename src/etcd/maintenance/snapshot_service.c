@@ -228,12 +228,14 @@ static void stream_work(struct snapshot_stream *stream)
 static void pump_work(struct task *task)
 {
     struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);
-    uint32_t slices = 0;
+    uint32_t slices;
 
-    if (!list_alone(&pump->working))
-        tasks_note_bulk(pump->tasks, (uint64_t)kv_revision(pump->backend->ops->kv(pump->backend)));
+    if (list_alone(&pump->working))
+        return;
+    tasks_note_bulk(pump->tasks, (uint64_t)kv_revision(pump->backend->ops->kv(pump->backend)));
+    slices = tasks_bulk_slices(pump->tasks, SLICES_PER_TURN);
     for (bool has_room = true; has_room && !list_alone(&pump->working);
-         has_room = tasks_spend(pump->tasks) && ++slices < SLICES_PER_TURN) {
+         has_room = tasks_spend(pump->tasks) && --slices > 0) {
         struct list_link *link = pump->working.next;
 
         list_remove(link);
