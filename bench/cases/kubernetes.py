@@ -103,8 +103,9 @@ def steady(generator: Generator, name: str, factor: float) -> None:
         quiet.append(latencies(generator.step(f"wait={options.lasting_seconds / 2 / options.rounds}")))
         bench.record(f"{title}, quiet", cluster.name, quiet[-1])
         bench.record(f"{title}, compaction", cluster.name, latencies(generator.step(f"compact={least_s}")))
-    disturb("list of everything", "list")
-    disturb("backup", "backup")
+    for _ in range(options.rounds):
+        disturb("list of everything", "list")
+        disturb("backup", "backup")
     total = generator.step(f"wait={max(began + options.lasting_seconds - time.monotonic(), 0)}", "total")
     written = statistics.mean(written_bytes(cluster, i) - before[i] for i in cluster.members)
     bench.record(f"{title}, all of it", cluster.name,

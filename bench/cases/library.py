@@ -10,6 +10,8 @@ from harness.generator import values_of
 from harness.loads import CPU, LATENCY, RATE, Speed, at_leader, close_rounds, floor_turn, headline, program_turn
 from harness.workspace import Failure
 
+# In its first second, decree writes the zeros of a segment that lasts for 13. A turn of one second would bear all of that.
+ONE_COMMAND_TIMES = 5
 WORK_NS = "400"  # of each member for a command; at 1,000,000 a second, three take 1.2 cores
 
 
@@ -22,15 +24,17 @@ def floor_asleep(bench: Bench) -> list[Figure]:
 
 def library(bench: Bench) -> None:
     for outstanding in (1, 1000):
-        turns = {"decree": program_turn(bench, "node_bench", outstanding, outstanding),
-                 "libraft": program_turn(bench, "raft_bench", outstanding, outstanding)}
+        times = ONE_COMMAND_TIMES if outstanding == 1 else 1
+        turns = {"decree": program_turn(bench, "node_bench", outstanding, outstanding, times=times),
+                 "libraft": program_turn(bench, "raft_bench", outstanding, outstanding, times=times)}
         if outstanding == 1:
             turns["floor"] = floor_turn(bench, "library")
             turns["floor asleep"] = partial(floor_asleep, bench)
         bench.compare(f"library, {outstanding} outstanding", turns, close_rounds(bench) if outstanding == 1 else 0)
         if outstanding == 1:
             bench.compare("library with polling, 1 outstanding",
-                          {"decree": program_turn(bench, "node_bench_polling", 1, 1), "libraft": turns["libraft"]})
+                          {"decree": program_turn(bench, "node_bench_polling", 1, 1, times=times),
+                           "libraft": turns["libraft"]})
 
 
 def library_rate(bench: Bench) -> None:

@@ -182,10 +182,10 @@ def fill(cluster: Cluster, keys: int, value_bytes: int) -> None:
     cluster.settle(20)
 
 
-def program_turn(bench: Bench, program: str, argument: object, clients: int, with_cpu: bool = True) -> Turn:
-    """A program that starts its own three members: PROGRAM ARGUMENT SECONDS DIR."""
+def program_turn(bench: Bench, program: str, argument: object, clients: int, with_cpu: bool = True, times: int = 1) -> Turn:
+    """A program that starts its own three members: PROGRAM ARGUMENT SECONDS DIR. It runs so many times --seconds."""
     def turn() -> list[Figure]:
-        values = values_of(bench.workspace.output(bench.built(f"bench/{program}"), argument, bench.options.seconds,
+        values = values_of(bench.workspace.output(bench.built(f"bench/{program}"), argument, times * bench.options.seconds,
                                                   bench.workspace.new_folder()))
         speed = headline(clients, Speed(values["per_second"], values["mean_us"]))
         return [speed, Figure(CPU, values["cpu_us"], "us")] if with_cpu else [speed]
