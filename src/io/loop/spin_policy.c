@@ -5,8 +5,9 @@
 #define CREDIT_TO_SPIN 16u
 #define CREDIT_MAX 32u
 #define LONG_WAIT_COST 3u
-#define IDLE_NS UINT64_C(10000000)    /* such a wait takes all credit */
-#define CONTENDED_NS UINT64_C(200000) /* longer than another member needs for one request */
+#define IDLE_NS UINT64_C(10000000) /* such a wait takes all credit */
+#define CONTENDED_NS \
+    UINT64_C(600000) /* more than other members need for a request; less than a time slice */
 #define PAUSE_MIN_NS UINT64_C(1000000)
 #define PAUSE_MAX_NS UINT64_C(1000000000)
 #define FREE_NS UINT64_C(10000000) /* without contention after a pause: the core was free */
