@@ -690,7 +690,7 @@ int decree_node_propose(struct decree_node *node, const void *data, size_t size,
     assert(data != NULL || size == 0);
     if (size > UINT32_MAX)
         return DECREE_TOO_LARGE;
-    request = request_new(false, (uint32_t)size, done, argument);
+    request = host_new_proposal(node->host, (uint32_t)size, done, argument);
     if (request != NULL && size > 0)
         memcpy(request->bytes, data, size);
     return submit(node, request);

@@ -142,6 +142,9 @@ const struct decree_pvalue *log_deliver(struct log *log)
     next = log_at(log, ++log->delivered);
     log->kept_bytes += log_value_size(next);
     log->ahead_bytes -= log_value_size(next);
+    /* The journal's thread has drawn the values to its core. */
+    __builtin_prefetch(log->pvalues[(log->delivered + AHEAD_SLOTS) & (log->ring - 1)].command.value,
+                       1);
     return next;
 }
 

@@ -173,6 +173,12 @@ static int check(const struct host *host, const struct request *request)
     return request->value.size > host->register_value_bytes_max ? DECREE_TOO_LARGE : 0;
 }
 
+struct request *host_new_proposal(struct host *host, uint32_t size, decree_done *done,
+                                  void *argument)
+{
+    return request_new_proposal(&host->requests, size, done, argument);
+}
+
 int host_submit_waking(struct host *host, struct request *request)
 {
     bool wake = false;

@@ -99,6 +99,10 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
 int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
               char *sentence);
 
+/* Any thread. As request_new(), but quicker for a thread that proposes much. */
+struct request *host_new_proposal(struct host *host, uint32_t size, decree_done *done,
+                                  void *argument);
+
 /* Any thread. Takes a request on its way; it is completed with 0 or LOST, or, of a
  * register, with its answer. Errors, and the request is still the caller's: FULL, TOO_LARGE,
  * INVALID, MISUSE, CLOSED. */

@@ -39,6 +39,7 @@ static void free_host(void *owner)
     engine_close(host->engine);
     host->engine = NULL;
     host_lose_requests(host);
+    request_queue_release(&host->requests);
     if (host->erases_folder)
         erase_folder(host);
     decree_value_unref(host->roster_bytes);

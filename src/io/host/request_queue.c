@@ -13,6 +13,9 @@
 
 #include "value.h"
 
+#define BURST_BYTES 1024u /* in the queue */
+#define PORTIONS 1024u    /* in which the room of a full queue is given back */
+
 static size_t charge_of(const struct request *request)
 {
     size_t bytes = sizeof(*request) + request->value.size;
@@ -24,28 +27,36 @@ static size_t charge_of(const struct request *request)
 
 static void release_request(struct decree_value *value)
 {
-    free((char *)value - offsetof(struct request, value));
+    struct request *request = (void *)((char *)value - offsetof(struct request, value));
+
+    if (request->block != NULL)
+        request_block_give_back(request->block);
+    else
+        free(request);
 }
 
-static struct request *allocate(enum request_kind kind, size_t size, uint32_t value_size)
+/* blocks may be NULL. */
+static struct request *allocate(struct request_blocks *blocks, enum request_kind kind, size_t size,
+                                uint32_t value_size)
 {
-    struct request *request = malloc(sizeof(*request) + size);
+    struct request_block *block = NULL;
+    struct request *request = blocks != NULL
+                                  ? request_blocks_take(blocks, sizeof(*request) + size, &block)
+                                  : malloc(sizeof(*request) + size);
 
     assert(size >= value_size);
     if (request == NULL)
         return NULL;
     request->next = NULL;
+    request->block = block;
     request->kind = kind;
     request->value = (struct decree_value){
         .refs = 1, .size = value_size, .data = request->bytes, .release = release_request};
     return request;
 }
 
-struct request *request_new(bool is_read, uint32_t size, decree_done *done, void *argument)
+static struct request *with_callback(struct request *request, decree_done *done, void *argument)
 {
-    struct request *request = allocate(is_read ? REQUEST_READ : REQUEST_PROPOSE, size, size);
-
-    assert(!is_read || size == 0);
     assert(done != NULL);
     if (request == NULL)
         return NULL;
@@ -54,12 +65,32 @@ struct request *request_new(bool is_read, uint32_t size, decree_done *done, void
     return request;
 }
 
+struct request *request_new(bool is_read, uint32_t size, decree_done *done, void *argument)
+{
+    assert(!is_read || size == 0);
+    return with_callback(allocate(NULL, is_read ? REQUEST_READ : REQUEST_PROPOSE, size, size), done,
+                         argument);
+}
+
+/* Only a burst gets blocks, so that a thousand quiet groups have none. A proposal that will be refused would leave a hole. */
+struct request *request_new_proposal(struct request_queue *queue, uint32_t size, decree_done *done,
+                                     void *argument)
+{
+    size_t queued = atomic_load_explicit(&queue->bytes, memory_order_relaxed);
+    bool gets_block = size <= REQUEST_BLOCK_PIECE_BYTES_MAX - sizeof(struct request) &&
+                      queued >= BURST_BYTES &&
+                      queued + REQUEST_BLOCK_PIECE_BYTES_MAX <= queue->bytes_max;
+
+    return with_callback(allocate(gets_block ? &queue->blocks : NULL, REQUEST_PROPOSE, size, size),
+                         done, argument);
+}
+
 struct request *request_new_register(const struct decree_register_request *given,
                                      decree_register_done *answered, void *argument)
 {
     uint32_t value_size = given->value == NULL ? 0 : given->value->size;
     size_t size = sizeof(*given) + value_size + given->key.size;
-    struct request *request = allocate(REQUEST_REGISTER, size, value_size);
+    struct request *request = allocate(NULL, REQUEST_REGISTER, size, value_size);
     struct decree_register_request *copy;
     uint8_t *bytes;
 
@@ -101,8 +132,16 @@ void request_queue_init(struct request_queue *queue, size_t bytes_max)
     atomic_init(&queue->shared, NULL);
     atomic_init(&queue->bytes, 0);
     queue->bytes_max = bytes_max;
+    atomic_init(&queue->blocks.open, NULL);
     queue->first = NULL;
     queue->last = &queue->first;
+    queue->popped_bytes = 0;
+    queue->popped_bytes_max = bytes_max / PORTIONS;
+}
+
+void request_queue_release(struct request_queue *queue)
+{
+    request_blocks_release(&queue->blocks);
 }
 
 /* One request may always enter an empty queue, however large. */
@@ -175,6 +214,10 @@ struct request *request_queue_pop(struct request_queue *queue)
     if (queue->first == NULL)
         queue->last = &queue->first;
     request->next = NULL;
-    atomic_fetch_sub_explicit(&queue->bytes, charge_of(request), memory_order_relaxed);
+    queue->popped_bytes += charge_of(request);
+    if (queue->first == NULL || queue->popped_bytes >= queue->popped_bytes_max) {
+        atomic_fetch_sub_explicit(&queue->bytes, queue->popped_bytes, memory_order_relaxed);
+        queue->popped_bytes = 0;
+    }
     return request;
 }

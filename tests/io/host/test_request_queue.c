@@ -94,6 +94,60 @@ static void a_value_outlives_its_request(void **state)
     decree_value_unref(value);
 }
 
+static struct request *propose(struct request_queue *queue, uintptr_t number, uint32_t size)
+{
+    struct request *request = request_new_proposal(queue, size, nothing, (void *)number);
+
+    assert_non_null(request);
+    memset(request->bytes, (uint8_t)number, size);
+    return request;
+}
+
+static void a_burst_lies_together_and_outlives_the_queue(void **state)
+{
+    struct request *requests[1000];
+    struct request_queue queue;
+    unsigned neighbours = 0;
+
+    (void)state;
+    request_queue_init(&queue, 1 << 20);
+    for (uint32_t i = 0; i < 1000; i++) {
+        requests[i] = propose(&queue, i, i == 500 ? 5000 : i % 100);
+        assert_int_equal(request_queue_append(&queue, requests[i]), 0);
+        neighbours += i > 0 && requests[i]->block != NULL &&
+                      requests[i]->block == requests[i - 1]->block;
+    }
+    assert_null(requests[0]->block);
+    assert_null(requests[500]->block);
+    assert_in_range(neighbours, 950, 990);
+    for (uint32_t i = 0; i < 1000; i++)
+        assert_ptr_equal(request_queue_pop(&queue), requests[i]);
+    assert_int_equal(atomic_load(&queue.bytes), 0);
+    request_queue_release(&queue);
+    for (uint32_t i = 0; i < 1000; i++) {
+        for (uint32_t at = 0; at < requests[i]->value.size; at++)
+            assert_int_equal(requests[i]->value.data[at], (uint8_t)i);
+        request_drop(requests[i]);
+    }
+}
+
+static void refused_proposals_take_no_room_in_blocks(void **state)
+{
+    struct request_queue queue;
+    struct request *request;
+
+    (void)state;
+    request_queue_init(&queue, 64 << 10);
+    do
+        request = propose(&queue, 1, 64);
+    while (request_queue_append(&queue, request) == 0);
+    assert_null(request->block);
+    request_drop(request);
+    while (request_queue_first(&queue) != NULL)
+        (void)pop_number(&queue);
+    request_queue_release(&queue);
+}
+
 struct pusher {
     struct request_queue *queue;
     uintptr_t first;
@@ -106,7 +160,8 @@ static void push_many(void *argument)
     bool wake;
 
     for (uintptr_t i = 0; i < EACH; i++) {
-        struct request *request = request_new(false, 8, nothing, (void *)(pusher->first + i));
+        struct request *request = request_new_proposal(pusher->queue, 8, nothing,
+                                                       (void *)(pusher->first + i));
 
         while (request_queue_push(pusher->queue, request, &wake) != 0)
             sched_yield();
@@ -138,6 +193,7 @@ static void loses_nothing_among_threads(void **state)
     request_queue_collect(&queue);
     assert_null(request_queue_first(&queue));
     assert_int_equal(atomic_load(&queue.bytes), 0);
+    request_queue_release(&queue);
 }
 
 int main(void)
@@ -146,6 +202,8 @@ int main(void)
         cmocka_unit_test(comes_out_in_the_order_of_pushing),
         cmocka_unit_test(is_bounded_by_bytes),
         cmocka_unit_test(a_value_outlives_its_request),
+        cmocka_unit_test(a_burst_lies_together_and_outlives_the_queue),
+        cmocka_unit_test(refused_proposals_take_no_room_in_blocks),
         cmocka_unit_test(loses_nothing_among_threads),
     };
 

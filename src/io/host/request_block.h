@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* request_block.h -- memory for small requests, one behind the other.
+ *
+ * One thread fills a request, the loop reads it, and the journal's thread reads it again. If each comes from malloc(), they lie
+ * anywhere, and each step waits for the cache of another core. The processor fetches neighbours ahead.
+ *
+ * A block is freed with the last of its pieces. So it suits only pieces that live about equally long. Any thread may call all
+ * functions.
+ */
+#ifndef DECREE_NODE_REQUEST_BLOCK_H
+#define DECREE_NODE_REQUEST_BLOCK_H
+
+#include <stdatomic.h>
+#include <stddef.h>
+
+#define REQUEST_BLOCK_PIECE_BYTES_MAX 1024u
+
+struct request_block;
+
+struct request_blocks { /* begins as all zero */
+    _Atomic(struct request_block *)
+        open; /* NULL: there is none, or a thread is taking a piece of it */
+};
+
+/* Returns NULL when out of memory. */
+void *request_blocks_take(struct request_blocks *blocks, size_t size,
+                          struct request_block **ret_block);
+
+/* Once for each piece. */
+void request_block_give_back(struct request_block *block);
+
+/* The pieces stay valid. */
+void request_blocks_release(struct request_blocks *blocks);
+
+#endif
