@@ -17,12 +17,13 @@
 #define COMMAND_BYTES 64u
 #define PAUSE_US 100u
 #define WARM_UP_SECONDS 0.3
+#define SAMPLED_PART 7u /* of the commands is timed; a clock for each would take 2 % of two cores */
 #define BUCKET_US 10u
 #define BUCKETS 100000u /* the last one has all latencies of a second or more */
 
 static struct three_load *load;
 static double rate, began;
-static uint64_t warm_count, last_count, counts[BUCKETS];
+static uint64_t warm_count, last_count, samples, counts[BUCKETS];
 
 static void *apply(void *context, decree_slot slot, const uint8_t *command, uint32_t size)
 {
@@ -35,24 +36,31 @@ static void print_percentile(const char *name, double share)
     uint64_t seen = 0;
     uint32_t used = 0;
 
-    while (used < BUCKETS && (double)seen < share * (double)(last_count - warm_count))
+    while (used < BUCKETS && (double)seen < share * (double)samples)
         seen += counts[used++];
     printf("%s %u\n", name, used * BUCKET_US);
+}
+
+static void sample(double latency)
+{
+    double bucket = latency * 1e6 / BUCKET_US;
+
+    counts[bucket <= 0 ? 0 : bucket < BUCKETS - 1 ? (uint32_t)bucket : BUCKETS - 1]++;
+    samples++;
+    load->latency_sum += SAMPLED_PART * latency;
 }
 
 static void done(void *argument, int error, decree_slot slot, void *result)
 {
     static uint64_t completed;
-    double now = three_now(), due = began + (double)(uintptr_t)argument / rate, bucket;
 
     (void)slot, (void)result;
     if (error != 0)
         exit(1);
-    bucket = (now - due) * 1e6 / BUCKET_US;
     if (++completed > warm_count) {
-        counts[bucket <= 0 ? 0 : bucket < BUCKETS - 1 ? (uint32_t)bucket : BUCKETS - 1]++;
         load->finished++;
-        load->latency_sum += now - due;
+        if (completed % SAMPLED_PART == 0)
+            sample(three_now() - began - (double)(uintptr_t)argument / rate);
     }
     if (completed == last_count) {
         print_percentile("p50_us", 0.5);
@@ -61,7 +69,7 @@ static void done(void *argument, int error, decree_slot slot, void *result)
         fflush(stdout);
     }
     if (completed == warm_count || completed == last_count)
-        three_report(load, now);
+        three_report(load, three_now());
 }
 
 static void offer(struct decree_node *node)

@@ -31,8 +31,8 @@ class Case(NamedTuple):
 
 CASES = {
     "headline": Case(calls.headline_rows, True, "put, txn, get of one client; lasting gets and puts of 1000", 8, 27, lastings=4),
-    "nodes": Case(kubernetes.nodes, True, "Kubernetes' node leases: highest rate, p99 under disturbances", 80, lastings=11),
-    "pods": Case(kubernetes.pods, True, "the same with large pods; a member that was away, and a new one", 320, lastings=11),
+    "nodes": Case(kubernetes.nodes, True, "Kubernetes' node leases: highest rate, p99 under disturbances", 140, lastings=11),
+    "pods": Case(kubernetes.pods, True, "the same with large pods; a member that was away, and a new one", 380, lastings=11),
     "size": Case(size.size, True, "one member with --store-gb: bytes written, memory, disk, restart", 10, per_gb_s=40),
     "idle": Case(size.idle, True, "writes, CPU time and memory of an idle member", 3, lastings=0.65),
     "puts": Case(calls.puts, False, "puts of 1, 100 and 1000 clients", 4, 7),
@@ -41,7 +41,7 @@ CASES = {
     "keepalive": Case(calls.keepalive, True, "keep-alives of 1, 100 and 1000 leases", 2, 7),
     "values": Case(calls.values, True, "lasting puts of 4 KiB and 64 KiB, by 100 clients", 10, 2, lastings=4),
     "tls": Case(calls.tls, True, "the same calls with TLS for clients and between members", 24, 20),
-    "library": Case(library.library, True, "the library beside libraft", 1, 26),
+    "library": Case(library.library, True, "the library beside libraft", 1, 54),
     "registers": Case(registers.registers, True, "sets of registers beside puts into the log", 6, 6),
     "members": Case(growth.members, True, "puts with 3, 5 and 7 members", 12, 8, 4),
     "distance": Case(distance.distance, True, "members that are a round trip of 20 ms apart; two sites", 30, 0, 12),
@@ -61,7 +61,7 @@ CASES = {
     "watch_puts": Case(watches.watch_puts, False, "puts while 10,000 watches wait for other keys", 6, 4),
     "floods": Case(floods.floods, False, "the longest put during floods of handshakes and logins", 0, 32),
     "tls_cost": Case(calls.tls_cost, False, "puts of one client with and without TLS", 2, 4),
-    "library_rate": Case(library.library_rate, False, "64 bytes at fixed rates; the highest at a p99 of 5 ms", 18, 0, 18),
+    "library_rate": Case(library.library_rate, False, "64 bytes at fixed rates; the highest at a p99 of 5 ms", 1, 30),
     "log": Case(library.log, False, "the ordered log, by library and by lines, beside libraft", 3, 20),
     "groups": Case(groups.groups, False, "1,000 idle groups in a process; 100 busy ones beside one", 80),
     "register_gaps": Case(registers.register_gaps, False, "the gap in sets while other members fail in turn", 2, 46),
