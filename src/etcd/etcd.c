@@ -94,7 +94,8 @@ static void check_for_leader(struct task *task)
     } else if (etcd->leaderless_since_ms == 0) {
         etcd->leaderless_since_ms = tasks_now_ms(&etcd->tasks);
     } else if (is_leaderless_for_long(etcd)) {
-        log_leaderless(etcd, status.leaderless_reason);
+        log_leaderless(etcd,
+                       status.catching_up != NULL ? status.catching_up : status.leaderless_reason);
         grpc_each_stream(etcd->calls, end_if_leader_required);
     }
 }

@@ -10,6 +10,7 @@ import threading
 import pytest
 
 import rpc
+from etcd_operator import add
 from nodes import Cluster, Node
 from ports import free_ports
 from slow_lines import Lines
@@ -88,3 +89,20 @@ def test_what_moves_is_not_given_up_however_long_it_takes(make_slow, kind):
     value = os.urandom(LONG_VALUE_BYTES)
     put(slow.wait_for_leader(), b"large", value)
     wait_until_all_have(slow, {b"large": value})
+
+
+def test_a_new_member_that_receives_the_store_does_not_complain_of_the_leader(make_cluster):
+    cluster = make_cluster(arguments=["--journal-bytes", str(4 << 20)]).started()
+    leader, founders = cluster.wait_for_leader(), list(cluster.nodes)
+    new, (behind,) = cluster.spare(), free_ports(1)
+    count = 0
+    while not all("journal_cut" in node.text_of_log() for node in founders):
+        put(leader, b"%d" % (count := count + 1), os.urandom(VALUE_BYTES))
+    lines = Lines([(new.peer_port, behind)], count * VALUE_BYTES // 5)  # five seconds
+    try:
+        new.serve(*cluster.arguments, "--listen-peer-urls", f"http://127.0.0.1:{behind}", **add(leader, new, "--learner"))
+        wait_until(lambda: "checkpoint_received" in new.text_of_log(), LATEST_S, "the new member has the store")
+    finally:
+        lines.close()
+    meanwhile = new.text_of_log().partition("checkpoint_begun")[2].partition("checkpoint_received")[0]
+    assert "knows no leader" not in meanwhile and "have not agreed" not in meanwhile

@@ -74,7 +74,9 @@ void quorum_describe(struct quorum_view quorum, const char *self, char *text, si
                        quorum.running, quorum.voters, spare, spare > 1 ? "s" : "");
 }
 
-static void find_no_quorum(struct findings *findings, struct backend *backend)
+/* A new member learns of the leader only when it has its checkpoint. */
+static void find_no_quorum(struct findings *findings, struct backend *backend,
+                           const struct backend_status *status)
 {
     const struct vitals *vitals = &findings->insight->vitals;
     struct quorum_view quorum = insight_quorum(backend);
@@ -90,7 +92,7 @@ static void find_no_quorum(struct findings *findings, struct backend *backend)
                 "good, see `decree recover --help`.",
                 SEVERITY_CRITICAL, backend->member_id, .since_ms = vitals->quorumless_ms},
             "%s", text);
-    else if (vitals->leaderless_ms != 0 &&
+    else if (vitals->leaderless_ms != 0 && status->catching_up == NULL &&
              vitals->now_ms - vitals->leaderless_ms >= vitals->grace_ms)
         findings_add(findings,
                      &(struct finding){"no_leader", "`decree events` shows what came before.",
@@ -307,7 +309,7 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
     findings->audience = audience;
     findings->self = insight_member_name(backend, backend->member_id, audience);
     findings->count = 0;
-    find_no_quorum(findings, backend);
+    find_no_quorum(findings, backend, &status);
     find_in_store(findings, backend, &status);
     find_no_room(findings, backend->member_id, &status);
     find_trouble(findings, backend, &status);
