@@ -49,7 +49,7 @@ def rate_turn(bench: Bench, system: str, thousands: int, turns: list[Values]) ->
 
 
 def library_rate(bench: Bench) -> None:
-    """The median of its turns judges a rate. Goes on after a rate that misses the limit, because stalls of the disk can cause that."""
+    """The median of its turns judges a rate. Goes on after a rate that misses the limit, because stalls can cause that."""
     highest = {system: dict.fromkeys((5, 50), 0) for system in RATE_PROGRAMS}
     left = list(RATE_PROGRAMS)
     for thousands in (10, 100, 250, 500, 750, 1000, 1250):
@@ -63,7 +63,8 @@ def library_rate(bench: Bench) -> None:
             p99_us = statistics.median(turn["p99_us"] for turn in got)
             highest[system].update({ms: thousands * 1000 for ms in highest[system] if p99_us <= 1000 * ms})
     for system, rates in highest.items():
-        bench.record("library, 64 bytes", system, [Figure(f"highest rate with a p99 of {ms} ms", rate, "/s") for ms, rate in rates.items()])
+        bench.record("library, 64 bytes", system,
+                     [Figure(f"highest rate with a p99 of {ms} ms", rate, "/s") for ms, rate in rates.items()])
 
 
 class LogMembers(Cluster):
