@@ -94,7 +94,7 @@ bool tasks_spend(struct tasks *tasks);
 /* For a running task that has much to send. writes is any number that changes when a client writes. */
 void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
 
-/* After that: how many slices of 0.1 ms the task may take. A write passes the loop about six times, and waits for them at each.
+/* After that: how many slices of 0.1 ms the task may take. A write passes the loop several times, and waits for them at each.
  * So while clients write it is one, unless other work has taken so long that the task would fall behind. */
 uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most);
 

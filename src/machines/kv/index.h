@@ -62,7 +62,7 @@ struct key_index *index_at(const struct index *index, struct index_cursor *curso
 /* Moves past the key that index_at() gave. */
 void index_next(struct index_cursor *cursor);
 
-/* Asks the processor for the records of the next keys, for who reads one after the other. */
+/* Fetches the records of the next keys into the processor's cache. A scan calls this for each key. */
 void index_prefetch(const struct index *index, const struct index_cursor *cursor);
 
 /* The same for a caller that also reads their values, which may be on disk. */
