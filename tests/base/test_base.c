@@ -70,6 +70,29 @@ static void test_checksum_is_xxh3(void **state)
     assert_true(checksum("", 0, 0) == UINT64_C(0x2d06800538d394c2)); /* XXH3's value for no bytes */
 }
 
+/* Processors and sizes choose among several forms of the code. The sum is that of xxHash's own library. */
+static void test_checksums_of_all_sizes_are_xxh3_whole_and_in_parts(void **state)
+{
+    uint8_t data[5000];
+    uint64_t sum = 0;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(data); i++)
+        data[i] = (uint8_t)(i * i % 251);
+    for (size_t size = 0; size < sizeof(data); size++) {
+        size_t first = size % 300, second = (size - first) / 2;
+        struct checksum_stream stream;
+
+        checksum_begin(&stream, sum);
+        checksum_add(&stream, data + 1, first);
+        checksum_add(&stream, data + 1 + first, second);
+        checksum_add(&stream, data + 1 + first + second, size - first - second);
+        sum = checksum(data + 1, size, sum);
+        assert_true(checksum_end(&stream) == sum);
+    }
+    assert_true(sum == UINT64_C(0x2ea3040567b64810));
+}
+
 static void test_every_error_has_a_name_and_a_sentence(void **state)
 {
     (void)state;
@@ -163,6 +186,7 @@ int main(void)
         cmocka_unit_test(test_prng_stays_in_its_bounds),
         cmocka_unit_test(test_checksum_sees_each_bit_and_the_seed),
         cmocka_unit_test(test_checksum_is_xxh3),
+        cmocka_unit_test(test_checksums_of_all_sizes_are_xxh3_whole_and_in_parts),
         cmocka_unit_test(test_every_error_has_a_name_and_a_sentence),
         cmocka_unit_test(test_error_texts_are_formatted_and_cut),
         cmocka_unit_test(test_a_logger_writes_from_its_level_up_and_cuts_details),
