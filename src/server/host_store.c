@@ -115,7 +115,8 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
 {
     struct kv_stores *stores = &store->backend.stores;
     struct member_memory *memory = store->backend.base.memory;
-    bool is_burst = burst_goes_on(&store->burst, stores->applied_bytes, now_ns);
+    bool is_burst = burst_goes_on(&store->burst, stores->applied_bytes + stores->taken_bytes,
+                                  now_ns);
     struct kv_stats stats;
 
     slab_files_set_calm(store->files, !is_burst);

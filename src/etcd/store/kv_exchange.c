@@ -252,6 +252,7 @@ static int take_next(void *context, void *take, const uint8_t *data, size_t size
         return kv_stores_load_next(stores, taking->image, data + head, size - head);
     }
     *ret_taken = head + delta_taker_add(taking->delta, data + head, size - head);
+    stores->taken_bytes += *ret_taken;
     return delta_step(stores, taking, true);
 }
 

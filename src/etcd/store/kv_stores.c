@@ -132,6 +132,7 @@ static int report_fault(const struct kv_stores *stores, const struct kv_loading 
 int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, const uint8_t *data,
                         size_t size)
 {
+    stores->taken_bytes += size;
     return report_fault(stores, loading, image_loader_add(loading->loader, data, size));
 }
 

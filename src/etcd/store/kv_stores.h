@@ -28,6 +28,7 @@ struct kv_stores {
     struct kv_store_port port;
     const struct logger *logger;
     uint64_t applied_bytes; /* of all commands; the owner adds to it */
+    uint64_t taken_bytes;   /* of all images and deltas; for deltas likewise */
 };
 
 /* Makes an empty store. port is copied. Errors: NOMEM. */
