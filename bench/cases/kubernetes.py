@@ -15,7 +15,7 @@ from harness.bench import Bench, Figure
 from harness.cluster import Cluster, running, systems
 from harness.generator import Generator, Kind, Values, values_of
 from harness.loads import disk_speed, rest_disk
-from harness.usage import loopback_bytes, written_bytes
+from harness.usage import cache, files_of, loopback_bytes, written_bytes
 from harness.workspace import Failure, finish
 
 P99_US, LAG_P99_US = 50000, 250000  # a store whose watches fall behind does not carry its rate
@@ -121,9 +121,12 @@ def steady(generator: Generator, name: str, factor: float) -> None:
             bench.compare(f"{title}, {word}", {"floor": partial(floor_latency, generator, step)})
 
 
-def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float, bytes_per_second: float) -> None:
-    """The bytes are all that pass the loopback device meanwhile."""
+def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float) -> None:
+    """The floor is the time in which the disk writes the bytes that the member lacks. The others have their files in the page
+    cache, because they share that disk. The bytes sent are all that pass the loopback device meanwhile."""
     cluster.settle(60)
+    bytes_per_second = 3 * 65536 * disk_speed(cluster.bench)
+    cache([path for i in cluster.members if i != member for path in files_of(cluster, i)])
     before, began = loopback_bytes(), time.monotonic()
     cluster.start(member)
     cluster.read(member)
@@ -135,17 +138,16 @@ def catch_up(cluster: Cluster, title: str, member: int, needed_bytes: float, byt
 
 
 def returning_members(generator: Generator, live_bytes: float) -> None:
-    """The floor is the time in which the disk writes the bytes that the member lacks."""
     cluster, bench = generator.cluster, generator.cluster.bench
-    bytes_per_second, away = 3 * 65536 * disk_speed(bench), (cluster.leader() + 1) % 3
+    away = (cluster.leader() + 1) % 3
     generator.step("compact", "compact")
     cluster.read(away)
     cluster.settle(60)
     cluster.kill(away)
     missed = generator.step(f"history={MISSED_BYTES_PER_KEY * bench.options.distinct_keys}")["put_bytes"]
     generator.close()
-    catch_up(cluster, "a member was away", away, missed, bytes_per_second)
-    catch_up(cluster, "a new member", cluster.add_member(), live_bytes + missed, bytes_per_second)
+    catch_up(cluster, "a member was away", away, missed)
+    catch_up(cluster, "a new member", cluster.add_member(), live_bytes + missed)
 
 
 def profile(bench: Bench, name: str, kinds: Sequence[Kind], has_returns: bool = False) -> None:

@@ -55,6 +55,13 @@ def read_speed(files: list[Path], most_bytes: float = float("inf")) -> float:
     return size / (time.monotonic() - began)
 
 
+def cache(files: list[Path]) -> None:
+    """Brings the files into the page cache, unless their member has removed them meanwhile."""
+    for path in files:
+        with contextlib.suppress(FileNotFoundError):
+            read_speed([path])
+
+
 @contextlib.contextmanager
 def peaks(cluster: Cluster, member: int) -> Iterator[dict[str, float]]:
     """The highest own memory, disk, mappings and descriptors within the block."""
