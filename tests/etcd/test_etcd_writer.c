@@ -15,6 +15,8 @@
 #include "etcd_writer.h"
 #include "kv_auth.h"
 #include "kv_build.h"
+#include "kv_mend.h"
+#include "kv_walk.h"
 #include "prng.h"
 #include "slab_bed.h"
 #include "snapshot.h"
@@ -294,6 +296,48 @@ static void test_random_stores_come_back_as_they_were_at_one_moment(void **state
     }
 }
 
+/* In the mapping of its file. */
+static void damage_value(const struct kv *kv, int64_t revision)
+{
+    struct kv_change change;
+    struct kv_walk walk;
+
+    assert_int_equal(kv_walk_init(&walk, kv, 0), KV_OK);
+    kv_walk_seek(&walk, revision);
+    assert_true(kv_walk_next(&walk, &change));
+    *(uint8_t *)(uintptr_t)change.pair.value.data ^= 1;
+}
+
+/* Each read of a damaged value is counted, so the count shows what was read. */
+static void test_files_and_hashes_read_each_value_once_and_only_if_they_have_it(void **state)
+{
+    struct slab_bed bed = {0};
+    struct kv *kv = kv_new(&(struct kv_options){
+        .folder = slab_bed_start(&bed, (struct slab_limits){.most = 1, .file = 1, .block = 64})});
+    struct byte_buffer file;
+
+    (void)state;
+    for (int i = 0; i < 12; i++) {
+        char key[] = {i < 2 ? 'a' : (char)('a' + i), '\0'};
+
+        apply(kv, (struct command){.op = COMMAND_PUT,
+                                   .u.put = {.key = text(key), .value = {noise, VALUE_BYTES_MAX}}});
+        while (kv_tidy(kv) || sim_slabs_run(&bed.slabs, true)) {}
+    }
+    kv_pin(kv);
+    apply(kv, (struct command){.op = COMMAND_COMPACT, .u.compact = 4});
+    damage_value(kv, 2); /* which the compaction has given up */
+    damage_value(kv, 3);
+    file = written(kv, NULL, NULL);
+    assert_int_equal(kv_spoiled_reads(kv), 1);
+    (void)etcd_hash_of(kv, NULL);
+    assert_int_equal(kv_spoiled_reads(kv), 2);
+    kv_unpin(kv);
+    byte_buffer_release(&file);
+    kv_free(kv);
+    slab_bed_release(&bed);
+}
+
 static struct kv *through_native_snapshot(const struct kv *kv, bool stays_released)
 {
     struct snapshot_writer *writer = snapshot_writer_new(kv);
@@ -420,6 +464,7 @@ int main(void)
         cmocka_unit_test(test_entries_that_end_near_the_end_of_a_page),
         cmocka_unit_test(test_little_of_a_file_is_unused),
         cmocka_unit_test(test_random_stores_come_back_as_they_were_at_one_moment),
+        cmocka_unit_test(test_files_and_hashes_read_each_value_once_and_only_if_they_have_it),
         cmocka_unit_test(test_the_hash_covers_the_keyless_change_in_both_formats),
         cmocka_unit_test(test_the_annex_comes_back),
     };

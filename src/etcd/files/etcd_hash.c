@@ -42,7 +42,7 @@ static void search_some(struct etcd_hasher *hasher)
     struct kv_change change;
 
     for (unsigned i = 0; i < ENTRIES_PER_STEP && hasher->is_searching; i++) {
-        bool has_change = kv_walk_next(&hasher->search, &change);
+        bool has_change = kv_walk_next_head(&hasher->search, &change);
 
         hasher->has_key = has_change && !change.deleted &&
                           kv_walk_is_current(&hasher->search, change.pair.key);
@@ -85,6 +85,8 @@ static void hash_entries(struct etcd_hasher *hasher)
     for (unsigned i = 0; i < ENTRIES_PER_STEP && budget > 0 && !hasher->is_over; i++) {
         hasher->is_over = !etcd_history_next(&hasher->history, &entry);
         hasher->left = !hasher->is_over && is_hashed(hasher, &entry.change) ? entry.bytes : 0;
+        if (hasher->left > 0)
+            etcd_history_add_value(&hasher->history, &entry);
         hash_entry(hasher, &entry, &budget);
     }
 }

@@ -63,7 +63,7 @@ void etcd_history_again(const struct etcd_history *history, struct etcd_entry *r
 bool etcd_history_next(struct etcd_history *history, struct etcd_entry *ret_entry)
 {
     struct kv_walk before = history->walk;
-    bool has_change = kv_walk_next(&history->walk, &ret_entry->change);
+    bool has_change = kv_walk_next_head(&history->walk, &ret_entry->change);
 
     history->is_at_keyless = false;
     if (before.keyless != 0 && !history->has_passed_keyless &&
@@ -79,6 +79,12 @@ bool etcd_history_next(struct etcd_history *history, struct etcd_entry *ret_entr
         encode_entry(ret_entry);
     }
     return has_change || history->is_at_keyless;
+}
+
+void etcd_history_add_value(const struct etcd_history *history, struct etcd_entry *entry)
+{
+    kv_walk_add_value(&history->walk, &entry->change);
+    entry->parts[3] = entry->change.pair.value;
 }
 
 struct kv_bytes etcd_entry_part(const struct etcd_entry *entry, size_t at, size_t size_max)

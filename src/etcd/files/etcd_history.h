@@ -26,8 +26,9 @@ struct etcd_entry {
     uint8_t own[ETCD_REVISION_BYTES + 1 + 6 * (1 + VARINT_BYTES_MAX)];
 };
 
-/* As kv_walk_next() and kv_walk_again(). */
+/* As kv_walk_next_head(), kv_walk_add_value() and kv_walk_again(). */
 bool etcd_history_next(struct etcd_history *history, struct etcd_entry *ret_entry);
+void etcd_history_add_value(const struct etcd_history *history, struct etcd_entry *entry);
 void etcd_history_again(const struct etcd_history *history, struct etcd_entry *ret_entry);
 
 /* Returns the entry's bytes from `at` on, as far as they lie together in memory, and size_max at most. */

@@ -161,11 +161,14 @@ static void add_change(struct etcd_writer *writer)
 {
     const struct kv_pair *pair = &writer->entry.change.pair;
 
-    if (!etcd_history_next(&writer->history, &writer->entry))
+    if (!etcd_history_next(&writer->history, &writer->entry)) {
         next_stage(writer);
-    else if (pair->mod_revision > writer->start.compacted || writer->history.is_at_keyless ||
-             kv_walk_is_kept(&writer->history.walk, pair->key))
+    } else if (pair->mod_revision > writer->start.compacted || writer->history.is_at_keyless ||
+               kv_walk_is_kept(&writer->history.walk, pair->key)) {
+        if (writer->is_measured)
+            etcd_history_add_value(&writer->history, &writer->entry);
         add_entry(writer);
+    }
 }
 
 static void add_lease(struct etcd_writer *writer)

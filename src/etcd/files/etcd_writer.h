@@ -3,9 +3,9 @@
  *
  *     new -> measure ... measure -> read ... read -> free
  *
- * The file shows the store as it is when the writer is made. Leases, users and alarms are copied then. The history is read twice
- * from the store, which frees no memory until the writer is freed. Besides these copies, the writer needs half a MiB for a store of
- * any size. Stores that have applied the same commands give the same bytes.
+ * The file shows the store as it is when the writer is made. Leases, users and alarms are copied then. The history is walked twice,
+ * first without its values. The store frees no memory until the writer is freed. Besides these copies, the writer needs half a MiB
+ * for a store of any size. Stores that have applied the same commands give the same bytes.
  */
 #ifndef DECREE_ETCD_ETCD_WRITER_H
 #define DECREE_ETCD_ETCD_WRITER_H

@@ -244,7 +244,7 @@ static bool feed_give_change(struct change_feed *feed, struct byte_buffer *out)
     if (feed->at.is_late && change.pair.lease != 0 && kv_lease(feed->kv, change.pair.lease, &lease))
         byte_buffer_append(out, entry, feed_write_lease(feed->kv, lease.id, entry));
     ahead = feed->walk;
-    has_next = kv_walk_next(&ahead, &next);
+    has_next = kv_walk_next_head(&ahead, &next);
     feed->is_inside = has_next && next.pair.mod_revision == change.pair.mod_revision;
     if (!feed->is_inside) {
         feed->at.revision = change.pair.mod_revision;

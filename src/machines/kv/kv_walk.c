@@ -30,7 +30,7 @@ static struct kv_change change_of(const struct record *record)
         .pair = kv_pair_of(record), .sub = record->revision.sub, .deleted = record->tombstone};
 }
 
-bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change)
+bool kv_walk_next_head(struct kv_walk *walk, struct kv_change *ret_change)
 {
     const struct store *store = &walk->kv->store;
     uint64_t next = walk->next, place;
@@ -38,10 +38,27 @@ bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change)
 
     if (!store_next_head(store, &next, &record, &place) || record.revision.main > walk->revision)
         return false;
-    (void)store_read_value_on(store, place, &record);
     walk->place = place;
     walk->next = next;
     *ret_change = change_of(&record);
+    return true;
+}
+
+void kv_walk_add_value(const struct kv_walk *walk, struct kv_change *change)
+{
+    struct record record;
+
+    if (change->pair.value.data != NULL || change->pair.value.size == 0)
+        return;
+    (void)store_read_on(&walk->kv->store, walk->place, &record);
+    change->pair.value = record.value;
+}
+
+bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change)
+{
+    if (!kv_walk_next_head(walk, ret_change))
+        return false;
+    kv_walk_add_value(walk, ret_change);
     return true;
 }
 
@@ -49,7 +66,7 @@ void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change)
 {
     struct record record;
 
-    (void)store_read(&walk->kv->store, walk->place, &record);
+    store_read_again(&walk->kv->store, walk->place, &record);
     *ret_change = change_of(&record);
 }
 

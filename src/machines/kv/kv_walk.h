@@ -26,9 +26,13 @@ void kv_walk_seek(struct kv_walk *walk, int64_t revision);
 bool kv_walk_is_ready(const struct kv_walk *walk);
 
 /* Returns false at the end. Changes that compaction has given up come too, unless kv_tidy() has freed them. Bytes are valid
- * until the next kv_apply() or kv_tidy(); kv_walk_again() returns the same change later. */
+ * until the next kv_apply() or kv_tidy(); kv_walk_again() returns the same change later, and does not check its value again. */
 bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change);
 void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change);
+
+/* kv_walk_next() in two steps. After the first, a value that would have to be read from a file has only its size. */
+bool kv_walk_next_head(struct kv_walk *walk, struct kv_change *ret_change);
+void kv_walk_add_value(const struct kv_walk *walk, struct kv_change *change);
 
 /* Questions about the last change, whose key the caller passes. Each may take a search in the index. The first asks whether the
  * compaction keeps it, and the second whether a read at the walk's revision returns it. */

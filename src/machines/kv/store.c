@@ -209,6 +209,19 @@ bool store_read(const struct store *store, uint64_t position, struct record *ret
     return store_read_on(store, position, ret_record);
 }
 
+void store_read_again(const struct store *store, uint64_t position, struct record *ret_record)
+{
+    const struct slab *slab = slab_at(store, position);
+    struct slab_item item;
+
+    if (slab->filed == NULL) {
+        (void)kv_record_read(slab->bytes + (uint32_t)position, ret_record);
+        return;
+    }
+    (void)store_filed_item(store, slab, (uint32_t)position, &item);
+    *ret_record = item.record;
+}
+
 bool store_read_on(const struct store *store, uint64_t position, struct record *ret_record)
 {
     const struct slab *slab = slab_at(store, position);

@@ -128,6 +128,9 @@ bool store_read(const struct store *store, uint64_t position, struct record *ret
 /* The same for a reader that goes on in the order of revisions, so that the disk may read far ahead. */
 bool store_read_on(const struct store *store, uint64_t position, struct record *ret_record);
 
+/* For a record that was read before: its value is not checked once more. */
+void store_read_again(const struct store *store, uint64_t position, struct record *ret_record);
+
 /* store_read() will soon be called for this record. */
 void store_expect(const struct store *store, uint64_t position);
 
