@@ -2,10 +2,15 @@
 /* tasks.c -- see tasks.h. */
 #include "tasks.h"
 
+#include "arithmetic.h"
+
+#define MS_NS UINT64_C(1000000)
 #define TURN_NS UINT64_C(1000000)
 #define TURN_STEPS 4096u
 #define BULK_NS UINT64_C(300000) /* between two pauses; to send its results takes as long again */
 #define WRITES_MS 200u           /* without a write; then nothing pauses */
+#define TIME_PER_WORK 3u
+#define REST_NS_MAX (10 * MS_NS) /* a slice that has waited for the disk earns no more */
 
 static struct task *task_at(const struct list_link *link)
 {
@@ -188,6 +193,18 @@ uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most)
     uint64_t earned = (tasks_now_ns(tasks) - tasks->bulk_ended_ns) / BULK_NS;
 
     return tasks->has_bulk && earned < most ? (uint32_t)earned + 1 : most;
+}
+
+uint64_t tasks_rest_ms(struct tasks *tasks, uint64_t began_ns)
+{
+    uint64_t now_ns = tasks_now_ns(tasks);
+
+    if (!tasks->has_bulk)
+        return 0;
+    tasks->rested_ns = min_u64(max_u64(tasks->rested_ns, began_ns) +
+                                   TIME_PER_WORK * (now_ns - began_ns),
+                               now_ns + REST_NS_MAX);
+    return (tasks->rested_ns - now_ns) / MS_NS;
 }
 
 bool tasks_take_pause(struct tasks *tasks)

@@ -58,6 +58,7 @@ struct tasks {
     uint32_t steps_left, steps_max;
     uint64_t bulk_ns;               /* of work since the last pause */
     uint64_t bulk_ended_ns;         /* the last turn with such work */
+    uint64_t rested_ns;             /* see tasks_rest_ms() */
     uint64_t writes, writes_end_ms; /* see tasks_note_bulk() */
     bool is_turning, is_stopped, has_bulk;
     bool round_is_first; /* the retries have used up the last turn */
@@ -97,6 +98,10 @@ void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
 /* After that: how many slices of 0.1 ms the task may take. A write passes the loop several times, and waits for them at each.
  * So while clients write it is one, unless other work has taken so long that the task would fall behind. */
 uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most);
+
+/* For bulk work that is in no hurry, when it has worked since began_ns: how long it should wait, so that it has a third of the time
+ * while clients write. The time of other work counts as rest. */
+uint64_t tasks_rest_ms(struct tasks *tasks, uint64_t began_ns);
 
 /* Returns true once for each pause that is due. */
 bool tasks_take_pause(struct tasks *tasks);

@@ -20,7 +20,7 @@ static struct world {
         uint64_t cost_ns;
         bool is_bulk;
     } workers[5];
-    uint64_t now_ns, writes;
+    uint64_t now_ns, writes, rest_ms;
     unsigned wakes, slices;
     char trace[32]; /* a to e: a worker has run; A to E: it was dropped */
 } world;
@@ -50,6 +50,8 @@ static void run(struct task *task)
         world.slices = tasks_bulk_slices(&world.tasks, 3);
     }
     world.now_ns += worker->cost_ns;
+    if (worker->is_bulk)
+        world.rest_ms = tasks_rest_ms(&world.tasks, world.now_ns - worker->cost_ns);
     if (worker->runs_left-- > 1)
         tasks_add(&world.tasks, task);
 }
@@ -238,12 +240,44 @@ static void test_bulk_work_is_brief_beside_few_writes_and_keeps_up_with_many(voi
     assert_int_equal(slices_after(0), 3);
 }
 
+/* Of 300 slices of 0.1 ms. */
+static uint64_t rests_ms(uint64_t writes, uint64_t other_work_ns)
+{
+    uint64_t sum_ms = 0;
+
+    for (int i = 0; i < 300; i++) {
+        world.writes += writes;
+        (void)turn();
+        sum_ms += world.rest_ms;
+        world.now_ns += world.rest_ms * MS_NS + other_work_ns;
+    }
+    return sum_ms;
+}
+
+static void test_patient_work_has_a_third_of_the_time_while_clients_write(void **state)
+{
+    (void)state;
+    open_world(0);
+    world.workers[0].runs_left = 10000;
+    world.workers[0].cost_ns = MS_NS / 10;
+    world.workers[0].is_bulk = true;
+    tasks_add(&world.tasks, task_of('a'));
+    assert_int_equal(rests_ms(0, 0), 0);
+    assert_in_range(rests_ms(1, 0), 59, 60);
+    assert_in_range(rests_ms(1, MS_NS / 10), 30, 33); /* rest is not saved up */
+    assert_int_equal(rests_ms(1, MS_NS / 5), 0);
+    world.workers[0].cost_ns = 1000 * MS_NS;
+    (void)turn();
+    assert_int_equal(world.rest_ms, 10);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_round_runs_each_task_once_in_order),
         cmocka_unit_test(test_bulk_work_pauses_only_while_clients_write),
         cmocka_unit_test(test_bulk_work_is_brief_beside_few_writes_and_keeps_up_with_many),
+        cmocka_unit_test(test_patient_work_has_a_third_of_the_time_while_clients_write),
         cmocka_unit_test(test_the_budget_ends_a_turn_and_starves_nobody),
         cmocka_unit_test(test_waiting_tasks_cause_no_early_turn),
         cmocka_unit_test(test_timers_do_not_wait_for_the_round),

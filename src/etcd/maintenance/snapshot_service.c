@@ -224,10 +224,31 @@ static void stream_work(struct snapshot_stream *stream)
 
 /* ---- turns ---- */
 
+static uint64_t pump_record_bytes(const struct snapshot_pump *pump)
+{
+    struct kv_stats stats;
+
+    kv_stats(pump->backend->ops->kv(pump->backend), &stats);
+    return stats.record_bytes;
+}
+
+/* Bytes of records that were added since snapshots hold back compaction. Counted only while a
+ * compaction waits, though some of them may be needed after it. Another store may have taken the
+ * place of the one that they read, and have less. */
+static uint64_t pump_growth(const struct snapshot_pump *pump)
+{
+    uint64_t bytes = pump_record_bytes(pump);
+
+    if (kv_is_tidy(pump->backend->ops->kv(pump->backend)) || bytes < pump->pinned_bytes)
+        return 0;
+    return bytes - pump->pinned_bytes;
+}
+
 /* The streams take turns, one slice each. A write passes the loop several times, so it must not wait a whole turn at each. */
 static void pump_work(struct task *task)
 {
     struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);
+    uint64_t began_ns = tasks_now_ns(pump->tasks), rest_ms;
     uint32_t slices;
 
     if (list_alone(&pump->working))
@@ -242,7 +263,12 @@ static void pump_work(struct task *task)
         list_append(&pump->working, link);
         stream_work(list_owner(link, struct snapshot_stream, link));
     }
-    if (!list_alone(&pump->working))
+    if (list_alone(&pump->working))
+        return;
+    rest_ms = tasks_rest_ms(pump->tasks, began_ns);
+    if (rest_ms > 0 && pump_growth(pump) <= pump->growth_max / 2)
+        tasks_add_in(pump->tasks, task, rest_ms);
+    else
         tasks_add(pump->tasks, task);
 }
 
@@ -255,14 +281,6 @@ static void pump_poll(struct task *task)
 }
 
 /* ---- limits of time and memory ---- */
-
-static uint64_t pump_record_bytes(const struct snapshot_pump *pump)
-{
-    struct kv_stats stats;
-
-    kv_stats(pump->backend->ops->kv(pump->backend), &stats);
-    return stats.record_bytes;
-}
 
 /* Called for the first of the streams under way. */
 static void pump_begin_to_pin(struct snapshot_pump *pump)
@@ -278,18 +296,6 @@ static void pump_begin_to_pin(struct snapshot_pump *pump)
     quota = (uint64_t)status.storage_quota_bytes;
     if (quota < bytes || (quota - bytes) / 2 < pump->growth_max)
         pump->growth_max = quota < bytes ? 0 : (quota - bytes) / 2;
-}
-
-/* Bytes of records that were added since snapshots hold back compaction. Counted only while a
- * compaction waits, though some of them may be needed after it. Another store may have taken the
- * place of the one that they read, and have less. */
-static uint64_t pump_growth(const struct snapshot_pump *pump)
-{
-    uint64_t bytes = pump_record_bytes(pump);
-
-    if (kv_is_tidy(pump->backend->ops->kv(pump->backend)) || bytes < pump->pinned_bytes)
-        return 0;
-    return bytes - pump->pinned_bytes;
 }
 
 static bool is_late(const struct snapshot_stream *stream, uint64_t now_ms)

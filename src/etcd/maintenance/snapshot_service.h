@@ -2,7 +2,8 @@
 /* snapshot_service.h -- writes the snapshots that clients have asked for, in slices.
  *
  * All snapshots share the budget of a turn of the tasks. A snapshot whose
- * client does not read waits, and costs no work.
+ * client does not read waits, and costs no work. While clients write, the snapshots rest:
+ * their sums and sending would fill a core, and their client half of another.
  *
  * While a snapshot is under way compaction frees no memory: overwritten records stay, and count for
  * the quota. So a snapshot ends with an error
@@ -12,8 +13,8 @@
  *
  * All snapshots end with an error when a compaction waits and the records have grown too much since
  * the first of them began. The limit is the size that they had then, 256 MiB at least, but never
- * more than half of what the quota had left. From half of that limit on no new snapshot begins, so
- * that those under way can finish.
+ * more than half of what the quota had left. From half of that limit on no new snapshot begins and none
+ * rests, so that those under way can finish.
  */
 #ifndef DECREE_ETCD_SNAPSHOT_SERVICE_H
 #define DECREE_ETCD_SNAPSHOT_SERVICE_H
