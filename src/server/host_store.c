@@ -122,7 +122,10 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
     slab_files_set_calm(store->files, !is_burst);
     if (stores->applied_bytes != store->noted_bytes)
         slab_files_note_write(store->files);
+    if (stores->taken_bytes != store->noted_taken_bytes)
+        slab_files_note_load(store->files);
     store->noted_bytes = stores->applied_bytes;
+    store->noted_taken_bytes = stores->taken_bytes;
     kv_stats(stores->kv, &stats);
     member_memory_follow(memory, &stats);
     guard_disk(store, &stats, now_ns);

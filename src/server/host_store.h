@@ -19,7 +19,7 @@ struct host_store {
     struct failpoints *failpoints; /* NULL: none */
     const char *data_dir;
     struct burst burst;
-    uint64_t noted_bytes;                 /* applied, as of the last upkeep */
+    uint64_t noted_bytes, noted_taken_bytes; /* applied and taken, as of the last upkeep */
     uint64_t measured_bytes, measured_ns; /* applied bytes and time, at the last look at the disk */
     struct slab_files *files;             /* NULL: the folder is not open */
     struct slab_folder folder;

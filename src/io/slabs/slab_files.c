@@ -59,7 +59,7 @@ struct slab_files {
     bool is_closing; /* under the mutex */
     _Atomic bool is_cancelled;
     _Atomic size_t mapping_count;
-    _Atomic uint64_t written_ns;
+    _Atomic uint64_t written_ns, loaded_ns;
     /* The owner's: */
     bool is_calm;
     uint64_t read_blocks;
@@ -146,9 +146,11 @@ static void files_close(void *context, int file)
 }
 
 /* Pages that were left to the kernel would all go out with the sync, and hold up the journal's. A wait takes the error of a
- * failed write away from the sync, so it counts here. */
+ * failed write away from the sync, so it counts here.
+ *
+ * The values of a state that is being loaded leave the cache, so that the next ones get their pages: new ones may halve the speed. */
 static int files_write(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
-                       bool hurries)
+                       uint64_t values_at, bool hurries)
 {
     const struct slab_files *files = context;
     uint64_t end = offset + size, behind = hurries ? HURRIED_BYTES : 0;
@@ -163,6 +165,8 @@ static int files_write(void *context, int file, const uint8_t *data, size_t size
             0 &&
         errno != ENOSYS && errno != EINVAL && errno != EPERM)
         return errno;
+    if (offset >= values_at + behind && thread_now_ns() < files->loaded_ns + QUIET_NS)
+        (void)posix_fadvise(file, (off_t)(offset - behind), (off_t)size, POSIX_FADV_DONTNEED);
     return 0;
 }
 
@@ -528,6 +532,11 @@ void slab_files_set_calm(struct slab_files *files, bool is_calm)
 void slab_files_note_write(struct slab_files *files)
 {
     files->written_ns = thread_now_ns();
+}
+
+void slab_files_note_load(struct slab_files *files)
+{
+    files->loaded_ns = thread_now_ns();
 }
 
 int slab_files_lock(const struct slab_files *files, int *ret_file)

@@ -42,6 +42,9 @@ void slab_files_set_calm(struct slab_files *files, bool is_calm);
 /* A client has written, so jobs rest for a while. */
 void slab_files_note_write(struct slab_files *files);
 
+/* A part of a whole state has come. Values that are written soon after that do not stay in the page cache. */
+void slab_files_note_load(struct slab_files *files);
+
 /* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
 int slab_files_lock(const struct slab_files *files, int *ret_file);
 

@@ -74,9 +74,10 @@ struct slab_disk {
     int (*create)(void *context, uint64_t number, uint64_t size, bool frees_space, int *ret_file);
     int (*open)(void *context, uint64_t number, bool writes, int *ret_file);
     void (*close)(void *context, int file);
-    /* Each write follows the one before. Without hurry it waits until the disk has the bytes. */
+    /* Each write follows the one before. Without hurry it waits until the disk has the bytes. The file's bytes from values_at on
+     * are not needed for the index. */
     int (*write)(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
-                 bool hurries);
+                 uint64_t values_at, bool hurries);
     /* While clients write, waits so many times as long as the job has worked since its last rest. May be NULL. */
     void (*rest)(void *context, uint32_t factor);
     int (*sync)(void *context, int file);

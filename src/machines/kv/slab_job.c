@@ -105,7 +105,7 @@ static void out_flush(struct file_out *out)
 {
     if (out->job->error == 0 && out->filled > 0) {
         out->job->error = out->disk->write(out->disk->context, out->file, out->buffer, out->filled,
-                                           out->written, out->job->rests == 0);
+                                           out->written, out->job->values_at, out->job->rests == 0);
         job_rest(out->job, out->disk);
     }
     out->written += out->filled;

@@ -54,11 +54,11 @@ static void slabs_close(void *context, int file)
 }
 
 static int slabs_write(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
-                       bool hurries)
+                       uint64_t values_at, bool hurries)
 {
     struct sim_slabs *slabs = context;
 
-    (void)hurries;
+    (void)values_at, (void)hurries;
     slabs->written_bytes += size;
     return slabs_change(slabs) ? -fs_write_all(slabs->fs, file, data, size, offset) : EIO;
 }
