@@ -134,7 +134,7 @@ static void done(void *argument, int error, decree_slot slot, void *result)
         assert_ptr_equal(result, &bed->sum);
 }
 
-static struct bed *open_bed(uint32_t members, uint32_t proposals_max)
+static struct bed *open_polling_bed(uint32_t members, uint32_t proposals_max, bool peers_poll)
 {
     static const decree_node_id ids[3] = {1, 2, 3};
     struct bed *bed = calloc(1, sizeof(*bed));
@@ -148,6 +148,7 @@ static struct bed *open_bed(uint32_t members, uint32_t proposals_max)
                  .seed = 42},
         .machine = {.context = bed, .apply = apply},
         .hooks = {.context = bed, .on_decision = on_decision},
+        .peers_poll = peers_poll,
     };
 
     assert_non_null(bed);
@@ -156,6 +157,11 @@ static struct bed *open_bed(uint32_t members, uint32_t proposals_max)
     assert_int_equal(engine_open(&bed->engine, &config), 0);
     the_bed = bed;
     return bed;
+}
+
+static struct bed *open_bed(uint32_t members, uint32_t proposals_max)
+{
+    return open_polling_bed(members, proposals_max, false);
 }
 
 static void start(struct bed *bed)
@@ -252,15 +258,14 @@ static void a_journal_may_report_from_inside_append(void **state)
     close_bed(bed);
 }
 
-static void records_go_before_messages_and_messages_before_completions(void **state)
+static void check_the_order_of_effects(bool peers_poll)
 {
-    struct bed *bed = open_bed(3, 64);
+    struct bed *bed = open_polling_bed(3, 64, peers_poll);
     struct decree_message ack = {.type = DECREE_HEARTBEAT_ACK, .from = 2, .to = 1};
     struct decree_message p1b = {.type = DECREE_P1B, .from = 2, .to = 1};
     struct decree_message p2b = {.type = DECREE_P2B, .from = 2, .to = 1};
     struct decree_status status;
 
-    (void)state;
     bed->sync_at_once = true;
     start(bed);
     for (unsigned i = 0; i < 200 && bed->sent[DECREE_P1A].type == 0; i++) {
@@ -298,10 +303,18 @@ static void records_go_before_messages_and_messages_before_completions(void **st
         for (unsigned i = 0; i < commands; i++)
             assert_int_equal(propose(bed, 1, 3), 0);
         engine_turn(bed->engine);
-        assert_string_equal(bed->script, commands == 1 ? "append send flush write send flush write "
-                                                       : "append send send flush write ");
+        assert_string_equal(bed->script, commands == 1 && !peers_poll
+                                             ? "append send flush write send flush write "
+                                             : "append send send flush write ");
     }
     close_bed(bed);
+}
+
+static void records_go_before_messages_and_messages_before_completions(void **state)
+{
+    (void)state;
+    check_the_order_of_effects(false);
+    check_the_order_of_effects(true);
 }
 
 /* Node 2 leads. Returns the slot of the last vote that has left since the call before; 0: none. */

@@ -244,8 +244,9 @@ static void engine_fetch(struct engine *engine, const struct decree_effects *eff
 static uint32_t engine_early_messages(const struct engine *engine,
                                       const struct decree_effects *effects)
 {
-    if (effects->message_count < 2 || !engine->transport->ops->flushes_early ||
-        engine->journal->ops->flush == NULL || effects->messages[0].type != DECREE_P2A ||
+    if (effects->message_count < 2 || engine->peers_poll ||
+        !engine->transport->ops->flushes_early || engine->journal->ops->flush == NULL ||
+        effects->messages[0].type != DECREE_P2A ||
         effects->messages[0].pvalue_count > EARLY_COMMANDS_MAX)
         return 0;
     return (effects->message_count + 1) / 2;

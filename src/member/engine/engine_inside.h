@@ -41,8 +41,9 @@ struct engine {
 
     decree_lsn persisted_seen; /* by the journal's numbers: as of the last take */
     bool can_save;             /* machine and journal know checkpoints */
-    uint32_t asking_again;     /* the seats of peers that have asked for the same slots before */
-    uint64_t warn_ns;          /* the earliest time for a difference that is repeated */
+    bool peers_poll;
+    uint32_t asking_again; /* the seats of peers that have asked for the same slots before */
+    uint64_t warn_ns;      /* the earliest time for a difference that is repeated */
     uint64_t round, round_sent_ns; /* of the last round of heartbeats */
     struct {
         struct decree_ballot ballot;

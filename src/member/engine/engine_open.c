@@ -114,6 +114,7 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     if (engine->exchange.context == NULL)
         engine->exchange.context = engine->machine.context;
     engine->hooks = config->hooks;
+    engine->peers_poll = config->peers_poll;
     engine->log.vote_bytes_max = config->vote_bytes_max;
     engine->view.level = FEATURES_OWN;
     engine->tick_ns = engine->marks.wake_ns = engine->registers.wake_at_ns = UINT64_MAX;
