@@ -22,6 +22,7 @@ P99_US, LAG_P99_US = 50000, 250000  # a store whose watches fall behind does not
 SEARCH_STEP = 1.12
 PROBES = 3  # of each rate; one stall of the disk fails a short probe, and no higher rate would be tried
 FACTOR_LEAST, FACTOR_MOST = 1 / 256, 256
+FEW_WRITES_PER_SECOND = 10
 MISSED_BYTES_PER_KEY = 6000  # with 100,000 keys: a minute of 1000 updates of 10 KB a second
 
 
@@ -77,12 +78,16 @@ def lose_leader(generator: Generator, title: str, seconds: float) -> None:
 
 
 def floor_latency(generator: Generator, step: str) -> list[Figure]:
-    """Three threads only sync 1000 small writes a second, while the cluster has nothing to do but this step, if there is one."""
+    """Three threads only sync 1000 small writes a second, while the cluster has nothing to do but this step, if there is one.
+    A few writes of its own make it take the step at the pace that it has beside clients."""
     bench = generator.cluster.bench
+    generator.step(f"rate={FEW_WRITES_PER_SECOND / rate_of(generator, 1)}")
     floor = bench.workspace.talk_to(bench.built("bench/floor_rate"), 1, bench.options.seconds, bench.workspace.new_folder())
     while step and floor.poll() is None:
         generator.beside(step)
-    return [Figure("p99 of writes", values_of(finish(floor))["p99_us"], "us")]
+    p99_us = values_of(finish(floor))["p99_us"]
+    generator.step("stop")
+    return [Figure("p99 of writes", p99_us, "us")]
 
 
 def steady(generator: Generator, name: str, factor: float) -> None:
