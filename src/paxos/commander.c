@@ -9,6 +9,7 @@
 #define RETRY_DOUBLINGS_MAX 3u
 #define ALL_PEERS UINT32_MAX /* in place of the origins: the announcement is due */
 #define ANNOUNCE_PARTS 64u   /* an announcement waits for this part of a heartbeat interval */
+#define STREAK_MAX 4u        /* after so many, another proposal is expected */
 
 static uint32_t *commander_votes(const struct commander *commander, decree_slot slot)
 {
@@ -128,14 +129,29 @@ void commander_on_announce_timer(struct commander *commander, struct outbox *out
     outbox_timer(outbox, TIMER_ANNOUNCE, UINT64_MAX);
 }
 
+static uint64_t announce_wait_ns(const struct outbox *outbox)
+{
+    return outbox->config->heartbeat_every_ns / ANNOUNCE_PARTS;
+}
+
+static void commander_count_streak(struct commander *commander, const struct outbox *outbox)
+{
+    if (outbox->now_ns - commander->proposed_ns > announce_wait_ns(outbox))
+        commander->streak = 0;
+    else if (commander->streak < STREAK_MAX)
+        commander->streak++;
+    commander->proposed_ns = outbox->now_ns;
+}
+
 static void commander_announce(struct commander *commander, struct outbox *outbox)
 {
+    if (commander->is_prompt && commander->streak < STREAK_MAX)
+        commander->origins = ALL_PEERS;
     commander_send_decision(commander, commander->origins, outbox);
     if (commander->origins == ALL_PEERS)
         commander_mark_announced(commander, outbox);
     else if (outbox->timers_ns[TIMER_ANNOUNCE] == UINT64_MAX)
-        outbox_timer(outbox, TIMER_ANNOUNCE,
-                     outbox->now_ns + outbox->config->heartbeat_every_ns / ANNOUNCE_PARTS);
+        outbox_timer(outbox, TIMER_ANNOUNCE, outbox->now_ns + announce_wait_ns(outbox));
     commander->origins = 0;
 }
 
@@ -204,6 +220,8 @@ bool commander_flush(struct commander *commander, struct outbox *outbox)
     commander_skip_decided(commander);
     if (commander->sent + 1 < commander->next && outbox->timers_ns[TIMER_VOTE] == UINT64_MAX)
         outbox_timer(outbox, TIMER_VOTE, outbox->now_ns + outbox->config->heartbeat_every_ns);
+    if (commander->sent + 1 < commander->next)
+        commander_count_streak(commander, outbox);
     if (!commander_send_proposals(commander, outbox))
         return false;
     if (commander->announced >= commander->log->decided)

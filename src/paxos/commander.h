@@ -15,7 +15,7 @@
  *
  * Peers learn from the next p2a which slots are decided. If none is sent soon, a message of its own
  * reports it. The node that a decided command came from gets that message at once, because its
- * client waits.
+ * client waits. With paxos_announce_promptly() all get it at once, while proposals are rare.
  *
  * In the paper a commander also sends preempted(b') when a p2b names a higher ballot b', and exits.
  * Here leadership_check_preempted() in leadership.c does both, for scouts and commanders, before a
@@ -34,6 +34,9 @@ struct commander {
     decree_slot sent;      /* a p2a was sent for every slot up to it */
     decree_slot announced; /* peers know that slots up to it are decided */
     uint32_t origins;      /* members whose commands were decided since the last flush */
+    bool is_prompt;        /* see paxos_announce_promptly() */
+    uint32_t streak;       /* flushes with proposals that have come soon after the one before */
+    uint64_t proposed_ns;  /* the last of them */
     decree_slot overdue;   /* slots up to it have waited since the last retry */
     bool retry;            /* the next flush repeats their p2a; until then the log may change */
     decree_slot reached;   /* log.decided at the last retry */

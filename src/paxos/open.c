@@ -333,6 +333,11 @@ void paxos_keep_recent(struct decree_paxos *paxos)
     log_keep_recent(&paxos->log);
 }
 
+void paxos_announce_promptly(struct decree_paxos *paxos)
+{
+    paxos->leader.commander.is_prompt = true;
+}
+
 bool paxos_rise(struct decree_paxos *paxos)
 {
     if (paxos->outbox.held != NULL)

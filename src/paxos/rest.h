@@ -22,6 +22,10 @@ bool paxos_is_calm(const struct decree_paxos *paxos);
 /* Before anything else: the core keeps only recent slots in memory (log.h), and fetches older ones from the journal. */
 void paxos_keep_recent(struct decree_paxos *paxos);
 
+/* For members that pass each decision on: a leader tells all of them at once, unless proposals come so fast that the next one
+ * will carry it. */
+void paxos_announce_promptly(struct decree_paxos *paxos);
+
 /* Gives the tables back if the core is calm, has pages, and has no vote for an undecided slot.
  * Then it must rise before the next step or take. */
 void paxos_rest(struct decree_paxos *paxos);

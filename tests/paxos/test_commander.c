@@ -11,6 +11,7 @@
 
 #include "alone.h"
 #include "ballot.h"
+#include "rest.h"
 
 /* A commander of node 1 in ballot 5.1 with this many proposed slots, each accepted by the node
  * itself. */
@@ -231,6 +232,39 @@ static void test_the_origin_is_told_at_once_and_the_others_soon(void **state)
     decree_paxos_close(paxos);
 }
 
+/* Member 2 leads, and member 3 has no part in the command. */
+static bool is_told_at_once(struct decree_paxos *paxos, uint64_t pause_ns)
+{
+    struct commander *commander = &paxos->leader.commander;
+    decree_slot slot = commander->next;
+    struct decree_pvalue pvalue = alone_pvalue(alone_ballot(5, 2), slot, (uint32_t)slot);
+
+    paxos->outbox.now_ns += pause_ns;
+    commander_proposed(commander);
+    log_accept(&paxos->log, &pvalue);
+    (void)commander_flush(commander, &paxos->outbox);
+    alone_clear(paxos);
+    (void)vote(paxos, 2, alone_ballot(5, 2), slot, 1);
+    assert_true(vote(paxos, 3, alone_ballot(5, 2), slot, 1));
+    (void)commander_flush(commander, &paxos->outbox);
+    return alone_sent(paxos, 3, DECREE_DECISION) != NULL;
+}
+
+static void test_a_prompt_leader_tells_all_at_once_unless_proposals_come_fast(void **state)
+{
+    struct decree_paxos *paxos = alone_open(2, 3, NULL);
+    uint64_t long_ns = paxos->outbox.config->heartbeat_every_ns / 32;
+
+    (void)state;
+    paxos_announce_promptly(paxos);
+    commander_start(&paxos->leader.commander, alone_ballot(5, 2), 1);
+    assert_true(is_told_at_once(paxos, long_ns));
+    for (int i = 1; i < 7; i++)
+        assert_int_equal(is_told_at_once(paxos, long_ns / 4), i < 4);
+    assert_true(is_told_at_once(paxos, long_ns));
+    decree_paxos_close(paxos);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,6 +278,7 @@ int main(void)
         cmocka_unit_test(test_a_retry_goes_to_who_has_not_voted_for_the_first_missing_run),
         cmocka_unit_test(test_a_retry_waits_longer_each_time_until_something_is_decided),
         cmocka_unit_test(test_the_origin_is_told_at_once_and_the_others_soon),
+        cmocka_unit_test(test_a_prompt_leader_tells_all_at_once_unless_proposals_come_fast),
     };
 
     return cmocka_run_group_tests_name("commander", tests, NULL, NULL);

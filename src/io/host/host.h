@@ -71,7 +71,7 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     bool scout_on_demand;       /* as in decree_config */
     uint64_t
         journal_bytes; /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
-    bool peers_poll;   /* as in engine_config */
+    bool announces_promptly, peers_poll; /* as in engine_config */
     bool cached_writes;  /* the journal uses the page cache, and only its thread writes */
     bool writes_on_loop; /* the journal has no threads, so a turn may wait for the disk */
     bool is_offline;     /* for host_recover(): the node uses no network */

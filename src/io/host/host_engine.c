@@ -87,6 +87,7 @@ static int open_engine(struct host *host, const struct host_options *options,
     };
 
     config.pages = options->pages;
+    config.announces_promptly = options->announces_promptly;
     config.peers_poll = options->peers_poll;
     /* Without a bound from its owner, a node uses the same few pages again, instead of 16 MiB of new ones. */
     config.keeps_recent = options->data_dir != NULL && options->memory.log_bytes == 0;

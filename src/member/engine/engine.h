@@ -86,6 +86,7 @@ struct engine_config {
     struct engine_hooks hooks;
     uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
     bool keeps_recent;       /* see paxos_keep_recent() */
+    bool announces_promptly; /* see paxos_announce_promptly() */
     bool peers_poll; /* so a message to them costs little, and all leave before the own write */
     const struct pages *pages; /* for the large tables; borrowed; NULL: the C library */
 };

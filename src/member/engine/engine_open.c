@@ -127,6 +127,8 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
     }
     if (config->keeps_recent)
         paxos_keep_recent(engine->log.paxos);
+    if (config->announces_promptly)
+        paxos_announce_promptly(engine->log.paxos);
     if (config->machine.load_begin != NULL || config->disk.machine != NULL)
         engine->abilities.loading = roster_seat_bit(engine->view.self);
     if (config->members != NULL)

@@ -203,6 +203,7 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
     for (unsigned i = 0; i < node->cluster->node_count; i++)
         members[i] = i + 1;
     settings_vary_cores(node, &config.core, &registers);
+    config.announces_promptly = settings_begin(node, &(struct prng){0}) && node->id % 2 == 0;
     if (guest != NULL && guest->configure != NULL)
         guest->configure(guest->context, node, &config, &checks);
     error = engine_open(&node->engine, &config);
