@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* checksum.c -- see checksum.h. Only this file and checksum_avx2.c use xxHash. */
+/* checksum.c -- see checksum.h; the only file that uses xxHash. */
 #include "checksum.h"
 
 #include <assert.h>
@@ -7,19 +7,11 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "checksum_avx2.h"
-
-#define VECTOR_BYTES_MIN 241u /* XXH3 takes fewer without vectors */
-
 _Static_assert(sizeof(XXH3_state_t) <= CHECKSUM_STATE_BYTES, "the state of XXH3 fits");
 _Static_assert(_Alignof(XXH3_state_t) <= 64, "and is aligned");
 
 uint64_t checksum(const void *data, size_t size, uint64_t seed)
 {
-#ifdef CHECKSUM_MAY_USE_AVX2
-    if (size >= VECTOR_BYTES_MIN && __builtin_cpu_supports("avx2"))
-        return checksum_avx2(data, size, seed);
-#endif
     return XXH3_64bits_withSeed(data, size, seed);
 }
 
@@ -34,12 +26,6 @@ void checksum_begin(struct checksum_stream *stream, uint64_t seed)
 void checksum_add(struct checksum_stream *stream, const void *data, size_t size)
 {
     assert(data != NULL || size == 0);
-#ifdef CHECKSUM_MAY_USE_AVX2
-    if (size >= VECTOR_BYTES_MIN && __builtin_cpu_supports("avx2")) {
-        checksum_add_avx2(stream, data, size);
-        return;
-    }
-#endif
     (void)XXH3_64bits_update((XXH3_state_t *)(void *)stream->state, data, size);
 }
 

@@ -70,7 +70,7 @@ static void test_checksum_is_xxh3(void **state)
     assert_true(checksum("", 0, 0) == UINT64_C(0x2d06800538d394c2)); /* XXH3's value for no bytes */
 }
 
-/* Processors and sizes choose among several forms of the code. The sum is that of xxHash's own library. */
+/* The size chooses among several forms of the code. The last sum is that of the xxHash library. */
 static void test_checksums_of_all_sizes_are_xxh3_whole_and_in_parts(void **state)
 {
     uint8_t data[5000];
