@@ -188,6 +188,7 @@ static void run(void *argument)
     node->loop_thread = &node_of_thread;
     block_signals();
     spinner_start(&node->spinner, &node->loop);
+    node->options.spinner = &node->spinner;
     open_on_loop(node);
     uv_sem_post(&node->opened);
     run_until_closed(node);

@@ -169,9 +169,9 @@ struct journal *journal_thread_port(struct journal_thread *thread)
     return &thread->driver.port;
 }
 
-void journal_thread_poll(struct journal_thread *thread)
+bool journal_thread_poll(struct journal_thread *thread)
 {
-    driver_poll(&thread->driver);
+    return driver_poll(&thread->driver);
 }
 
 const struct store_error *journal_thread_failure(const struct journal_thread *thread)

@@ -73,8 +73,8 @@ void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_jou
                           uint64_t *ret_checkpoint);
 
 /* Delivers what has happened since the last call: persisted, fetched, trouble. On the owner's
- * thread; cheap when there is nothing. May be called without a wake. */
-void journal_thread_poll(struct journal_thread *thread);
+ * thread; cheap when there is nothing. May be called without a wake. Returns true if it has delivered something. */
+bool journal_thread_poll(struct journal_thread *thread);
 
 /* With has_no_threads: does some of the work that is due, and waits for the disk. Returns the time at which more is due,
  * unless the port is used before that. */

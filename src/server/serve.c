@@ -424,6 +424,7 @@ static int member_open_node(struct member *member, char *error_text)
         .loading_context = member,
         .after_turn = after_node_turn,
         .after_turn_context = member,
+        .spinner = &member->spinner,
     };
     int error = host_open(&member->host, &member->loop, &host, error_text);
 

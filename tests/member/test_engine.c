@@ -23,6 +23,7 @@ struct bed {
     struct engine *engine;
     uint64_t now_ns;
     bool sync_at_once;
+    bool notes_waits; /* the script has what the engine does while it waits for others */
     struct decree_record records[RECORDS_MAX];
     uint32_t record_count;
     decree_lsn appended;
@@ -117,6 +118,22 @@ static void on_decision(void *context, decree_slot slot, const struct decree_com
     bed->decided++;
 }
 
+static void on_passed_on(void *context)
+{
+    struct bed *bed = context;
+
+    if (bed->notes_waits)
+        note(bed, "passed");
+}
+
+static void prefetch(void *context, const struct decree_value *const *commands, uint32_t count)
+{
+    struct bed *bed = context;
+
+    for (uint32_t i = 0; i < count && bed->notes_waits; i++)
+        note(bed, commands[i]->data[0] == 5 ? "prefetch5" : "prefetch");
+}
+
 static struct bed *the_bed; /* the one that done() counts for */
 
 static void done(void *argument, int error, decree_slot slot, void *result)
@@ -147,7 +164,8 @@ static struct bed *open_polling_bed(uint32_t members, uint32_t proposals_max, bo
                  .log_slots_max = 1024,
                  .seed = 42},
         .machine = {.context = bed, .apply = apply},
-        .hooks = {.context = bed, .on_decision = on_decision},
+        .exchange = {.prefetch = prefetch},
+        .hooks = {.context = bed, .on_decision = on_decision, .on_passed_on = on_passed_on},
         .peers_poll = peers_poll,
     };
 
@@ -258,12 +276,11 @@ static void a_journal_may_report_from_inside_append(void **state)
     close_bed(bed);
 }
 
-static void check_the_order_of_effects(bool peers_poll)
+/* Returns a vote of node 2 for the first slot. */
+static struct decree_message lead_three(struct bed *bed)
 {
-    struct bed *bed = open_polling_bed(3, 64, peers_poll);
     struct decree_message ack = {.type = DECREE_HEARTBEAT_ACK, .from = 2, .to = 1};
     struct decree_message p1b = {.type = DECREE_P1B, .from = 2, .to = 1};
-    struct decree_message p2b = {.type = DECREE_P2B, .from = 2, .to = 1};
     struct decree_status status;
 
     bed->sync_at_once = true;
@@ -283,12 +300,18 @@ static void check_the_order_of_effects(bool peers_poll)
     engine_status(bed->engine, &status);
     assert_true(status.leading);
     bed->script[0] = '\0';
+    return (struct decree_message){
+        .type = DECREE_P2B, .from = 2, .to = 1, .ballot = p1b.ballot, .slot = 1, .count = 1};
+}
+
+static void check_the_order_of_effects(bool peers_poll)
+{
+    struct bed *bed = open_polling_bed(3, 64, peers_poll);
+    struct decree_message p2b = lead_three(bed);
+
     assert_int_equal(propose(bed, 5, 1), 0);
     engine_turn(bed->engine);
     assert_string_equal(bed->script, "append send send flush ");
-    p2b.ballot = p1b.ballot;
-    p2b.slot = 1;
-    p2b.count = 1;
     bed->script[0] = '\0';
     assert_int_equal(propose(bed, 6, 2), 0);
     engine_on_message(bed->engine, &p2b);
@@ -315,6 +338,24 @@ static void records_go_before_messages_and_messages_before_completions(void **st
     (void)state;
     check_the_order_of_effects(false);
     check_the_order_of_effects(true);
+}
+
+static void a_single_proposal_uses_its_wait_and_a_completion_waits_for_nothing(void **state)
+{
+    struct bed *bed = open_bed(3, 64);
+    struct decree_message p2b = lead_three(bed);
+
+    (void)state;
+    bed->notes_waits = true;
+    assert_int_equal(propose(bed, 5, 1), 0);
+    engine_turn(bed->engine);
+    assert_string_equal(bed->script, "append send send flush passed prefetch5 ");
+    bed->script[0] = '\0';
+    assert_int_equal(propose(bed, 6, 2), 0);
+    engine_on_message(bed->engine, &p2b);
+    engine_turn(bed->engine);
+    assert_memory_equal(bed->script, "append send send flush apply done ", 34);
+    close_bed(bed);
 }
 
 /* Node 2 leads. Returns the slot of the last vote that has left since the call before; 0: none. */
@@ -523,6 +564,7 @@ int main(void)
         cmocka_unit_test(a_proposal_is_journalled_then_applied_then_completed),
         cmocka_unit_test(a_journal_may_report_from_inside_append),
         cmocka_unit_test(records_go_before_messages_and_messages_before_completions),
+        cmocka_unit_test(a_single_proposal_uses_its_wait_and_a_completion_waits_for_nothing),
         cmocka_unit_test(a_vote_stays_at_home_only_if_its_leader_has_decided),
         cmocka_unit_test(more_than_fit_are_refused_and_fit_later),
         cmocka_unit_test(reads_answer_after_what_was_decided),

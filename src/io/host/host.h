@@ -33,6 +33,7 @@ struct host;
 struct host_carrier;
 struct machine_threads;
 struct spill_heap;
+struct spinner;
 
 struct host_memory {                    /* bounds; 0 and NULL take the defaults */
     uint64_t proposal_bytes, log_bytes; /* as in decree_config */
@@ -93,6 +94,7 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
      * follows. */
     void (*after_turn)(void *context);
     void *after_turn_context;
+    struct spinner *spinner; /* of the loop, for this host alone; borrowed; may be NULL */
 };
 
 /* Opens the data directory, replays it, listens and starts; does not run the loop, except to clean

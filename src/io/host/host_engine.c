@@ -4,6 +4,7 @@
 
 #include "host_inside.h"
 #include "random_seed.h"
+#include "spinner.h"
 #include "user_transport.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -43,6 +44,12 @@ uint32_t host_record_bytes_max(const struct host *host, const struct host_option
     return options->value_bytes_max > of_register ? options->value_bytes_max : of_register;
 }
 
+/* The receiver may be waiting for this very core. */
+static void host_on_passed_on(void *context)
+{
+    (void)spinner_offer(((struct host *)context)->spinner);
+}
+
 static int open_engine(struct host *host, const struct host_options *options,
                        const decree_node_id *members, const struct engine_members_config *changing)
 {
@@ -78,6 +85,7 @@ static int open_engine(struct host *host, const struct host_options *options,
         .exchange = options->exchange,
         .hooks = {.context = host,
                   .on_decision = options->failpoints != NULL ? host_on_decision : NULL,
+                  .on_passed_on = options->spinner != NULL ? host_on_passed_on : NULL,
                   .on_trouble = host_on_trouble,
                   .on_checkpoint = host_on_checkpoint,
                   .on_checkpoint_refused = host_on_checkpoint_refused,

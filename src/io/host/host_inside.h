@@ -84,6 +84,7 @@ struct host {
     uint64_t traces[HOST_TRACES], votes, leader_changes;
     void (*after_turn)(void *context);
     void *after_turn_context;
+    struct spinner *spinner; /* NULL: none */
 };
 
 /* Hooks that log events; context is the host. */

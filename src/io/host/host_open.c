@@ -12,6 +12,7 @@
 
 #include "host_inside.h"
 #include "peer_certificates.h"
+#include "spinner.h"
 
 #define VALUE_MIB_LIMIT 64u              /* the size of the largest segment of a journal */
 #define SENT_VALUE_BYTES_MAX (63u << 20) /* fits into a message of every transport */
@@ -54,6 +55,8 @@ void host_close(struct host *host, void (*closed)(void *context), void *context)
 {
     atomic_store_explicit(&host->closing, true, memory_order_release);
     log_info(host->logger, "stopping", "node=%s", host->name);
+    if (host->spinner != NULL)
+        spinner_set_look(host->spinner, NULL, NULL);
     host_common_close(&host->common, closed, context);
 }
 
@@ -163,6 +166,21 @@ static void on_turn(void *context)
     host_notify(context);
 }
 
+/* The end of a direct write shows in shared memory, three system calls before the loop would have its event. */
+static bool look_at_journal(void *context)
+{
+    struct host *host = context;
+
+    if (host->has_ended)
+        return false;
+    engine_set_now(host->engine, uv_hrtime());
+    if (!journal_thread_poll(host->common.journal_thread))
+        return false;
+    on_turn(host);
+    loop_part_stay_awake(&host->common.part, true); /* the other parts follow in their own turns */
+    return true;
+}
+
 /* Without memory, the host, its roster or its data_dir is NULL. */
 static struct host *new_host(const struct host_options *options)
 {
@@ -195,6 +213,7 @@ static struct host *new_host(const struct host_options *options)
     host->logger = options->logger;
     host->after_turn = options->after_turn;
     host->after_turn_context = options->after_turn_context;
+    host->spinner = options->spinner;
     atomic_init(&host->closing, false);
     request_queue_init(&host->requests, QUEUE_BYTES_MAX);
     return host;
@@ -222,6 +241,8 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
     }
     engine_status(host->engine, &host->status);
     host_common_start(&host->common, &part_calls, host);
+    if (host->spinner != NULL && host->common.journal_thread != NULL)
+        spinner_set_look(host->spinner, look_at_journal, host);
     pages_trim(host->pages, host, sizeof(*host));
     if (host->common.carrier == NULL)
         host_turn(host);

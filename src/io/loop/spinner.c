@@ -12,6 +12,17 @@ static uint64_t spinner_limit_ns(const struct spinner *spinner)
     return atomic_load_explicit(&spinner->limit_ns, memory_order_relaxed);
 }
 
+/* Returns the time after it. */
+static uint64_t spinner_yield(struct spinner *spinner, uint64_t before_ns)
+{
+    uint64_t now_ns;
+
+    (void)sched_yield();
+    now_ns = uv_hrtime();
+    spin_policy_note_yield(&spinner->policy, now_ns - before_ns, now_ns);
+    return now_ns;
+}
+
 /* The loop's own descriptor is readable when one of its events is. */
 static void spinner_poll(struct spinner *spinner, uv_loop_t *loop, uint64_t limit_ns)
 {
@@ -19,11 +30,9 @@ static void spinner_poll(struct spinner *spinner, uv_loop_t *loop, uint64_t limi
     uint64_t now_ns = spinner->wait_began_ns, until_ns = now_ns + limit_ns;
 
     while (now_ns < until_ns && poll(&events, 1, 0) == 0) {
-        uint64_t before_ns = now_ns;
-
-        (void)sched_yield();
-        now_ns = uv_hrtime();
-        spin_policy_note_yield(&spinner->policy, now_ns - before_ns, now_ns);
+        now_ns = spinner_yield(spinner, now_ns);
+        if (spinner->look != NULL && spinner->look(spinner->look_context))
+            break;
     }
     uv_update_time(loop); /* the next timer is so much nearer */
 }
@@ -69,6 +78,25 @@ void spinner_start(struct spinner *spinner, uv_loop_t *loop)
 void spinner_set_limit(struct spinner *spinner, uint64_t limit_ns)
 {
     atomic_store_explicit(&spinner->limit_ns, limit_ns, memory_order_relaxed);
+}
+
+void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void *context)
+{
+    spinner->look = look;
+    spinner->look_context = context;
+}
+
+bool spinner_offer(struct spinner *spinner)
+{
+    uint64_t now_ns;
+
+    if (spinner_limit_ns(spinner) == 0)
+        return false;
+    now_ns = uv_hrtime();
+    if (!spin_policy_spins(&spinner->policy, now_ns))
+        return false;
+    (void)spinner_yield(spinner, now_ns);
+    return true;
 }
 
 void spinner_close(struct spinner *spinner)

@@ -3,7 +3,7 @@
  *
  * To wake an idle core takes longer than a message over loopback, above all in a virtual machine. So
  * the loop polls while spin_policy.h expects an event soon. It offers its core to other threads between
- * two polls.
+ * two polls, and when its owner has just passed work to another process.
  */
 #ifndef DECREE_LOOP_SPINNER_H
 #define DECREE_LOOP_SPINNER_H
@@ -22,6 +22,8 @@ struct spinner { /* the owner's memory, until the loop has ended */
     struct spin_policy policy;
     _Atomic uint64_t limit_ns;
     uint64_t wait_began_ns; /* 0: the loop does not wait in this turn */
+    bool (*look)(void *context);
+    void *look_context;
 };
 
 /* Call it before anything else is on the loop: libuv runs the oldest prepare handle last. The spinner does
@@ -30,6 +32,13 @@ void spinner_start(struct spinner *spinner, uv_loop_t *loop);
 
 /* Sets the longest spin; at first it is 0, and the loop never polls. Any thread. */
 void spinner_set_limit(struct spinner *spinner, uint64_t limit_ns);
+
+/* look() is called between two polls, for news that need no system call. It handles them and returns true, which ends
+ * the spin. These news must raise an event too, because the loop may sleep. NULL: none. */
+void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void *context);
+
+/* Offers the core to other threads, unless the loop would sleep without polling now. Returns true if it has. */
+bool spinner_offer(struct spinner *spinner);
 
 void spinner_close(struct spinner *spinner);
 

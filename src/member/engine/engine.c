@@ -200,14 +200,15 @@ static void engine_prefetch(struct engine *engine, const struct decree_pvalue *d
     for (uint32_t i = 0; i < count && i < EXCHANGE_PREFETCH_MAX; i++)
         if (decisions[i].command.value != NULL && decisions[i].slot > engine->view.machine_slot)
             commands[command_count++] = decisions[i].command.value;
-    if (command_count > 1 && engine->view.held_slot == 0)
+    if (command_count > 0 && engine->view.held_slot == 0)
         engine->exchange.prefetch(engine->exchange.context, commands, command_count);
 }
 
 void engine_apply(struct engine *engine, const struct decree_effects *effects)
 {
     for (uint32_t i = 0; i < effects->decision_count; i++) {
-        if (i % EXCHANGE_PREFETCH_MAX == 0 && engine->exchange.prefetch != NULL)
+        if (i % EXCHANGE_PREFETCH_MAX == 0 && i + 1 < effects->decision_count &&
+            engine->exchange.prefetch != NULL)
             engine_prefetch(engine, effects->decisions + i, effects->decision_count - i);
         engine_apply_one(engine, &effects->decisions[i]);
     }
@@ -252,6 +253,24 @@ static uint32_t engine_early_messages(const struct engine *engine,
     return (effects->message_count + 1) / 2;
 }
 
+/* Returns true if the take has left work with peers or the disk, and answers nobody here. */
+static bool engine_only_passes_on(const struct engine *engine, const struct decree_effects *effects)
+{
+    return effects->message_count + effects->record_count > 0 && effects->read_count == 0 &&
+           (effects->decision_count == 0 || engine->log.proposals_open == 0);
+}
+
+/* A single proposal waits for the disks, so its search in the machine costs nothing now, and little later. */
+static void engine_prefetch_proposal(struct engine *engine, const struct decree_effects *effects)
+{
+    if (engine->log.proposals_open != 1 || engine->exchange.prefetch == NULL)
+        return;
+    for (uint32_t i = 0; i < effects->record_count; i++)
+        if (effects->records[i].type == DECREE_RECORD_ACCEPT &&
+            effects->records[i].pvalue.command.origin == engine->view.self)
+            engine_prefetch(engine, &effects->records[i].pvalue, 1);
+}
+
 /* foreign: the effects of the registers; NULL: none. */
 static void engine_hand_out(struct engine *engine, const struct decree_effects *effects,
                             const struct decree_register_effects *foreign)
@@ -274,6 +293,10 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
     if (flush || effects->message_count > 0)
         engine->transport->ops->flush(engine->transport);
     journal_port_flush(engine->journal); /* the peers' writes have further to go */
+    if (engine->hooks.on_passed_on != NULL && foreign == NULL &&
+        engine_only_passes_on(engine, effects))
+        engine->hooks.on_passed_on(engine->hooks.context);
+    engine_prefetch_proposal(engine, effects);
     if (effects->decision_count > 0)
         members_check_twin(engine);
     engine_apply(engine, effects);

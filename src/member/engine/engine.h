@@ -61,6 +61,9 @@ struct engine_hooks { /* each may be NULL */
     /* Called for every decision in order of slots, no-ops included, just before it is applied; also
      * while restoring. command is borrowed. */
     void (*on_decision)(void *context, decree_slot slot, const struct decree_command *command);
+    /* Messages and records are on their way, and no request of this node waits for the rest of the take. Must not call
+     * the engine. */
+    void (*on_passed_on)(void *context);
     /* The journal reports trouble through its sink. */
     void (*on_trouble)(void *context, int system_errno, const char *what);
     /* A checkpoint with the state after this slot is durable. */

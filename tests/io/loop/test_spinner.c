@@ -101,6 +101,61 @@ static void test_a_spin_ends_when_a_timer_is_due_and_the_spinner_lets_the_loop_e
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
+static bool third_look_has_news(void *context)
+{
+    uv_handle_t *handle = context;
+    int *looks = handle->data;
+
+    if (++*looks == 3)
+        uv_close(handle, NULL);
+    return *looks == 3;
+}
+
+static void on_no_wake(uv_async_t *async)
+{
+    (void)async;
+    fail();
+}
+
+/* No event ever comes, so the spin would last an hour. */
+static void test_news_that_a_look_finds_end_the_spin(void **state)
+{
+    struct spinner spinner;
+    uv_async_t async;
+    uv_loop_t loop;
+    int looks = 0;
+
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    spinner_start(&spinner, &loop);
+    assert_int_equal(uv_async_init(&loop, &async, on_no_wake), 0);
+    async.data = &looks;
+    (void)uv_run(&loop, UV_RUN_NOWAIT); /* a turn with new descriptors has no spin */
+    spinner_set_limit(&spinner, 3600000 * MS);
+    spinner.policy = busy_policy();
+    spinner_set_look(&spinner, third_look_has_news, &async);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(looks, 3);
+    spinner_close(&spinner);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
+/* Another program would keep an offered core for a whole time slice. */
+static void test_only_a_loop_that_polls_offers_its_core(void **state)
+{
+    struct spinner spinner = {.policy = busy_policy()};
+
+    (void)state;
+    assert_false(spinner_offer(&spinner));
+    spinner_set_limit(&spinner, LIMIT);
+    assert_true(spinner_offer(&spinner));
+    spinner.policy.paused_until_ns = UINT64_MAX;
+    assert_false(spinner_offer(&spinner));
+    spinner.policy = (struct spin_policy){0};
+    assert_false(spinner_offer(&spinner));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -108,6 +163,8 @@ int main(void)
         cmocka_unit_test(test_a_busy_loop_polls_until_several_waits_were_long),
         cmocka_unit_test(test_a_loop_that_shares_its_core_hardly_ever_polls),
         cmocka_unit_test(test_a_spin_ends_when_a_timer_is_due_and_the_spinner_lets_the_loop_end),
+        cmocka_unit_test(test_news_that_a_look_finds_end_the_spin),
+        cmocka_unit_test(test_only_a_loop_that_polls_offers_its_core),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
