@@ -8,6 +8,8 @@ DESTDIR ?=
 MESON_OPTIONS ?=
 # Whether `make install` and `make deb` include the lab and the console: auto (if they can be built), yes or no.
 export PAGES ?= auto
+# Whether `make install`, `make deb` and `make bench` optimise with a profile, which takes twice as long: yes or no.
+export PGO ?= yes
 # The length of `make soak`, such as 8h, and further options of `decree sim`. Without TIME it runs until Ctrl-C.
 # For `make fuzz` it is the time of each fuzzer, one minute by default.
 # An environment's TIME is the format of time(1), so only the command line sets it.
@@ -132,6 +134,7 @@ fuzz-setup:
 bench:
 	scripts/install-deps build bench
 	meson setup $$(test ! -f $(BUILD)-release/build.ninja || echo --reconfigure) $(BUILD)-release $(RELEASE) >/dev/null
+	scripts/profile-build $(BUILD)-release
 	ninja -C $(BUILD)-release decree benchmarks
 	bench/run --build $(BUILD)-release --csv $(BUILD)-release/bench.csv $(BENCH_OPTIONS)
 
@@ -152,6 +155,7 @@ install-steps:
 	ninja -C $(BUILD)-release build.ninja
 	$(if $(options_decide_pages),,pages=$$(scripts/build-pages $(release_pages)) &&) \
 	meson configure $(BUILD)-release --prefix="$(PREFIX)" $(libdir) $(if $(options_decide_pages),,-Dpages="$$pages")
+	scripts/profile-build $(BUILD)-release
 	ninja -C $(BUILD)-release installed
 	$(staging) meson install -C $(BUILD)-release --no-rebuild
 	@$(staging) PREFIX="$(PREFIX)" scripts/installed record $(BUILD)-release/meson-logs/install-log.txt

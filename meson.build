@@ -38,6 +38,16 @@ if get_option('b_ndebug') != 'false'
   add_project_arguments('-UNDEBUG', language: 'c') # a member that breaks an invariant must stop
 endif
 
+# See scripts/profile-build. Its load has no simulator, for example, and its profile may be of earlier sources. So functions
+# without counts are optimised as usual, and all code that has run counts as hot. gcc's warnings of overflows are then about
+# paths that it has copied, and that cannot be taken.
+if is_top and get_option('b_pgo') == 'use' and cc.get_id() == 'gcc'
+  profile_args = ['-fprofile-partial-training', '--param=hot-bb-count-ws-permille=1000', '-fno-plt',
+    '-Wno-missing-profile', '-Wno-coverage-mismatch', '-Wno-stringop-overflow']
+  add_project_arguments(profile_args, language: 'c')
+  add_project_link_arguments(profile_args, language: 'c')
+endif
+
 # For each layer of libdecree. The arguments of a target come last, so they outweigh those of a parent project.
 library_args = is_top ? [] : ['-UNDEBUG', '-fvisibility=default', '-w']
 library_rules = {'pic': true, 'c_args': library_args, 'override_options': ['c_std=c11', 'unity=off']}

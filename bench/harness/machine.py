@@ -54,7 +54,8 @@ def build_kind(build: str) -> str:
             options = {option["name"]: option["value"] for option in json.load(file)}
     except OSError:
         return UNKNOWN
-    return f"-O{options['optimization']}" + (", link-time optimisation" if options["b_lto"] else "")
+    return (f"-O{options['optimization']}" + (", link-time optimisation" if options["b_lto"] else "")
+            + (", with a profile" if options.get("b_pgo") == "use" else ""))
 
 
 def describe(options: Options) -> dict[str, str]:

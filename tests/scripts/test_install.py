@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_install.py SOURCES -- what `make install` and `make deb` do about the pages. Stand-ins replace the tools that build."""
+"""test_install.py SOURCES -- what `make install` and `make deb` do about pages and profile, with stand-ins for the tools."""
 import os
 import shutil
 import subprocess
@@ -14,6 +14,7 @@ REAL = ["Makefile", "scripts/build-pages", "scripts/make-deb", "web/ui/install-m
 STAND_INS = {
     "scripts/install-deps": "",
     "scripts/installed": "",
+    "scripts/profile-build": 'echo "pgo $PGO" >>"$CALLS"',
     "web/ui/build": 'mkdir -p "$1/lab"',
     "bin/node": "",
     "bin/npm": "mkdir -p node_modules/half",
@@ -89,6 +90,11 @@ class InstallTest(unittest.TestCase):
     def test_nothing_is_fetched_unless_the_pages_are_wanted(self):
         for words in (["install", "PAGES=no"], ["deb", "PAGES=no"], ["install", "MESON_OPTIONS=-Dprogram=disabled"], ["demo"]):
             self.assertNotRegex(self.make(*words)[0], "npm|install-deps.* (node|lab)|-Dpages=[^n]")
+
+    def test_the_profile_is_made_before_the_build(self):
+        for words, wanted in (([], "yes"), (["PGO=no"], "no")):
+            self.assertIn(f"profile-build build-release\npgo {wanted}\nninja -C build-release installed\n",
+                          self.make("install", *words)[0])
 
     def test_a_failed_build_leaves_no_files_of_root(self):
         self.make("install", fails="ninja -C build-release installed", succeeds=False)
