@@ -38,7 +38,7 @@ def carries(generator: Generator, factor: float, seconds: float) -> bool:
     return not got["gave_up"] and not got["watches_lost"] and got["p99_us"] <= P99_US and got["lag_p99_us"] <= LAG_P99_US
 
 
-def highest_factor(generator: Generator, title: str) -> float:
+def highest_factor(generator: Generator, title: str) -> float | None:
     """Short probes enclose the rate. It then falls in steps until it lasts, with compactions. A probe that fails ends early."""
     cluster, seconds = generator.cluster, generator.cluster.bench.options.lasting_seconds
     low, high, factor = 0.0, math.inf, 1.0
@@ -60,7 +60,7 @@ def highest_factor(generator: Generator, title: str) -> float:
             generator.step("every=0")
             return factor
         factor /= SEARCH_STEP ** max(attempt - 2, 1)
-    raise Failure(f"{cluster.name} has a p99 above 50 ms at every rate")
+    return None
 
 
 def latencies(got: Values) -> list[Figure]:
@@ -157,6 +157,7 @@ def returning_members(generator: Generator, live_bytes: float) -> None:
 
 def profile(bench: Bench, name: str, kinds: Sequence[Kind], has_returns: bool = False) -> None:
     factors: list[float] = []
+    without_rate: list[str] = []
     rested_speed = disk_speed(bench)
     for system in reversed(systems(bench)):
         with running(bench, [system]) as (cluster,):
@@ -165,6 +166,9 @@ def profile(bench: Bench, name: str, kinds: Sequence[Kind], has_returns: bool = 
             live_bytes = generator.step("fill")["put_bytes"]
             cluster.settle(60)
             highest = highest_factor(generator, name)
+            if highest is None:
+                without_rate.append(cluster.name)
+                continue
             factor = min(1, highest * (2 / 3 if cluster.name == "decree" else 1 / 2))
             factors += [factor] if not factors or factor > 1.5 * factors[0] else []
             for factor in factors:
@@ -174,6 +178,8 @@ def profile(bench: Bench, name: str, kinds: Sequence[Kind], has_returns: bool = 
                 steady(generator, name, factor)
             if has_returns:
                 returning_members(generator, live_bytes)
+    if without_rate:
+        raise Failure("; ".join(f"{system} has a p99 above 50 ms at every rate" for system in without_rate))
 
 
 def nodes(bench: Bench) -> None:
