@@ -20,6 +20,8 @@ TEST_OPTIONS =
 # The fuzzers that `make fuzz` runs, such as FUZZER=wire.
 FUZZERS = $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZER = $(FUZZERS)
+# Their compiler, such as CLANG=clang-19.
+CLANG = clang
 # What is installed and measured: optimised as a whole. Asserts stay on.
 RELEASE = -Doptimization=2 -Ddebug=false -Db_lto=true
 # The checks are most of the code: with -O2 they take a minute longer to compile, and the tests save half of that.
@@ -127,7 +129,7 @@ fuzz: fuzz-setup
 fuzz-setup:
 	$(if $(filter-out $(FUZZERS),$(FUZZER)),$(error There is no fuzzer $(filter-out $(FUZZERS),$(FUZZER)); there are: $(FUZZERS)))
 	scripts/install-deps build fuzz
-	test -f $(BUILD)-fuzz/build.ninja || CC=clang CC_LD=lld meson setup $(BUILD)-fuzz $(FUZZ) $(MESON_OPTIONS)
+	test -f $(BUILD)-fuzz/build.ninja || CC="$(CLANG)" CC_LD=lld meson setup $(BUILD)-fuzz $(FUZZ) $(MESON_OPTIONS)
 
 # To set up an older build folder again finds a libraft that was installed since.
 # BENCH_OPTIONS are those of bench/run, such as --all or --dir /mnt/ssd.

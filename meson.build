@@ -59,6 +59,10 @@ if get_option('b_sanitize') != 'none' and get_option('optimization') == '1'
 endif
 cold_rules = library_rules + {'c_args': library_args + cold_args}
 
+# No fuzzer runs the simulator, so their build compiles it only for clang's warnings.
+with_libfuzzer = '-fsanitize=fuzzer-no-link' in get_option('c_args')
+sim_args = with_libfuzzer ? ['-O0', '-fno-sanitize=all'] : []
+
 public_inc = include_directories('include')
 public_headers = []
 foreach name : ['broadcast', 'disk', 'error', 'groups', 'log', 'member', 'node', 'paxos', 'register', 'sim', 'storage',

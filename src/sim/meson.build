@@ -24,6 +24,7 @@ sim_sources = files(
 )
 sim_inc = include_directories('.', 'check', 'cluster', 'draw', 'faults', 'registers', 'world')
 sim_lib = static_library('sim', sim_sources, include_directories: sim_inc,
-  dependencies: [base_dep, paxos_dep, register_dep, broadcast_dep, port_dep, journal_dep, net_dep, start_dep], kwargs: library_rules)
+  dependencies: [base_dep, paxos_dep, register_dep, broadcast_dep, port_dep, journal_dep, net_dep, start_dep],
+  kwargs: library_rules + {'c_args': library_args + sim_args})
 sim_dep = declare_dependency(link_with: sim_lib, include_directories: sim_inc,
   dependencies: [base_dep, paxos_dep, register_dep, broadcast_dep, port_dep, journal_dep, net_dep, start_dep])

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: MIT
 # In the build of `make fuzz` each program has libFuzzer, and its test is a fixed number of runs that takes a few seconds. In all
 # other builds its test runs only its seeds and the inputs in failed/NAME/.
-with_libfuzzer = '-fsanitize=fuzzer-no-link' in get_option('c_args')
 
 # Only the coverage of decree's own code guides a fuzzer.
 fuzz_args = with_libfuzzer ? ['-DWITH_LIBFUZZER', '-fno-sanitize=fuzzer-no-link'] : []
