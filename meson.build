@@ -41,6 +41,7 @@ endif
 # See scripts/profile-build. Its load has no simulator, for example, and its profile may be of earlier sources. So functions
 # without counts are optimised as usual, and all code that has run counts as hot. gcc's warnings of overflows are then about
 # paths that it has copied, and that cannot be taken.
+profile_args = []
 if is_top and get_option('b_pgo') == 'use' and cc.get_id() == 'gcc'
   profile_args = ['-fprofile-partial-training', '--param=hot-bb-count-ws-permille=1000', '-fno-plt',
     '-Wno-missing-profile', '-Wno-coverage-mismatch', '-Wno-stringop-overflow']
@@ -158,7 +159,7 @@ endforeach
 foreach name, layers : archive_members
   archive_command += ['--member', name, layers]
 endforeach
-archive_command += ['--cc', cc.cmd_array(), get_option('b_lto') ? '-flto' : []]
+archive_command += ['--cc', cc.cmd_array(), get_option('b_lto') ? '-flto' : [], profile_args]
 archive_command += cc.get_id() == 'gcc' ? '-flinker-output=nolto-rel' : []
 foreach argument : get_option('c_link_args')
   foreach prefix : ['-m', '--target=', '--sysroot=', '-flto', '-ffile-prefix-map=']
