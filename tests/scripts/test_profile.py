@@ -103,6 +103,12 @@ class ProfileTest(unittest.TestCase):
     def test_a_wrong_variable_is_refused(self):
         self.assertEqual(self.run_script(status=64, PGO="off"), ([], "profile-build: PGO is yes or no, not 'off'\n"))
 
+    def test_a_folder_that_meson_has_not_set_up_is_refused(self):
+        self.build = self.tree / "src"
+        modes, said = self.run_script(status=64)
+        self.assertEqual(modes, [])
+        self.assertIn("is no build folder", said)
+
 
 if __name__ == "__main__":
     unittest.main()
