@@ -7,5 +7,6 @@ no_pages_c = custom_target(output: 'no_pages.c', command: [files('embed'), 'none
 pages_c = no_pages_c
 if with_pages
   # Only web/ui/build knows the sources of the pages, so it runs in every build.
-  pages_c = custom_target(output: 'pages.c', command: [files('embed'), get_option('pages'), '@OUTPUT@'], build_always_stale: true)
+  pages_c = custom_target(output: 'pages.c', command: [files('embed'), get_option('pages'), '@OUTPUT@'], build_always_stale: true,
+    env: {'WASM_WERROR': get_option('werror').to_string()})
 endif

@@ -195,8 +195,10 @@ static int take_next(void *context, void *take, const uint8_t *data, size_t size
     size_t head, body;
 
     *ret_taken = 0;
+    if (stream->is_lent && ((struct applier *)context)->has_failed)
+        return DECREE_CLOSED;
     if (stream->is_lent)
-        return ((struct applier *)context)->has_failed ? DECREE_CLOSED : EXCHANGE_WAIT;
+        return EXCHANGE_WAIT;
     head = copy_some(stream->head + stream->head_at, APPLIER_HEAD_BYTES - stream->head_at, data,
                      size);
     stream->head_at += head;

@@ -34,6 +34,9 @@ export async function serveFolder(folder: string): Promise<{ url: string; close(
   await once(server.listen(0, "127.0.0.1"), "listening");
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${BASE}`,
-    close: () => server.close().closeAllConnections(),
+    close() {
+      server.close(); // on Node.js 18 this returns nothing
+      server.closeAllConnections();
+    },
   };
 }
