@@ -4,39 +4,50 @@
 
 To be run once for each release, with that release's programs:
 
-    DECREE=BUILD/cmd/decree DECREE_BUILD=BUILD DECREE_SOURCE=. python3 tests/compat/make_data.py 0.2.0
+    DECREE=BUILD/decree DECREE_BUILD=BUILD DECREE_SOURCE=SOURCE python3 tests/compat/make_data.py 0.3.0
 
-BUILD is its build folder, with cmd/decree and examples/own_transport. For each scene of scenes.py it makes
-tests/compat/RELEASE/data/SCENE.tar.xz, and SCENE.json with the values that must be found in it.
+SOURCE has the release's sources, and BUILD is their build folder, with decree, libdecree.so and examples/own_transport. For each
+scene it makes tests/compat/RELEASE/data/SCENE.tar.xz, and SCENE.json with the values that must be found in it.
 """
 import json
 import os
+import pathlib
+import subprocess
 import sys
-import tarfile
 import tempfile
 
-import scenes
+import archives
+import library_scenes
+from scenes import HERE
 
 
-def without_logs(member):
-    """Data alone: no log lines, sockets, or pid files."""
-    is_data = member.isdir() or member.isreg() and not member.name.endswith((".log", ".json", "/pid"))
-    member.uid = member.gid = 0
-    member.uname = member.gname = ""
-    return member if is_data else None
+def build_notebook(release, folder):
+    """The release's build may lack today's notebook.c."""
+    build, program = os.path.abspath(os.environ["DECREE_BUILD"]), os.path.join(folder, "notebook")
+    subprocess.run(["cc", "-o", program, os.path.join(HERE, "notebook.c"), "-I", os.path.join(HERE, release, "include"),
+                    "-L", build, "-ldecree", f"-Wl,-rpath,{build}"], check=True)
+    return program
+
+
+def write(name, target):
+    scene = archives.SCENES[name]()
+    with tempfile.TemporaryDirectory() as folder:
+        values = scene.write(folder)
+        if hasattr(scene, "check_files"):
+            scene.check_files(pathlib.Path(folder), values)
+        archives.pack(folder, target + ".tar.xz")
+    with open(target + ".json", "w", encoding="utf-8") as file:
+        file.write("{" + ",\n ".join(f"{json.dumps(key)}: {json.dumps(value)}" for key, value in values.items()) + "}\n")
+    print(f"{name}: {os.path.getsize(target + '.tar.xz')} bytes")
 
 
 def main(release, *names):
-    target = os.path.join(scenes.HERE, release, "data")
+    target = os.path.join(HERE, release, "data")
     os.makedirs(target, exist_ok=True)
-    for name in names or scenes.SCENES:
-        with tempfile.TemporaryDirectory() as folder:
-            values = scenes.SCENES[name]().write(folder)
-            with tarfile.open(os.path.join(target, name + ".tar.xz"), "w:xz") as archive:
-                archive.add(folder, ".", filter=without_logs)
-        with open(os.path.join(target, name + ".json"), "w", encoding="utf-8") as file:
-            file.write("{" + ",\n ".join(f"{json.dumps(key)}: {json.dumps(value)}" for key, value in values.items()) + "}\n")
-        print(f"{name}: {os.path.getsize(os.path.join(target, name + '.tar.xz'))} bytes")
+    with tempfile.TemporaryDirectory() as folder:
+        library_scenes.Notebook.program = build_notebook(release, folder)
+        for name in names or archives.SCENES:
+            write(name, os.path.join(target, name))
 
 
 if __name__ == "__main__":

@@ -2,28 +2,40 @@
 # Programs and data of earlier releases; see README.md.
 compat_python = import('python').find_installation()
 first_programs = ['use_broadcast', 'use_cores', 'use_log', 'use_node']
-programs_of_releases = {'0.1.0': first_programs, '0.2.0': first_programs + ['use_members', 'use_sim', 'use_snapshots']}
+programs_of_releases = {
+  '0.1.0': first_programs,
+  '0.2.0': first_programs + ['use_members', 'use_sim', 'use_snapshots'],
+  # No struct of 0.2.0 has changed since, so a later release needs only programs for its new functions.
+  '0.3.0': ['use_disk', 'use_extras', 'use_groups', 'use_storage'],
+}
+notebook = executable('notebook', 'notebook.c', include_directories: '0.3.0/include', link_with: decree_shared)
+
+# The addresses of a synod, of added members and of a followed etcd are a part of their data, so they need all ports for themselves.
+with_addresses = '(synod or changed or migration)'
+# An interpreter cannot load a library that has sanitizers.
+possible_scenes = with_python and get_option('b_sanitize') == 'none' ? '' : ' and not replicated'
 
 foreach release, names : programs_of_releases
   # They are compiled with the headers of the release, and linked with what is built here.
   foreach name : names
     stem = 'released_' + release.underscorify() + '_' + name
-    test('compat-' + release + '-' + name, executable(stem, name + '.c', include_directories: release / 'include',
-      link_with: decree_shared, dependencies: [cmocka_dep, thread_dep]), suite: ['compat', 'threads'], timeout: 60)
-    test('compat-' + release + '-' + name + '-static', executable(stem + '_static', name + '.c', include_directories: release / 'include',
-      link_with: decree_archive, dependencies: [cmocka_dep, decree_needs]), suite: ['compat', 'unsanitized'], timeout: 60)
+    with_shared = executable(stem, name + '.c', include_directories: release / 'include', link_with: decree_shared,
+      dependencies: [cmocka_dep, thread_dep])
+    with_static = executable(stem + '_static', objects: with_shared.extract_objects(name + '.c'), link_with: decree_archive,
+      link_language: 'c', dependencies: [cmocka_dep, decree_needs])
+    test('compat-' + release + '-' + name, with_shared, suite: ['compat', 'threads'], timeout: 60)
+    test('compat-' + release + '-' + name + '-static', with_static, suite: ['compat', 'unsanitized'], timeout: 60)
   endforeach
   test('compat-' + release + '-declarations', compat_python, suite: 'compat', timeout: 60,
     args: [files('test_declarations.py'), meson.current_source_dir() / release, meson.project_source_root() / 'include', cc.cmd_array()])
 
   # Data folders that the release has written, opened by today's programs.
   test('compat-' + release + '-data', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 360,
-    depends: [decree_exe, example_own_transport], env: e2e_environment,
-    args: [pytest, files('test_data.py'), '-k', '(' + release + ' or there_are) and not synod and not changed'])
+    depends: [decree_exe, decree_shared, example_own_transport, notebook], env: e2e_environment,
+    args: [pytest, files('test_data.py'), '-k', '(' + release + ' or there_are) and not ' + with_addresses + possible_scenes])
 endforeach
-# The addresses of a synod and of added members are a part of their data, so they need all ports for themselves.
 test('compat-data-addresses', e2e_python, suite: ['compat', 'e2e', 'processes'], timeout: 360, depends: decree_exe, env: e2e_environment,
-  args: [files('../e2e/sandbox.py'), pytest, files('test_data.py'), '-k', 'synod or changed'])
+  args: [files('../e2e/sandbox.py'), pytest, files('test_data.py'), '-k', with_addresses])
 test('compat-symbols', compat_python, suite: 'compat', timeout: 60, args: [files('test_symbols.py'), decree_shared])
 
 # A release and today's program in one cluster. To build a release takes minutes, so only `make slow` runs this.

@@ -4,12 +4,13 @@
 A scene has these parts; folder is where its data are, and values are what must be found there:
 
     write(folder)         -> values    runs a release's programs, and leaves their data
+    check_files(folder, values)        optional: the data have the forms for which the scene exists
     start(folder)                      runs today's programs on these data
     check(values)                      finds all of it
     add(values)                        writes more, and changes values accordingly
     stop()
 
-make_data.py calls write; test_data.py calls the others.
+make_data.py calls write; test_data.py calls the others. store_scenes.py and library_scenes.py have further scenes.
 """
 import base64
 import glob

@@ -3,10 +3,10 @@
 import glob
 import json
 import os
-import tarfile
 
 import pytest
 
+import archives
 import scenes
 
 ARCHIVES = sorted(glob.glob(os.path.join(scenes.HERE, "[0-9]*", "data", "*.tar.xz")))
@@ -17,9 +17,10 @@ def test_data_of_a_release(archive, tmp_path):
     name = os.path.basename(archive)[:-len(".tar.xz")]
     with open(os.path.join(os.path.dirname(archive), name + ".json"), encoding="utf-8") as file:
         values = json.load(file)
-    with tarfile.open(archive) as tar:
-        tar.extractall(tmp_path)
-    scene = scenes.SCENES[name]()
+    archives.unpack(archive, tmp_path)
+    scene = archives.SCENES[name]()
+    if hasattr(scene, "check_files"):
+        scene.check_files(tmp_path, values)
     for _ in range(2):
         scene.start(str(tmp_path))
         scene.check(values)
@@ -29,6 +30,7 @@ def test_data_of_a_release(archive, tmp_path):
 
 
 def test_there_are_data():
-    for release, lacks in (("0.1.0", {"changed"}), ("0.2.0", set())):
+    expected = {"0.1.0": set(scenes.SCENES) - {"changed"}, "0.2.0": scenes.SCENES, "0.3.0": archives.SCENES}
+    for release, names in expected.items():
         found = {os.path.basename(path)[:-len(".tar.xz")] for path in ARCHIVES if path.split(os.sep)[-3] == release}
-        assert found == set(scenes.SCENES) - lacks
+        assert found == set(names)

@@ -3,7 +3,8 @@
 
 A program that was compiled for the release keeps working only if each of its functions, structs, enums and constants is
 still the same. Structs in GROWN may have new members at their end: open_released.c and open_shorter.c convert them,
-or the caller passes their size. Unions in WIDER may have more members, because others are larger.
+or the caller passes their size. So may all structs that begin with struct_size.
+Unions in WIDER may have more members, because others are larger.
 """
 import os
 import re
@@ -57,7 +58,7 @@ def values(enum):
 
 
 def has_same_meaning(name, old, new):
-    if name in GROWN:
+    if name in GROWN or old.startswith(name + " { size_t struct_size;"):
         return new.startswith(old.removesuffix("};").rstrip())
     if name in WIDER:
         return new.startswith(old.removesuffix("} u; };").rstrip())

@@ -2,7 +2,7 @@
 """test_upgrade.py -- a rolling upgrade: three members of each release, replaced one by one by today's program, while clients
 write, read, watch, renew a lease and set registers.
 
-DECREE_RELEASED names a folder with the programs, such as 0.2.0/decree. Without it, they are built from git's history into the
+DECREE_RELEASED names a folder with the programs, such as 0.3.0/decree. Without it, they are built from git's history into the
 build folder.
 """
 import os
@@ -26,7 +26,9 @@ from rpc import messages
 from wait import wait_until
 from watches import Stream, grpc
 
-COMMITS = {"0.1.0": "c2cacbc", "0.2.0": "61494883"}
+COMMITS = {"0.1.0": "c2cacbc", "0.2.0": "61494883", "0.3.0": "29becf36"}
+BEFORE_0_3 = ["0.1.0", "0.2.0"]  # these lack slab files, and etcd's hashes and snapshots
+ETCD_HASH = 2587454935  # of a store with one put
 OF_A_RESTART = {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"}
 PREFIX = b"load/"
 
@@ -226,7 +228,7 @@ def test_checkpoints_pass_between_releases(released, tmp_path):
         cluster.close()
 
 
-def test_hashes_and_snapshots_across_releases(released, tmp_path):
+def test_hashes_and_snapshots_across_releases(released, tmp_path, request):
     def run(program, *words):
         return subprocess.run([program, *map(str, words)], capture_output=True, text=True, timeout=120, check=True).stdout
 
@@ -245,7 +247,11 @@ def test_hashes_and_snapshots_across_releases(released, tmp_path):
         for node in cluster.nodes:
             node.program = released
         revision = cluster.started().nodes[0].client.put(b"a", b"1").header.revision
-        before = hashes()
+        if request.node.callspec.params["released"] in BEFORE_0_3:
+            before = native = hashes()
+        else:
+            wait_until(lambda: hashes() == {ETCD_HASH}, 60, "the members have met each other")
+            before, native = {ETCD_HASH}, hashes(native=True)
         for node in cluster.nodes:
             assert hashes() == before
             each_program_can_use_its_backup(cluster.nodes[0])
@@ -253,8 +259,8 @@ def test_hashes_and_snapshots_across_releases(released, tmp_path):
             node.program = DECREE
             cluster.start(node)
             cluster.wait_for_leader()
-        wait_until(lambda: hashes() == {2587454935}, 60, "all give the hash of etcd")
-        assert hashes(native=True) == before
+        wait_until(lambda: hashes() == {ETCD_HASH}, 60, "all give the hash of etcd")
+        assert hashes(native=True) == native
         each_program_can_use_its_backup(cluster.nodes[0])
         run(DECREE, "snapshot", "save", tmp_path / "backup", "--endpoints", cluster.nodes[0].endpoint)
         run(DECREE, "snapshot", "convert", "--native", tmp_path / "backup", tmp_path / "converted")
@@ -306,6 +312,7 @@ def has_migrated(node):
     return "info checkpoint " in node.text_of_log().rpartition(" memory_limit ")[2]
 
 
+@pytest.mark.parametrize("released", BEFORE_0_3, indirect=True)
 def test_a_large_folder_migrates_also_when_killed(released, tmp_path):
     def slab_files():
         return {name for name in os.listdir(node.data) if name.endswith(".slabs")}
@@ -333,6 +340,7 @@ def test_a_large_folder_migrates_also_when_killed(released, tmp_path):
         cluster.close()
 
 
+@pytest.mark.parametrize("released", BEFORE_0_3, indirect=True)
 def test_a_folder_without_room_for_its_migration_serves_and_can_be_emptied(released, tmp_path):
     cluster, node = large_folder(released, tmp_path, 70)
     small = tmp_path / "small"

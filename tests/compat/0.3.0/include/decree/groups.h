@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: MIT */
+/* groups.h -- many clusters in one process, on one port, one set of threads and shared syncs.
+ *
+ *     struct decree_groups_options process = {
+ *         .struct_size = sizeof(process),
+ *         .name = "n1",
+ *         .cluster = "n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003",
+ *         .data_dir = "./n1",
+ *     };
+ *     decree_groups_open(&groups, &process, NULL);
+ *
+ *     struct decree_node_options options = {.machine = {.context = &shard, .apply = apply}};
+ *     decree_group_open(&node, groups, "shard-7", &options, NULL, NULL);
+ *     decree_node_propose(node, "+1", 2, done, NULL);
+ *
+ * A group is a node of node.h, with its own members, leader, log and machine. All functions of node.h
+ * work on it, except decree_node_spin(). Each process opens the group under the same name, at any time.
+ *
+ * THREADS. The loop thread of node.h is one of the shared threads here, and not always the same
+ * one; during decree_group_open() it is the caller's. The callbacks of one group never run at the same
+ * time, but those of different groups may. A callback that takes long delays the other groups by about
+ * 10 ms; then another thread continues without it.
+ *
+ * A group without requests falls asleep after an election timeout, and then costs no messages and no CPU
+ * time. Its next request wakes it without an election, and so does the failure of a member's process. After such
+ * a failure, and after an open, groups without requests wake about 100 at a time.
+ *
+ * If the disk fails a sync, all groups end with DECREE_FATE_FAILED. Then close the groups, and open them
+ * again.
+ */
+#ifndef DECREE_GROUPS_H
+#define DECREE_GROUPS_H
+
+#include <decree/node.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct decree_groups;
+
+struct decree_groups_options { /* strings and structs are copied; 0 and NULL mean the default */
+    size_t struct_size;
+    /* Of this process, and of its member in each group; default: the first in cluster. */
+    const char *name;
+    /* "name=host:port,...": this process, and the others that groups name without an address. These are
+     * also the default members of a new group. Default: "n1", a process without a network. */
+    const char *cluster;
+    const char *cluster_token; /* processes with another token are refused; default "decree" */
+    const char *data_dir;      /* required; created if missing */
+    const char *network;       /* "tcp", "http" or "grpc"; default tcp */
+    const char *listen;        /* as in decree_node_extras */
+    struct decree_hub *hub;    /* a network in memory instead */
+    const struct decree_tls_options *tls;
+    uint32_t heartbeat_ms,
+        election_ms; /* of all groups; the same at all processes; default 100, 1000 */
+    enum decree_log_level log_level; /* default: WARN */
+    /* Receives log lines, on any thread; NULL: standard error. Those of a group have its name. */
+    void (*log)(void *context, enum decree_log_level level, const char *line);
+    void *log_context;
+};
+
+/* Locks the data directory, listens, and starts the threads. No group runs yet. ret_error_text and the
+ * errors are those of decree_node_open(). */
+int decree_groups_open(struct decree_groups **ret_groups,
+                       const struct decree_groups_options *options, char **ret_error_text);
+
+/* Opens the group, and makes it first if this process does not have it. name has up to 64 bytes: letters of
+ * any script, digits and - _ . : @ + /. Blocks while it replays the group into the machine, but the other
+ * groups continue. Any thread may call this, and several at once open many groups sooner.
+ *
+ * After a crash during the first open, the group exists with its members, or not at all.
+ *
+ * options.cluster lists the founders, in the same order at each of them; names alone are enough for those
+ * in the cluster of the process. NULL stands for the members that the group has on disk, and for a new
+ * group for the cluster of the process. A member that a change has added sets members.join, as a node does.
+ * options.cluster_token is by default that on disk, or that of the process; see decree_group_remove().
+ * name, data_dir, network, hub, transport, tls, heartbeat_ms and election_ms belong to the process: leave
+ * them empty, and also listen and storage in extras, which may be NULL. journal_bytes is 8 MiB by default,
+ * or the size of the state if that is more.
+ *
+ * decree_node_close() closes the group, and keeps its data. Errors: those of decree_node_open(); CONFLICT:
+ * the group is open; FULL: its last close still waits for a full disk. */
+int decree_group_open(struct decree_node **ret_node, struct decree_groups *groups, const char *name,
+                      const struct decree_node_options *options,
+                      const struct decree_node_extras *extras, char **ret_error_text);
+
+/* Deletes the data of a closed group from this process. To end a group, do that at all its members. To
+ * leave one that continues, first remove the member with decree_node_change().
+ *
+ * A group that is made again under the name has nothing of the removed one, and ignores processes that still
+ * have that. It works with a later one that peers have made meanwhile. To say which later one you mean, give
+ * each a cluster_token of its own, of up to 64 bytes; an open then refuses another one on disk with IDENTITY.
+ * Errors: NOT_FOUND, INVALID, CONFLICT, CORRUPT, IO, NOMEM. */
+int decree_group_remove(struct decree_groups *groups, const char *name, char **ret_error_text);
+
+/* decree_node_recover() for a closed group. Errors: its own, INVALID, CONFLICT, FULL. */
+int decree_group_recover(struct decree_groups *groups, const char *name,
+                         struct decree_recovery *ret_recovery, char **ret_error_text);
+
+/* Calls each with the name of every group that this process has on disk, open or not, in the order of
+ * strcmp(). each runs on the caller's thread, and may open or remove groups. If it returns anything but 0,
+ * the list ends with that result. Errors: IO, NOMEM. */
+int decree_groups_list(struct decree_groups *groups, int (*each)(void *context, const char *name),
+                       void *context);
+
+struct decree_groups_metrics {
+    size_t struct_size;
+    uint64_t open, awake; /* groups, now */
+    /* Of the shared journal, up to a heartbeat ago: its syncs since the open, and its size. */
+    uint64_t syncs, journal_bytes;
+};
+
+/* Fills in the metrics; set their struct_size first. Any thread may call this. Errors: INVALID. */
+int decree_groups_measure(struct decree_groups *groups, struct decree_groups_metrics *ret_metrics);
+
+/* Closes the groups that are still open, as decree_node_close() does, and frees all. Do not call this from
+ * a callback. The caller ensures that no other call for these groups runs at the same time or later. NULL is
+ * allowed. */
+void decree_groups_close(struct decree_groups *groups);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: MIT */
+/* sim.h -- tests your state machine in a simulated cluster, under faults.
+ *
+ *     struct decree_sim_options options = {
+ *         .open = counter_open,
+ *         .close = counter_close,
+ *         .command = counter_command,
+ *     };
+ *     return decree_sim_run(&options, NULL) != 0;
+ *
+ * The nodes have the engine, journal and codec of node.h; the clock, the network and the disks are
+ * simulated. Nodes crash, writes are lost and torn, packets are lost, late and duplicated, members
+ * change, and states are saved, loaded and sent to peers. A run depends only on its seed and options.
+ *
+ * A run fails if two machines have different states after the same commands, if a save or a load
+ * breaks a rule of struct decree_machine, or if your code calls decree_sim_fail(). decree_sim_run_disk()
+ * tests a machine of disk.h.
+ *
+ * Two environment variables override the options, so a failure can be repeated without a new build:
+ *
+ *     DECREE_SIM_SEED    a seed, such as 17, or a range, such as 1..5000
+ *     DECREE_SIM_TRACE   seeds, machine or protocol; see enum decree_sim_trace
+ *
+ * All callbacks are called on the thread of decree_sim_run(), and must return: no exception or
+ * longjmp() may leave them. Several threads may run simulations at once.
+ */
+#ifndef DECREE_SIM_H
+#define DECREE_SIM_H
+
+#include <decree/disk.h>
+#include <decree/node.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define DECREE_SIM_NODES_MAX 9
+#define DECREE_SIM_CLIENTS_MAX 16
+
+/* The run of one seed. The pointer is valid from begin to the last close. */
+struct decree_sim;
+
+/* The end of a command or a query, as its client sees it. error is one of:
+ *   0        the node has applied the command, or the query may read the machine now
+ *   LOST     unknown: the command may have been applied, or be applied later, but at most once
+ *   CLOSED   no node has taken the request, so it has no effect */
+struct decree_sim_outcome {
+    int error;
+    uint32_t client, node;
+    bool is_query;
+    const uint8_t *data; /* as command or query has written them */
+    size_t size;
+    /* The rest is 0 and NULL after an error. */
+    decree_slot slot;
+    void *result; /* the pointer that apply returned; NULL for a query */
+    void *state;  /* the context of the node's machine; reading it is linearizable */
+};
+
+/* With any of these left out, the end of a run still takes some nodes away, and then restarts all. */
+enum decree_sim_faults {
+    DECREE_SIM_CRASHES = 1, /* crashes, power failures and freezes */
+    DECREE_SIM_NETWORK = 2, /* partitions; lost, late, reordered and duplicated packets */
+    DECREE_SIM_DISKS = 4,   /* slow, full, failing, damaged and wiped disks */
+    DECREE_SIM_MEMBERS = 8  /* changes of members, and hand-overs of the lead */
+};
+
+/* Each level includes the levels before it. The level does not change a run. */
+enum decree_sim_trace {
+    DECREE_SIM_TRACE_SEEDS = 1, /* a line before each run: after a crash, the last has the seed */
+    DECREE_SIM_TRACE_MACHINE,   /* requests, applies, saves, loads and faults */
+    DECREE_SIM_TRACE_PROTOCOL   /* promises, votes and decisions */
+};
+
+/* 0 and NULL mean the default. Only open and command are required. In all callbacks, context is that
+ * of these options, and state is the context of a machine that open has made. */
+struct decree_sim_options {
+    void *context;
+
+    /* Makes a machine in its first state, for each start of a node. Nodes are numbered from 1; node 0
+     * is a spare machine, which the simulator uses for comparisons. ret_machine is all zero. Returns 0,
+     * or an error, which fails the run. */
+    int (*open)(void *context, struct decree_sim *sim, uint32_t node,
+                struct decree_machine *ret_machine);
+    /* Frees a machine. Its saves and loads have ended. */
+    void (*close)(void *context, void *state);
+    /* Writes a client's next command to data, which has room for size bytes, and returns its size.
+     * Choose it with decree_sim_random(). Clients are numbered from 0, and each has one request at a
+     * time. */
+    size_t (*command)(void *context, struct decree_sim *sim, uint32_t client, uint8_t *data,
+                      size_t size);
+
+    /* Returns a number that is equal for equal states. Default: the saved bytes are compared. So a
+     * machine needs a digest if it has no save functions, or if equal states can have different bytes,
+     * as with most hash tables. */
+    uint64_t (*digest)(void *context, void *state);
+    /* Checks your invariants, after each apply and each load of a node. slot is that of the last
+     * command in the state. */
+    void (*check)(void *context, struct decree_sim *sim, uint32_t node, decree_slot slot,
+                  void *state);
+    /* Like command, but begins a linearizable read. Its bytes, if any, only go to done, which reads
+     * the state. Default: no reads. */
+    size_t (*query)(void *context, struct decree_sim *sim, uint32_t client, uint8_t *data,
+                    size_t size);
+    /* Called once for each request, before the next one of its client, until the run fails. outcome
+     * is valid during the call. */
+    void (*done)(void *context, struct decree_sim *sim, const struct decree_sim_outcome *outcome);
+    /* The first call of a run. Reset your checker here, so that no run depends on an earlier one. */
+    void (*begin)(void *context, struct decree_sim *sim, uint64_t seed);
+    /* The last call of a run, but for the close of state. state has applied all decided commands; it
+     * is NULL if the run has failed. */
+    void (*end)(void *context, struct decree_sim *sim, void *state);
+    /* Writes a command as a string, for traces and failures. Default: text as it is, and other bytes
+     * in hexadecimal. */
+    void (*describe)(void *context, const uint8_t *data, size_t size, char *text, size_t text_size);
+    /* Receives the lines of the trace, without line ends. Default: standard error. */
+    void (*log)(void *context, const char *line);
+
+    uint64_t seed;     /* the first; default 1 */
+    uint64_t seeds;    /* how many; default 100, or 1 if seed is set */
+    uint32_t nodes;    /* default: each seed chooses, from 1 to 7 */
+    uint32_t clients;  /* default: each seed chooses, from 1 to 16 */
+    uint32_t requests; /* the aim for a run; faults prevent some. Default 200, at most 2000 */
+    uint32_t command_bytes_max; /* default 4096, at most 65536 */
+    uint32_t without;           /* a sum of enum decree_sim_faults to leave out */
+    uint32_t trace;             /* an enum decree_sim_trace; default: none */
+};
+
+struct decree_sim_result {
+    /* The last seed. It is set before its run, so a debugger or a signal handler can read it. */
+    uint64_t seed;
+    decree_slot slot; /* of a failure; 0: none */
+    uint32_t node;    /* of a failure; 0: none */
+    /* For people: a summary, the mistake in the options, or a failure with its likely cause and the
+     * way to repeat it. It may have several lines, and has no line end after the last. */
+    char text[2044];
+
+    /* Sums over all runs. */
+    uint64_t seeds;                /* that have passed */
+    uint64_t commands, queries;    /* that ended without an error */
+    uint64_t unknown;              /* commands that ended with LOST */
+    uint64_t applies;              /* at all nodes, with those after restarts */
+    uint64_t comparisons;          /* of two states; 0 without digest and save functions */
+    uint64_t saves, loads;         /* complete ones, of nodes */
+    uint64_t applies_during_saves; /* between save_begin and save_end */
+    uint64_t transfers;            /* loads of a peer's state */
+    uint64_t crashes, partitions, leaders, member_changes;
+    uint64_t disk_faults; /* failed writes and syncs, and repaired and wiped disks */
+};
+
+/* decree_sim_run() for bindings, with the sizes of their structs. The structs grow only at their ends.
+ * An option that this library does not know must be 0, and a count that it does not know is 0. */
+int decree_sim_run_sized(const struct decree_sim_options *options, size_t options_size,
+                         struct decree_sim_result *ret_result, size_t result_size);
+
+/* Runs the seeds in turn, until one fails. Always fills ret_result; if it is NULL, the text goes to
+ * log instead. Returns 0 if all have passed, CONFLICT if one has failed, or INVALID for wrong options.
+ * The simulator aborts the process if it runs out of memory. */
+static inline int decree_sim_run(const struct decree_sim_options *options,
+                                 struct decree_sim_result *ret_result)
+{
+    return decree_sim_run_sized(options, sizeof(*options), ret_result, sizeof(*ret_result));
+}
+
+/* Returns a new context for a machine on disk, as the option open does; NULL fails the run. The machine keeps its files
+ * in this folder, without subfolders. folder is valid until the option close, which frees the context. */
+typedef void *decree_sim_make(void *context, struct decree_sim *sim, uint32_t node,
+                              const char *folder);
+
+/* decree_sim_run_disk() for bindings. */
+int decree_sim_run_disk_sized(const struct decree_sim_options *options, size_t options_size,
+                              const struct decree_disk_machine *machine, decree_sim_make *make,
+                              struct decree_sim_result *ret_result, size_t result_size);
+
+/* decree_sim_run() for a machine on disk. The options command and digest are required, and open stays NULL. The
+ * context in machine is ignored. The machine uses real files in TMPDIR, with any library. A power cut, also within a
+ * call, keeps any part of what has not had an fsync. So the simulator must see these calls, and the test defines:
+ *
+ *     int fsync(int descriptor) { return decree_sim_fsync(descriptor); }
+ *     int fdatasync(int descriptor) { return decree_sim_fsync(descriptor); }
+ *
+ * A run also fails if a function returns an error, or if open finds a state that does not match its position, or is
+ * older than the last sync. */
+static inline int decree_sim_run_disk(const struct decree_sim_options *options,
+                                      const struct decree_disk_machine *machine,
+                                      decree_sim_make *make, struct decree_sim_result *ret_result)
+{
+    return decree_sim_run_disk_sized(options, sizeof(*options), machine, make, ret_result,
+                                     sizeof(*ret_result));
+}
+
+/* Reports to the simulator that a file or folder is durable now, and returns as fsync(). It never waits for the real disk,
+ * also outside of a run, so use it only in tests. O_SYNC and msync() stay unseen. */
+int decree_sim_fsync(int descriptor);
+
+/* Returns the run's next random number below bound; with bound 0, any 64 bits. */
+uint64_t decree_sim_random(struct decree_sim *sim, uint64_t bound);
+
+/* Fails the run with a message, as of printf(), and returns. The first failure counts. Any callback may
+ * call this, also those of a machine. */
+void decree_sim_fail(struct decree_sim *sim, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Adds a line to the trace, at the level MACHINE. */
+void decree_sim_note(struct decree_sim *sim, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

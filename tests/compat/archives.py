@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: MIT
+"""archives.py -- all scenes by their names, and the archives that keep their folders."""
+import os
+import pathlib
+import subprocess
+import tarfile
+
+import library_scenes
+import scenes
+import store_scenes
+
+SCENES = {**scenes.SCENES, **store_scenes.SCENES, **library_scenes.SCENES}
+
+
+def pack(folder, archive):
+    """Takes the data alone: no log lines, sockets, or pid files. Git keeps no holes, but GNU tar does. Zeros become holes too,
+    so that the tests need not unpack and write them."""
+    for path in sorted(pathlib.Path(folder).rglob("*")):
+        is_log = path.suffix in (".log", ".json") and path.name != "base.log"
+        if path.is_dir():
+            continue
+        if is_log or path.name == "pid" or not path.is_file():
+            path.unlink()
+        elif path.suffix != ".slabs":
+            subprocess.run(["cp", "--sparse=always", "--reflink=never", "--preserve", path, f"{path}.sparse"], check=True)
+            os.replace(f"{path}.sparse", path)
+    subprocess.run(["tar", "--create", "--xz", "--format=gnu", "--sparse", "--sort=name", "--owner=0", "--group=0",
+                    "--numeric-owner", "--file", os.path.abspath(archive), "--directory", folder, "."], check=True)
+
+
+def unpack(archive, folder):
+    with tarfile.open(archive) as tar:
+        tar.extractall(folder)

@@ -1,0 +1,417 @@
+# SPDX-License-Identifier: MIT
+"""store_scenes.py -- the scenes of `decree serve` from release 0.3.0 on. scenes.py explains their parts."""
+import itertools
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+
+from scenes import TIMEOUT, Serve, call, dump, run, text  # first, because it finds the modules of tests/e2e
+
+from etcd_members import Member
+from nodes import DECREE, WITH_PARENT, Cluster
+from registers import Registers
+from rpc import messages
+from wait import wait_until
+
+MIB = 1 << 20
+BLOCK = 4096
+
+
+def files(folder, pattern):
+    return sorted(pathlib.Path(folder).rglob(pattern))
+
+
+def head(path):
+    """The magic and the version, with which most formats begin."""
+    with open(path, "rb") as file:
+        return file.read(8), int.from_bytes(file.read(4), "little")
+
+
+def ask(node, *words):
+    return run(*words, "--endpoints", node.endpoint, "--command-timeout", "30s")
+
+
+def write_store(node):
+    """Keys with a history, a lease and a user, as etcd can have them too."""
+    Serve().write_keys(node)
+    for line in ("user add ann:secret", "role add reader", "user grant-role ann reader",
+                 "role grant-permission reader read key/ --prefix"):
+        ask(node, *line.split())
+
+
+def find_store(node, old_revision):
+    return {"keys": dump(node), "old_keys": dump(node, old_revision), "old_revision": old_revision,
+            "leases": sorted(lease.ID for lease in call(node, "Lease", "LeaseLeases").leases),
+            "users": ask(node, "user", "get", "ann"), "role": ask(node, "role", "get", "reader")}
+
+
+def assert_found(found, values):
+    assert found == {key: values[key] for key in found}
+
+
+class Alone:
+    """What the scenes with a single member share."""
+
+    arguments = []
+
+    def start(self, folder):
+        self.folder = pathlib.Path(folder)
+        self.cluster = Cluster(folder, 1, self.arguments).started()
+        self.node = self.cluster.nodes[0]
+
+    stop = Serve.stop
+
+    def fill_journal(self):
+        """A txn whose compare fails takes room in the journal, and none in the store."""
+        put = messages.PutRequest(key=b"never", value=(b"filling" + bytes(16 * BLOCK - 7)) * 8)
+        assert not call(self.node, "KV", "Txn", compare=[messages.Compare(key=b"never", result=0, target=0, version=1)],
+                        success=[messages.RequestOp(request_put=put)]).succeeded
+
+    def check(self, values):
+        assert dump(self.node) == values["keys"]
+
+    def add(self, values):
+        self.node.client.put(b"today/%d" % len(values["keys"]), b"of today")
+        values["keys"] = dump(self.node)
+
+
+def holes(path):
+    """The numbers of the blocks that the file system does not store."""
+    with open(path, "rb", buffering=0) as file:
+        return [at // BLOCK for at in range(0, os.path.getsize(path), BLOCK) if file.seek(at, os.SEEK_HOLE) == at]
+
+
+def keeps_holes(folder):
+    with open(os.path.join(folder, "trial"), "wb") as file:
+        file.seek(2 * BLOCK)
+        file.write(b"x")
+    return holes(file.name) == [0, 1]
+
+
+class Slabs(Alone):
+    """A checkpoint that lists slab files, in which a compaction has left holes. The journal has later changes of their keys."""
+
+    arguments = ["--journal-bytes", str(5 * MIB)]  # the first checkpoint is too large to have the values in itself
+
+    def hole_counts(self, folder):
+        return {path.name: len(holes(path)) for path in files(folder, "*.slabs")}
+
+    def write(self, folder):
+        self.start(folder)
+        client = self.node.client
+        Serve().write_keys(self.node)
+        for i in range(96):
+            client.put(b"large/%02d" % i, b"%02d" % i * 32000)
+        wait_until(lambda: files(folder, "*.slabs") and files(folder, "*.checkpoint"), TIMEOUT, "the values are in a slab file")
+        for i in range(0, 96, 3):
+            old = client.delete(b"large/%02d" % i).header.revision
+        ask(self.node, "compact", old, "--physical")
+        wait_until(lambda: self.fill_journal() or sum(self.hole_counts(folder).values()) > 300, TIMEOUT, "it has holes", 0.2)
+        client.put(b"large/01", b"replaced")
+        client.delete(b"large/02")
+        values = {"keys": dump(self.node), "old_keys": dump(self.node, old), "old_revision": old,
+                  "hash": client.hash_kv(old + 1).hash}
+        self.cluster.close()
+        return dict(values, holes=self.hole_counts(folder))
+
+    def check_files(self, folder, values):
+        assert self.hole_counts(folder) == values["holes"] or not keeps_holes(folder)
+        assert sum(values["holes"].values()) > 0
+
+    def check(self, values):
+        super().check(values)
+        assert dump(self.node, values["old_revision"]) == values["old_keys"]
+        assert self.node.client.hash_kv(values["old_revision"] + 1).hash == values["hash"]
+
+    def add(self, values):
+        """The first call writes so much that today's checkpoint lists the release's file."""
+        if text(b"large/04") in (key[0] for key in values["keys"]):
+            self.node.client.delete(b"large/04")
+            before = files(self.folder, "*.checkpoint")[-1]
+            wait_until(lambda: self.fill_journal() or max(files(self.folder, "*.checkpoint"), default=before) > before,
+                       TIMEOUT, "there is a new checkpoint")
+        super().add(values)
+
+
+class Reused(Alone):
+    """The journal ends in a reused segment, which has old records behind the new ones."""
+
+    arguments = ["--journal-bytes", str(8 * MIB)]
+
+    def reused_with(self, folder, word):
+        return [path for path in files(folder, "*.journal") if head(path)[1] == 2 and word in path.read_bytes()]
+
+    def write(self, folder):
+        numbers = itertools.count()
+
+        def has_reached_one():
+            self.fill_journal()
+            word = b"mark %04d" % next(numbers)
+            self.node.client.put(b"mark", word)
+            try:
+                return self.reused_with(folder, word)
+            except FileNotFoundError:
+                return False
+        self.start(folder)
+        wait_until(has_reached_one, TIMEOUT, "a reused segment is written")
+        Serve().write_keys(self.node)
+        values = {"keys": dump(self.node)}
+        self.cluster.close()
+        return values
+
+    def check_files(self, folder, values):
+        assert self.reused_with(folder, b"it is back")
+
+
+class Nested:
+    """A folder that was made with etcd's flags: its files are in member/, and its journal in --wal-dir. It remembers events."""
+
+    def start(self, folder):
+        self.node = Member(pathlib.Path(folder), "one")
+        self.node.as_decree("--wal-dir", os.path.join(folder, "wal")).serves()
+
+    def stop(self):
+        assert self.node.stop() == 0
+
+    def events(self):
+        return json.loads(ask(self.node, "events", "--json", "--only-endpoints"))["events"]
+
+    def write(self, folder):
+        self.start(folder)
+        write_store(self.node)
+        call(self.node, "Maintenance", "Alarm", action=1, memberID=5, alarm=1)
+        wait_until(lambda: any(event["kind"] == "alarm" for event in self.events()), TIMEOUT, "the alarm is an event")
+        ask(self.node, "alarm", "disarm")
+        values = dict(find_store(self.node, 50), events=[event for event in self.events() if event["kind"] == "alarm"][:1])
+        self.stop()
+        return values
+
+    def check_files(self, folder, values):
+        assert files(folder / "one/member", "journal-dir") and files(folder / "wal/decree", "*.journal")
+
+    def check(self, values):
+        assert_found(find_store(self.node, values["old_revision"]), values)
+        found = self.events()
+        for event in values["events"]:
+            assert any(each.items() >= event.items() for each in found), found
+
+    def add(self, values):
+        self.node.client.put(b"key/000", b"of today")
+        values["keys"] = dump(self.node)
+
+
+class TakenOver:
+    """A folder of etcd on which decree has started, with etcd's own files beside those of decree."""
+
+    def start(self, folder):
+        self.node = Member(pathlib.Path(folder), "one")
+        self.node.as_decree().serves()
+
+    stop = Nested.stop
+
+    def find(self, old_revision):
+        header = self.node.client.range(b"x").header
+        return dict(find_store(self.node, old_revision), ids=[header.cluster_id, header.member_id])
+
+    def write(self, folder):
+        self.node = Member(pathlib.Path(folder), "one")
+        write_store(self.node.as_etcd().serves())
+        ask(self.node, "compact", 50, "--physical")
+        self.node.stop()
+        self.node.as_decree().serves().client.put(b"key/000", b"after the takeover")
+        values = self.find(50)
+        self.node.kill()
+        return values
+
+    def check_files(self, folder, values):
+        assert files(folder / "one/member/decree", "takeover") and files(folder / "one/member/wal", "*.wal")
+
+    def check(self, values):
+        assert_found(self.find(values["old_revision"]), values)
+
+    add = Nested.add
+
+
+class Migration(Alone):
+    """A live migration that follows etcd, which has changes that decree lacks. A checkpoint has the state of the migration,
+    with the address of etcd. Today's program catches up, and cuts over."""
+
+    arguments = ["--journal-bytes", str(MIB), "--bcrypt-cost", "4"]
+
+    def start(self, folder):
+        self.etcd = Member(pathlib.Path(folder), "etcd")
+        self.etcd.endpoint, self.etcd.url = "127.83.79.1:7086", "http://127.83.79.1:7087"
+        self.etcd.flags = ["--initial-cluster", f"etcd={self.etcd.url}"]
+        self.etcd.as_etcd().serves()
+        super().start(folder)
+
+    def stop(self):
+        super().stop()
+        self.etcd.stop()
+
+    def phase(self):
+        return json.loads(ask(self.node, "migrate", "--json"))["phase"]
+
+    def write(self, folder):
+        self.start(folder)
+        write_store(self.etcd)
+        ask(self.node, "migrate", "--from", "http://" + self.etcd.endpoint)
+        wait_until(lambda: self.node.client.put(b"large", b"x" * 300000) and files(self.node.data, "*.checkpoint"), TIMEOUT,
+                   "there is a checkpoint", 0.2)
+        revision = self.node.client.put(b"passed", b"through decree").header.revision
+        wait_until(lambda: self.node.client.status().header.revision == revision, TIMEOUT, "decree has followed")
+        phase = self.phase()
+        self.cluster.close()
+        self.etcd.client.put(b"missed", b"while decree was away")
+        values = dict(find_store(self.etcd, 50), phase=phase)
+        self.etcd.stop()
+        return values
+
+    def check(self, values):
+        assert self.phase() == values["phase"]
+        assert_found(find_store(self.node, values["old_revision"]), values)
+
+    def add(self, values):
+        """Before the cut-over, etcd answers the calls. So only the next check shows decree's copy."""
+        if values["phase"] == "following":
+            ask(self.node, "migrate", "--cut-over", "--ignore-clients", "--max-pause", "20s")
+            values["phase"] = "serving"
+            self.check(values)
+        super().add(values)
+
+
+class Annex:
+    """A snapshot in etcd's format with decree's own buckets, and a member that was restored from it with a bumped revision.
+    So it has base.log, base.registers, and version 3 of base.snapshot. Today's program restores the snapshot once more."""
+
+    def start(self, folder):
+        self.folder = pathlib.Path(folder)
+        self.serve = self.serving(self.folder / "restored")
+        self.node = self.serve.cluster.nodes[0]
+
+    def stop(self):
+        self.serve.stop()
+
+    def serving(self, folder):
+        serve = Serve()
+        serve.members = 1
+        serve.start(folder)
+        return serve
+
+    def restore(self, folder, *options):
+        folder.mkdir()
+        run("snapshot", "restore", folder.parent / "snapshot", "--name", "n1", "--data", folder / "n1", *options)
+
+    def write(self, folder):
+        folder = pathlib.Path(folder)
+        serve = self.serving(folder)
+        node = serve.cluster.nodes[0]
+        serve.write_keys(node)
+        serve.write_others(node)
+        Registers(node).set(b"gone", b"soon")
+        Registers(node).delete(b"gone")
+        serve.save_snapshot(node, folder)
+        values = {"saved": serve.find(node, 50)}
+        serve.stop()
+        shutil.rmtree(node.data)
+        self.restore(folder / "restored", "--bump-revision", 1000, "--mark-compacted")
+        self.start(folder)
+        revision = self.node.client.put(b"after", b"the restore").header.revision
+        values.update(restored=self.serve.find(self.node, revision), hash=self.node.client.hash_kv(revision).hash)
+        self.stop()
+        return values
+
+    def check_files(self, folder, values):
+        assert head(folder / "restored/n1/base.snapshot") == (b"decreeK\n", 3)
+        assert files(folder, "base.log") and files(folder, "base.registers")
+
+    def check(self, values):
+        revision = values["restored"]["old_revision"]
+        assert self.serve.find(self.node, revision) == values["restored"]
+        assert self.node.client.hash_kv(revision).hash == values["hash"]
+        if not (self.folder / "again").exists():
+            self.restore(self.folder / "again")
+            again = self.serving(self.folder / "again")
+            assert again.find(again.cluster.nodes[0], values["saved"]["old_revision"]) == values["saved"]
+            assert Registers(again.cluster.nodes[0]).set(b"gone", b"back") == 2  # the deletion has version 1
+            again.stop()
+
+    def add(self, values):
+        self.node.client.put(b"after", b"the release")
+        Registers(self.node).set(b"color", b"a shade of today")
+        values["restored"] = self.serve.find(self.node, values["restored"]["old_revision"])
+
+
+class Backups(Alone):
+    """The folder of `decree backup --follow` and its member. The follower was killed twice, so the backup has a gap. Today's
+    program restores moments from it, and continues to follow."""
+
+    arguments = ["--bcrypt-cost", "4"]
+
+    def follow(self, work):
+        """Runs a follower until it has all that work() writes. Returns what the store has then."""
+        def reach():
+            revision = self.node.client.put(b"mark", b"").header.revision
+            wait_until(lambda: self.newest() == revision, TIMEOUT, "the backup is up to date", 0.05)
+            return revision
+        words = ["backup", "--follow", self.folder / "backups", "--keep", "36500d", "--endpoints", self.node.endpoint]
+        with subprocess.Popen([*WITH_PARENT, DECREE, *words]) as follower:
+            try:
+                if work:
+                    reach()
+                    work()
+                return self.find(self.node, reach())
+            finally:
+                follower.kill()
+
+    def newest(self):
+        done = subprocess.run([DECREE, "backup", "status", self.folder / "backups", "--json"], capture_output=True,
+                              timeout=TIMEOUT)
+        return json.loads(done.stdout or "{}").get("revision")
+
+    def find(self, node, revision):
+        return {"revision": revision, "keys": dump(node), "users": ask(node, "user", "list"),
+                "leases": sorted(lease.ID for lease in call(node, "Lease", "LeaseLeases").leases),
+                "register": text(Registers(node).get(b"color")[1])}
+
+    def changes(self):
+        return [json.loads(line) for line in run("backup", "changes", self.folder / "backups", "--json").splitlines()]
+
+    def write(self, folder):
+        self.start(folder)
+        Registers(self.node).set(b"color", b"in the full snapshot")
+        self.node.client.put(b"early", b"in the full snapshot")
+        moments = [self.follow(lambda: write_store(self.node))]
+        self.node.client.delete(b"key/020", b"key/030")
+        moments.append(self.follow(lambda: ask(self.node, "user", "add", "bob:late")))
+        values = {"moments": moments, "deletions": [line for line in self.changes() if line["deletions"]]}
+        self.stop()
+        return values
+
+    def check(self, values):
+        run("backup", "verify", self.folder / "backups")
+        found = self.changes()
+        for line in values["deletions"]:
+            assert any(each.items() >= line.items() for each in found), found
+        for moment in values["moments"]:
+            folder = self.folder / f"at-{moment['revision']}"
+            if not folder.exists():
+                folder.mkdir()
+                run("snapshot", "restore", self.folder / "backups", "--to", moment["revision"], "--name", "n1", "--data",
+                    folder / "n1")
+                other = Alone()
+                other.start(folder)
+                assert self.find(other.node, other.node.client.range(b"x").header.revision) == moment
+                other.stop()
+
+    def add(self, values):
+        if not (self.folder / "followed").exists():
+            (self.folder / "followed").touch()
+            self.node.client.put(b"key/000", b"of today")
+            values["moments"].append(self.follow(None))
+
+
+SCENES = {"slabs": Slabs, "reused": Reused, "nested": Nested, "takeover": TakenOver, "migration": Migration, "annex": Annex,
+          "backups": Backups}
