@@ -12,6 +12,8 @@ NAMES = ["a", "b", "c"]
 QUICK = dict(heartbeat=0.02, election_timeout=0.2)
 WAIT = 60
 LARGE_ONE = b"1".ljust(300_000)
+# Python warns of such a fork since version 3.12. Other warnings still fail a test.
+FORKS_WITH_THREADS = dict(PYTHONWARNINGS="ignore:This process:DeprecationWarning")
 
 
 class Counter:

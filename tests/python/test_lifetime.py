@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import decree
-from bed import WAIT, Counter, run_python
+from bed import FORKS_WITH_THREADS, WAIT, Counter, run_python
 from decree._waiting import Deadline
 
 
@@ -135,4 +135,4 @@ def test_fork():
             print(os.waitstatus_to_exitcode(os.wait()[1]))
             with decree.Log(name="b", cluster="a,b", hub=hub):
                 print(future.result())
-    """, PYTHONWARNINGS="ignore::DeprecationWarning").split() == ["True"] * 5 + ["7", "1"]
+    """, **FORKS_WITH_THREADS).split() == ["True"] * 5 + ["7", "1"]

@@ -20,7 +20,7 @@ import threading
 import pytest
 
 import decree
-from bed import NAMES, QUICK, WAIT, run_python
+from bed import FORKS_WITH_THREADS, NAMES, QUICK, WAIT, run_python
 from decree._objects import Objects
 from decree._values import Codec, Unknown
 from ports import free_ports
@@ -154,7 +154,7 @@ def test_a_server_that_forks_in_c():
                 signal.alarm(50)
                 sys.exit(decree.Dict(cluster).add("n", 7))
             print(os.waitstatus_to_exitcode(os.wait()[1]))
-    """) == "True\n7\n"
+    """, **FORKS_WITH_THREADS) == "True\n7\n"
 
 
 def test_no_command_names_other_code(tmp_path):
@@ -289,7 +289,8 @@ PREFORKING = """
 
 @pytest.mark.parametrize("patch", ["", "gevent"])
 def test_a_preforking_server(patch, tmp_path):
-    cluster = {name: f"localhost:{port}" for name, port in zip("ab", free_ports(2))}
+    """The members look up 127.1 like any name, and the system knows it even without /etc/hosts."""
+    cluster = {name: f"127.1:{port}" for name, port in zip("ab", free_ports(2))}
     head = "from gevent import monkey; monkey.patch_all(os=False, subprocess=False)\n" if patch else ""
     program = f"{head}CLUSTER, FOLDER, QUICK = {cluster}, '{tmp_path}/', {QUICK}\nif True:{PREFORKING}"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=WAIT)
