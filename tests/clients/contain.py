@@ -8,10 +8,11 @@ import os
 import subprocess
 import sys
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), os.pardir))
+from needs import unshare_or_skip
+
 INSIDE = "DECREE_TEST_CONTAINED"
-# Without root the space is made in a user namespace in which everybody stays who he is: PostgreSQL refuses to be root.
-SPACE = ["unshare", *([] if os.geteuid() == 0 else ["--map-current-user"]), "--pid", "--mount", "--fork", "--kill-child",
-         "--mount-proc"]
+SPACE = ["--pid", "--mount", "--fork", "--kill-child", "--mount-proc"]
 
 
 def first_process(arguments):
@@ -25,5 +26,6 @@ def first_process(arguments):
 
 if __name__ == "__main__":
     if INSIDE not in os.environ:
-        os.execvpe(SPACE[0], [*SPACE, sys.executable, *sys.argv], dict(os.environ, **{INSIDE: "1"}))
+        command = unshare_or_skip(SPACE, "--map-current-user")  # PostgreSQL refuses to be root.
+        os.execvpe(command[0], [*command, sys.executable, *sys.argv], dict(os.environ, **{INSIDE: "1"}))
     sys.exit(first_process(sys.argv[1:]))

@@ -6,6 +6,7 @@ import os
 import re
 import signal
 import socket
+import socketserver
 import subprocess
 import sys
 import tempfile
@@ -44,8 +45,10 @@ def leave_a_put_open(connection):
             return
 
 
-class Mock(http.server.ThreadingHTTPServer):
-    """A web server with these answers, by their paths."""
+class Mock(socketserver.ThreadingTCPServer):
+    """A web server with these answers, by their paths. HTTPServer would wait for a name server to learn its own name."""
+
+    daemon_threads = True
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
@@ -123,7 +126,7 @@ class ServeTest(unittest.TestCase):
 
     def test_disk_and_ports_that_cannot_be_had(self):
         self.refused(74, "/proc/none", "--data", "/proc/none")
-        self.refused(74, "nowhere.invalid", "--listen", "nowhere.invalid:1")
+        self.refused(74, "no..name.invalid", "--listen", "no..name.invalid:1")  # The empty label spares a name server.
         with socket.socket() as busy:
             busy.bind(("127.0.0.1", 0))
             busy.listen()
@@ -148,7 +151,7 @@ class ServeTest(unittest.TestCase):
         for answers, words in [({"/version": b'{"etcdserver":"3.5.1","etcdcluster":"3.5.0"}'}, "an etcd 3.5.1 serves there"),
                                ({}, "a program that speaks HTTP, and is no etcd, listens there")]:
             with Mock(answers) as mock:
-                self.assertEqual(self.told_of_port(mock.server_port), words)
+                self.assertEqual(self.told_of_port(mock.server_address[1]), words)
         with socket.socket() as silent:
             silent.bind(("127.0.0.1", 0))
             silent.listen()

@@ -5,8 +5,11 @@ import pytest
 import plain_malloc  # noqa: F401, for its effect
 from missing_clients import skip_without_client
 from nodes import STEADY, Cluster
+from needs import forget_other_servers, need_sandbox  # nodes.py has put its folder into the path
 from replicas import replicas  # noqa: F401, a fixture
 from wait import wait_until
+
+forget_other_servers()
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -15,6 +18,12 @@ def pytest_runtest_makereport(item, call):
     skip_without_client(item, call, report)
     if report.when == "call":
         item.failed = report.failed
+
+
+@pytest.fixture(scope="session")
+def sandbox():
+    """For a test with fixed ports or with mounts."""
+    need_sandbox()
 
 
 @pytest.fixture

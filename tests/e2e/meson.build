@@ -55,6 +55,6 @@ endforeach
 test('e2e-takeover_under_load', e2e_python, suite: 'slow', timeout: 300, depends: decree_exe, env: e2e_environment,
   args: [pytest, files('test_takeover_under_load.py')])
 test('e2e-slab_files', e2e_python, suite: 'slow', timeout: 600, depends: decree_exe, env: e2e_environment,
-  args: [pytest, files('test_slab_files.py')])
+  args: [files('sandbox.py'), pytest, files('test_slab_files.py')])
 test('e2e-slab_files-damage', e2e_python, suite: ['e2e', 'processes'], timeout: 180, depends: decree_exe, env: e2e_environment,
   args: [pytest, files('test_slab_files.py'), '-k', 'does_not_stop or missing'])

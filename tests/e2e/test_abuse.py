@@ -7,6 +7,7 @@ import socket
 import pytest
 
 import rpc
+from needs import need_descriptors
 from wait import wait_until
 
 
@@ -60,6 +61,7 @@ def test_limits_and_unknown_methods_have_their_codes(single):
 
 
 def test_many_connections(single):
+    need_descriptors(2000)
     node = single.nodes[0]
     connections = []
     try:

@@ -19,6 +19,8 @@ from nodes import DECREE, WITH_PARENT
 from test_etcdctl import etcdctl
 from wait import wait_until
 
+pytestmark = pytest.mark.usefixtures("sandbox")
+
 UNIT = "/lib/systemd/system/etcd.service"
 STATE = "/var/lib/etcd"
 TIMEOUT = 30
@@ -234,6 +236,8 @@ def unit_of_debian():
 @pytest.fixture
 def state_folder(tmp_path):
     """Something of ours in place of etcd's folder, in this namespace alone."""
+    if not (os.path.exists(UNIT) and os.path.isdir(STATE)):
+        pytest.skip("etcd's unit and folder are not installed (etcd-server)")
     folder = tmp_path / "state"
     folder.mkdir()
     subprocess.run(["mount", "--bind", str(folder), STATE], check=True)

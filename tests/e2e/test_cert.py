@@ -13,10 +13,9 @@ import pytest
 from cryptography import x509
 
 from nodes import DECREE
-from sandbox import INSIDE
 from wait import wait_until
 
-pytestmark = pytest.mark.skipif(INSIDE not in os.environ, reason="the default ports may belong to a real cluster")
+pytestmark = pytest.mark.usefixtures("sandbox")
 
 
 @pytest.fixture(autouse=True)

@@ -12,6 +12,8 @@ import pytest
 from nodes import DECREE, WITH_PARENT
 from wait import wait_until
 
+pytestmark = pytest.mark.usefixtures("sandbox")
+
 
 def demo_environment(tmp_path):
     return dict(os.environ, TMPDIR=str(tmp_path))

@@ -13,10 +13,9 @@ from pathlib import Path
 import pytest
 
 from nodes import DECREE, WITH_PARENT
-from sandbox import INSIDE
 from wait import wait_until
 
-pytestmark = pytest.mark.skipif(INSIDE not in os.environ, reason="the default ports may belong to a real cluster")
+pytestmark = pytest.mark.usefixtures("sandbox")
 
 CONFIGURATIONS = sorted((Path(__file__).parent / "configurations").iterdir())
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCD")}

@@ -12,7 +12,8 @@ import threading
 import pytest
 
 from nodes import DECREE, Cluster
-from sandbox import INSIDE
+
+pytestmark = pytest.mark.usefixtures("sandbox")
 
 A, SRV = 1, 33
 
@@ -69,13 +70,7 @@ class Relay(socketserver.BaseRequestHandler):
 
 
 @pytest.fixture(scope="module")
-def records(tmp_path_factory):
-    assert INSIDE in os.environ, "this test replaces files in /etc, so it needs sandbox.py"
-    for name, text in [("resolv.conf", "nameserver 127.0.0.1\n"), ("nsswitch.conf", "hosts: files dns\n")]:
-        file = tmp_path_factory.mktemp("etc") / name
-        file.write_text(text)
-        if os.path.exists("/etc/" + name):  # otherwise the defaults do the same
-            subprocess.run(["mount", "--bind", file, "/etc/" + name], check=True)
+def records(sandbox):
     with serving(socketserver.UDPServer(("127.0.0.1", 53), Resolver)) as server:
         server.records = {}
         yield server.records

@@ -14,6 +14,8 @@ from nodes import DECREE
 from test_from_etcd import run
 from test_takeover import members_of
 
+pytestmark = pytest.mark.usefixtures("sandbox")
+
 
 @pytest.fixture
 def one(tmp_path):
@@ -122,7 +124,7 @@ def small_disk(folder):
     folder.mkdir(parents=True)
     run("mount", "-t", "tmpfs", "-o", "size=12m", "tmpfs", folder)
     try:
-        yield lambda: run("mount", "-o", "remount,size=200m", folder)
+        yield lambda: run("mount", "--options-mode=ignore", "-o", "remount,size=200m", folder)
     finally:
         run("umount", "--lazy", folder)
 
@@ -159,7 +161,7 @@ def test_a_takeover_on_a_full_disk_can_be_repeated(one):
         one.client.put(b"k", bytes([i]) * (1 << 20))
     one.stop()
     with small_disk(one.data / "member/decree") as enlarge:
-        run("mount", "-o", "remount,size=2m", one.data / "member/decree")
+        run("mount", "--options-mode=ignore", "-o", "remount,size=2m", one.data / "member/decree")
         assert "No space left on device" in one.refusal(status=74)
         assert not os.listdir(one.data / "member/decree")
         enlarge()

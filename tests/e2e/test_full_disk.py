@@ -17,8 +17,8 @@ DISK_BYTES = 96 * 1024 * 1024
 
 
 @pytest.fixture
-def small_disk(tmp_path):
-    """A small file system of its own; sandbox.py has seen to it that it may be mounted."""
+def small_disk(sandbox, tmp_path):
+    """A small file system of its own."""
     folder = tmp_path / "small"
     folder.mkdir()
     result = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", str(folder)],

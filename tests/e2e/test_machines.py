@@ -8,7 +8,10 @@ import subprocess
 
 import pytest
 
+from needs import need_ipv6
 from nodes import DECREE, WITH_PARENT
+
+pytestmark = pytest.mark.usefixtures("sandbox")
 
 TIMEOUT = 30
 # Modes of files then hold for root too.
@@ -37,9 +40,9 @@ def decree(*arguments):
     return subprocess.run([DECREE, *arguments], stdout=subprocess.PIPE, text=True, timeout=TIMEOUT, check=True).stdout
 
 
-@pytest.mark.skipif(not os.path.exists("/proc/net/if_inet6"), reason="this kernel has no IPv6")
 @pytest.mark.parametrize("transport, more", [("tcp", ""), ("http", ""), ("grpc", ",[::1]:2379")])
 def test_the_wildcard_of_ipv4_includes_ipv6(transport, more):
+    need_ipv6()
     with serving("--transport", transport, "--listen=0.0.0.0:2379" + more, "--cluster=n1=[::1]:2380", "--log-listen=0.0.0.0:2382",
                  "--listen-peer-urls=http://0.0.0.0:2380", "--listen-metrics-urls=http://0.0.0.0:2381"):
         for port in range(2379, 2383):

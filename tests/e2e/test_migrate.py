@@ -51,6 +51,7 @@ class Sides:
             self.process = subprocess.Popen(
                 [*WITH_PARENT, program("etcd"), "--data-dir", self.folder / "etcd", "--listen-client-urls", self.url,
                  "--advertise-client-urls", self.url, "--listen-peer-urls", f"http://{self.peer}", "--bcrypt-cost", "4",
+                 "--initial-advertise-peer-urls", f"http://{self.peer}", "--initial-cluster", f"default=http://{self.peer}",
                  "--heartbeat-interval", "10", "--election-timeout", "100", *arguments], stdout=log, stderr=log)
         wait_until(lambda: is_locked or self.etcd("get", "x", status=None).returncode == 0, 60, "etcd serves")
 

@@ -26,7 +26,7 @@ def in_host(number, *words):
 
 
 @pytest.fixture(scope="module")
-def hosts():
+def hosts(sandbox):
     subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run"], check=True)
     ip("link", "add", "bridge", "type", "bridge")
     ip("address", "add", ADDRESS.format(254) + "/24", "dev", "bridge")

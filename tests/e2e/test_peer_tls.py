@@ -2,13 +2,13 @@
 """test_peer_tls.py -- TLS between members: strangers, new members, and the way from plain to TLS."""
 import contextlib
 import os
-import resource
 import shlex
 import socket
 import subprocess
 
 import pytest
 
+from needs import need_descriptors
 from nodes import DECREE, STEADY, WITH_PARENT  # first: it puts certificates.py on the path
 from certificates import Authority, client_context
 from load import Load, brought_up_to_date
@@ -47,8 +47,7 @@ def peer_urls(node):
 
 @contextlib.contextmanager
 def silent_connections(node, count):
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    need_descriptors(count)
     with contextlib.ExitStack() as stack:
         for _ in range(count):
             stack.enter_context(socket.create_connection(("127.0.0.1", node.peer_port), 60))

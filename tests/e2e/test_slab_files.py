@@ -141,7 +141,7 @@ def test_a_store_that_outgrows_its_disk_can_be_emptied(make_cluster, small_disk)
             assert "database space exceeded" in str(failure)
             return None
 
-    subprocess.run(["mount", "-o", "remount,size=500m", small_disk], check=True)
+    subprocess.run(["mount", "--options-mode=ignore", "-o", "remount,size=500m", small_disk], check=True)
     cluster = make_cluster(1)
     node = cluster.nodes[0]
     node.data = str(small_disk / "data")

@@ -12,8 +12,11 @@ import subprocess
 import pytest
 
 from certificates import Authority
+from needs import has_ipv6
 from test_finding_servers import srv
 from wait import wait_until
+
+pytestmark = pytest.mark.usefixtures("sandbox")
 
 pytest_plugins = ["as_etcd", "test_finding_servers"]
 
@@ -124,7 +127,7 @@ def test_the_verdicts_that_bitnami_waits_for(etcd, etcdctl, tmp_path):
 def test_all_peer_urls_are_tried(etcd, etcdctl, transport):
     """Nobody listens at a first URL, and at that of m2 another program does, which never answers."""
     def urls(i):
-        return [f"http://127.0.0.1:710{i}", f"http://[::1]:720{i}" if i == 1 and has_ipv6 else f"http://localhost:720{i}"]
+        return [f"http://127.0.0.1:710{i}", f"http://[::1]:720{i}" if i == 1 and has_ipv6() else f"http://localhost:720{i}"]
 
     def start(i, members, *more):
         cluster = ",".join(f"m{j}={url}" for j in members for url in urls(j))
@@ -132,9 +135,6 @@ def test_all_peer_urls_are_tried(etcd, etcdctl, transport):
         return etcd(i, "--initial-cluster", cluster, "--initial-advertise-peer-urls", ",".join(urls(i)), "--transport", transport,
                     "--listen-peer-urls", f"http://127.0.0.2:710{i},{listen}", *more)
 
-    has_ipv6 = False
-    with contextlib.suppress(OSError), socket.create_server(("::1", 0), family=socket.AF_INET6):
-        has_ipv6 = True
     with socket.create_server(("127.0.0.1", 7102)) if transport == "tcp" else contextlib.nullcontext():
         for member in [start(1, [1, 2]), start(2, [1, 2])]:
             member.serves().says("peer_url_unused host=192.0.2.1")

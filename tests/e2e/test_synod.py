@@ -8,6 +8,7 @@ import os
 import random
 import signal
 import socket
+import socketserver
 import subprocess
 import threading
 import time
@@ -407,7 +408,7 @@ def test_a_member_that_says_anything_stops_nobody(make_synod):
     draw = random.Random(seed)
     ports = sorted(synod.ports)
     nodes = sorted(synod.nodes, key=lambda node: int(node.address[1:]))
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", ports[1]), Impostor)
+    server = socketserver.ThreadingTCPServer(("127.0.0.1", ports[1]), Impostor)  # HTTPServer would ask a name server.
     server.heard, server.daemon_threads = [], True
     threading.Thread(target=server.serve_forever, daemon=True).start()
 

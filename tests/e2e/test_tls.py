@@ -5,7 +5,6 @@ import json
 import os
 import pathlib
 import re
-import resource
 import shutil
 import signal
 import ssl
@@ -14,6 +13,7 @@ import time
 
 import pytest
 
+from needs import need_descriptors
 from nodes import DECREE, STEADY, WITH_PARENT, Cluster, free_ports
 from certificates import Authority, bundle, client_context
 from load import Load
@@ -142,8 +142,7 @@ def test_limits_of_headers(strict):
 
 
 def test_silent_handshakes_harm_nobody(strict):
-    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (min(most, 4096), most))
+    need_descriptors(1000)
     with contextlib.ExitStack() as stack:
         for number in range(1000):
             stack.enter_context(connect(strict.node.client_port)).sendall(b"\x16\x03\x01"[:number % 4])

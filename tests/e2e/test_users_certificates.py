@@ -17,6 +17,8 @@ from etcd_files import program
 from nodes import DECREE, WITH_PARENT
 from test_certificate_forms import CA, HOST, issue
 
+pytestmark = pytest.mark.usefixtures("sandbox")
+
 pytest_plugins = ["as_etcd"]
 
 HTTPS = "https://127.0.0.1:4001"

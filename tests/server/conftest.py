@@ -8,11 +8,13 @@ import sys
 
 import pytest
 
-sys.path[:0] = [os.environ["E2E_FOLDER"], os.environ["RPC_TESTS"]]
+sys.path[:0] = [os.environ["E2E_FOLDER"], os.environ["RPC_TESTS"], os.path.dirname(os.environ["E2E_FOLDER"])]
 
 import plain_malloc  # noqa: F401, for its effect
 from missing_clients import skip_without_client
+from needs import forget_other_servers
 
+forget_other_servers()
 
 DESCRIPTORS = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (DESCRIPTORS, DESCRIPTORS))

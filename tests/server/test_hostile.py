@@ -7,6 +7,7 @@ import struct
 import pytest
 
 import h2
+from needs import need_descriptors
 from wait import wait_until
 from h2 import Connection, END_HEADERS, END_STREAM, HEADERS, DATA, frame
 
@@ -275,6 +276,7 @@ def test_reads_whose_answers_nobody_reads(server):
 
 
 def test_many_connections(server):
+    need_descriptors(3000)
     connections = []
     try:
         for _ in range(3000):

@@ -15,6 +15,7 @@
 
 #include "codec.h"
 #include "loop_node.h"
+#include "needs.h"
 #include "tcp.h"
 
 #define SILENCE_MS 100
@@ -48,29 +49,22 @@ static void addresses_and_names_are_understood(void **state)
 {
     (void)state;
     assert_talks("127.0.0.1", "127.0.0.1");
-    assert_talks("127.0.0.1", "localhost"); /* which may be ::1 first, where nothing listens */
-    assert_talks("localhost", "localhost");
     assert_talks("", "127.0.0.1");
+    assert_talks("127.1", "127.1"); /* It is looked up like a name, and needs no /etc/hosts. */
 }
 
-static bool has_ipv6(void)
+static void localhost_is_understood(void **state)
 {
-    struct sockaddr_in6 address = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
-    int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool has = fd >= 0 && bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0;
-
-    if (fd >= 0)
-        assert_int_equal(close(fd), 0);
-    return has;
+    (void)state;
+    need_localhost();
+    assert_talks("127.0.0.1", "localhost"); /* which may be ::1 first, where nothing listens */
+    assert_talks("localhost", "localhost");
 }
 
 static void ipv6_is_understood(void **state)
 {
     (void)state;
-    if (!has_ipv6()) {
-        print_message("SKIPPED: this machine has no ::1: IPv6 is not tested\n");
-        skip();
-    }
+    need_ipv6();
     assert_talks("::1", "::1");
     assert_talks("", "::1");
 }
@@ -89,9 +83,10 @@ static void a_port_in_use_is_an_error_with_a_text(void **state)
     assert_int_equal(loop_node_try_open(&second, tcp_open, &loop, &config, error_text), DECREE_IO);
     assert_non_null(strstr(error_text, "cannot listen on 127.0.0.1"));
     assert_non_null(strstr(error_text, "address already in use"));
-    config = (struct peer_links_config){.self = 2, .listen_host = "no.such.name.invalid"};
+    /* With its empty label, the name is refused without a wait for a name server. */
+    config = (struct peer_links_config){.self = 2, .listen_host = "no..name.invalid"};
     assert_int_equal(loop_node_try_open(&second, tcp_open, &loop, &config, error_text), DECREE_IO);
-    assert_non_null(strstr(error_text, "no.such.name.invalid"));
+    assert_non_null(strstr(error_text, "no..name.invalid"));
     loop_node_close(&first);
     loop_end(&loop);
 }
@@ -248,10 +243,7 @@ static void a_peer_that_takes_nothing_more_is_connected_anew(void **state)
     uv_loop_t loop;
 
     (void)state;
-    if (!sees_acknowledged_bytes()) {
-        print_message("SKIPPED: qemu and the POSIX form do not report acknowledged bytes\n");
-        skip();
-    }
+    need(sees_acknowledged_bytes(), "qemu and the POSIX form do not report acknowledged bytes");
     fake_peer_open(&peer, 4096);
     assert_int_equal(uv_loop_init(&loop), 0);
     loop_node_open(&node, tcp_open, &loop,
@@ -515,6 +507,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(addresses_and_names_are_understood),
+        cmocka_unit_test(localhost_is_understood),
         cmocka_unit_test(ipv6_is_understood),
         cmocka_unit_test(a_port_in_use_is_an_error_with_a_text),
         cmocka_unit_test(a_large_frame_of_a_guest_causes_no_warning),

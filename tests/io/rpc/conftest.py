@@ -6,6 +6,9 @@ import subprocess
 
 import pytest
 
+from needs import forget_other_servers
+
+forget_other_servers()
 
 # A sanitizer keeps what was freed; with little of that the tests can look at how much memory there is in use.
 # The last value of an option counts.
