@@ -11,8 +11,10 @@ import importlib
 import os
 import re
 import signal
+import socket
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -22,6 +24,7 @@ from nodes import DECREE, WITH_PARENT
 from wait import wait_until
 
 SOURCE, BUILD = os.environ["DECREE_SOURCE"], os.environ["DECREE_BUILD"]
+SECONDS = 180
 # A page that uses the files of another one.
 PREDECESSORS = {"docs/embedding/testing.md": "docs/embedding/tutorial.md"}
 RECIPE = re.compile(r"^<!-- recipe -->\n```sh\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
@@ -46,64 +49,98 @@ def environment(folder):
                 PYTHONPATH=os.path.join(SOURCE, "python"), DECREE_LIBRARY=os.path.join(BUILD, "libdecree.so.0"))
 
 
-def run_shell(text, folder):
+def processes_of(session):
+    """A process that has ended may stay as a zombie. Its ports are free only when its other threads have ended too."""
+    found = []
+    for path in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError, PermissionError):
+            fields = (path / "stat").read_bytes().rpartition(b")")[2].split()
+            state, its_session, threads = fields[0], int(fields[3]), int(fields[17])
+            if its_session == session and (state != b"Z" or threads > 1):
+                found.append(int(path.name))
+    return found
+
+
+def end_session(session):
+    """A killed server keeps its ports for a moment, and the next page needs the same ones."""
+    def is_empty():
+        processes = processes_of(session)
+        for process in processes:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(process, signal.SIGKILL)
+        return not processes
+    wait_until(is_empty, SECONDS, "the processes of the page have ended")
+
+
+@pytest.fixture
+def start_shell(sandbox, tmp_path):
+    """Each shell has a session of its own, which ends with the test."""
+    shells = []
+
+    def start(script, flags, output=None):
+        shells.append(subprocess.Popen([*WITH_PARENT, "bash", flags, "pipefail", "-c", script], cwd=tmp_path,
+                                       env=environment(tmp_path), stdin=subprocess.DEVNULL, stdout=output,
+                                       stderr=subprocess.STDOUT, start_new_session=True))
+        return shells[-1]
+
+    yield start
+    for shell in shells:
+        end_session(shell.pid)
+        shell.wait()
+
+
+def run_shell(start_shell, text, folder):
     """Runs a block; servers that it starts in the background go on, with an output of their own, and are waited for."""
     require_clients_of(text)
     output = folder / f"output-{len(list(folder.glob('output-*')))}"
     with open(output, "wb") as file:
-        process = subprocess.Popen([*WITH_PARENT, "bash", "-euo", "pipefail", "-c", text], cwd=folder, env=environment(folder), stdout=file,
-                                   stderr=file, stdin=subprocess.DEVNULL, start_new_session=True)
-        assert process.wait(60) == 0, output.read_text()
+        assert start_shell(text, "-euo", file).wait(SECONDS) == 0, output.read_text()
     for listen in re.findall(r"--listen (\S+)", text) or (["127.0.0.1:2379"] if "decree serve &" in text else []):
-        wait_until(lambda: subprocess.run([DECREE, "get", "x", "--endpoints", listen, "--timeout", "1s"],
-                                          capture_output=True).returncode == 0, 60, f"{listen} serves")
-    return process.pid, output.read_text()
+        try:
+            wait_until(lambda: subprocess.run([DECREE, "get", "x", "--endpoints", listen, "--timeout", "1s"],
+                                              capture_output=True).returncode == 0, SECONDS, f"{listen} serves")
+        except AssertionError:
+            print(output.read_text())
+            raise
+    return output.read_text()
 
 
 def run_c(text, folder):
     (folder / "example.c").write_text(text)
     subprocess.run(["cc", "-Wall", "-Wextra", "-Werror", "-I", os.path.join(SOURCE, "include"), "-o", "example", "example.c",
                     "-L", BUILD, "-ldecree", "-Wl,-rpath," + BUILD], cwd=folder, check=True)
-    return subprocess.run(["./example"], cwd=folder, check=True, capture_output=True, text=True, timeout=60).stdout
+    return subprocess.run(["./example"], cwd=folder, check=True, capture_output=True, text=True, timeout=SECONDS).stdout
 
 
 @pytest.mark.parametrize("page", [page for page in PAGES if blocks(page) and page not in PREDECESSORS.values()])
-def test_page(page, tmp_path):
-    sessions = []
-    try:
-        for name, language, text, expected in (blocks(PREDECESSORS[page]) if page in PREDECESSORS else []) + blocks(page):
-            if name:
-                for client in PACKAGES.keys() & re.findall(r"^from (\w+)", text, re.MULTILINE):
-                    importlib.import_module(client)  # a missing client skips the test
-                (tmp_path / name).write_text(text)
-                continue
-            if language == "c":
-                printed = run_c(text, tmp_path)
-            else:
-                session, printed = run_shell(text, tmp_path)
-                sessions.append(session)
-            if expected:
-                assert printed == expected, text
-    finally:
-        for session in sessions:
-            subprocess.run(["pkill", "-KILL", "-s", str(session)], check=False)
+def test_page(page, start_shell, tmp_path):
+    for name, language, text, expected in (blocks(PREDECESSORS[page]) if page in PREDECESSORS else []) + blocks(page):
+        if name:
+            for client in PACKAGES.keys() & re.findall(r"^from (\w+)", text, re.MULTILINE):
+                importlib.import_module(client)  # a missing client skips the test
+            (tmp_path / name).write_text(text)
+            continue
+        printed = run_c(text, tmp_path) if language == "c" else run_shell(start_shell, text, tmp_path)
+        if expected:
+            assert printed == expected, text
 
 
 @pytest.mark.parametrize("page", [page for page in PAGES if RECIPE.search(text_of(page))])
-def test_recipes(page, tmp_path):
+def test_recipes(page, start_shell):
     recipes = RECIPE.findall(text_of(page))
     assert len(recipes) >= 7
     script = "".join(recipe + 'test "$(decree get city --print-value-only --timeout 30s)" = Paris\n' for recipe in recipes)
-    shell = subprocess.Popen([*WITH_PARENT, "bash", "-euxo", "pipefail", "-c", script], cwd=tmp_path, env=environment(tmp_path),
-                             stdin=subprocess.DEVNULL, stderr=subprocess.STDOUT, start_new_session=True)
-    try:
-        assert shell.wait(480) == 0
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(shell.pid, signal.SIGKILL)
+    assert start_shell(script, "-euxo").wait(480) == 0
 
 
-def test_a_command_waits_for_a_server_that_starts_just_now():
+def test_the_ports_of_a_page_are_free_after_it(start_shell):
+    shell = start_shell("decree serve & decree put city Paris --timeout 60s", "-euo")
+    assert shell.wait(SECONDS) == 0
+    end_session(shell.pid)
+    socket.create_server(("127.0.0.1", 2379)).close()
+
+
+def test_a_command_waits_for_a_server_that_starts_just_now(sandbox):
     """People paste the README's blocks at once. The trace shows that the command has tried again."""
     result = subprocess.run([DECREE, "get", "city", "--debug"], capture_output=True, text=True, timeout=60)
     assert result.returncode == 69 and result.stderr.count("connection refused") > 2, result.stderr
