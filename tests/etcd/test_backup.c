@@ -301,7 +301,7 @@ static void assert_is_last_before(const struct bed *bed, const struct outcome *o
 
 static void test_every_cut_and_flip(void **state)
 {
-    const struct backup_wish latest = {WISH_LATEST};
+    const struct backup_wish latest = {.kind = WISH_LATEST};
     struct outcome outcome;
     struct bed bed;
 

@@ -156,7 +156,7 @@ static void change_key(unsigned key, bool is_put)
     struct kv_bytes name = bytes_of(model.keys[key]);
 
     if (is_put)
-        apply(&(struct command){.op = COMMAND_PUT, .u.put = {name, {VALUE, size}}});
+        apply(&(struct command){.op = COMMAND_PUT, .u.put = {.key = name, .value = {VALUE, size}}});
     else if (model.is_alive[key])
         apply(&(struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = name});
     else

@@ -131,12 +131,14 @@ static void owner_start(struct owner *owner)
                                                 .member_id = 1,
                                                 .segment_bytes = FIXTURE_SEGMENT_BYTES,
                                                 .value_bytes_max = FIXTURE_VALUE_MAX};
-    struct journal_thread_options options = {
-        .sink = {owner, owner_persisted, owner_fetched, owner_trouble},
-        .wake = owner_wake,
-        .wake_context = owner,
-        .fatal = owner_fatal,
-        .fatal_context = owner};
+    struct journal_thread_options options = {.sink = {.context = owner,
+                                                      .persisted = owner_persisted,
+                                                      .fetched = owner_fetched,
+                                                      .trouble = owner_trouble},
+                                             .wake = owner_wake,
+                                             .wake_context = owner,
+                                             .fatal = owner_fatal,
+                                             .fatal_context = owner};
     struct disk_journal *journal;
     struct store_error error;
 

@@ -278,7 +278,9 @@ static int take_finish(void *context, void *take)
     node->refuses = false;
     if (stream->is_part)
         node->is_damaged = false;
-    return refuses ? DECREE_CORRUPT : EXCHANGE_DONE;
+    if (refuses)
+        return DECREE_CORRUPT;
+    return EXCHANGE_DONE;
 }
 
 static int take_switch(void *context, void *take, decree_slot slot)
@@ -364,9 +366,11 @@ static void run(uint64_t duration_ns)
     }
 }
 
-#define RUN_UNTIL(condition)                               \
-    for (unsigned steps = 0; !(condition); run(STEP_NS)) { \
-        assert_true(steps++ < 30 * SECOND_NS / STEP_NS);   \
+#define RUN_UNTIL(condition)                             \
+    for (unsigned steps = 0;; run(STEP_NS)) {            \
+        if (condition)                                   \
+            break;                                       \
+        assert_true(steps++ < 30 * SECOND_NS / STEP_NS); \
     }
 
 static void on_done(void *argument, int error, decree_slot slot, void *result)

@@ -209,8 +209,9 @@ static int take_records(struct kv_mending *mending, const uint8_t *data, size_t 
                         size_t *ret_taken)
 {
     *ret_taken = size;
-    return mending->mender != NULL && kv_mender_add(mending->mender, data, size) ? EXCHANGE_MORE
-                                                                                 : DECREE_FULL;
+    if (mending->mender == NULL || !kv_mender_add(mending->mender, data, size))
+        return DECREE_FULL;
+    return EXCHANGE_MORE;
 }
 
 static int take_form(struct kv_stores *stores, struct kv_taking *taking, uint8_t form)
@@ -261,14 +262,17 @@ static int take_finish(void *context, void *take)
     struct kv_backend *backend = context;
     const struct kv_taking *taking = take;
 
-    if (taking->mends)
-        return backend->mending.mender != NULL &&
-                       kv_mending_finish(&backend->mending, backend->stores.kv)
-                   ? EXCHANGE_DONE
-                   : DECREE_NOT_FOUND;
-    if (taking->delta == NULL)
-        return taking->image != NULL ? EXCHANGE_DONE : DECREE_CORRUPT;
-    return delta_step(&backend->stores, taking, delta_taker_check(taking->delta));
+    if (taking->mends) {
+        if (backend->mending.mender == NULL ||
+            !kv_mending_finish(&backend->mending, backend->stores.kv))
+            return DECREE_NOT_FOUND;
+        return EXCHANGE_DONE;
+    }
+    if (taking->delta != NULL)
+        return delta_step(&backend->stores, taking, delta_taker_check(taking->delta));
+    if (taking->image == NULL)
+        return DECREE_CORRUPT;
+    return EXCHANGE_DONE;
 }
 
 /* The services treat a store that has taken a delta as another one: they have not seen its commands. */

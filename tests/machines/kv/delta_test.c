@@ -57,8 +57,9 @@ static void apply_random(struct kv *first, struct kv *second)
     static const uint8_t value[3000];
     char key[8], other[8];
     struct command ops[2] = {
-        {.op = COMMAND_PUT, .u.put = {draw_key(key), {value, draw(2) * draw(sizeof(value))}}},
-        {.op = COMMAND_PUT, .u.put = {draw_key(other), {value, 5}}}};
+        {.op = COMMAND_PUT,
+         .u.put = {.key = draw_key(key), .value = {value, draw(2) * draw(sizeof(value))}}},
+        {.op = COMMAND_PUT, .u.put = {.key = draw_key(other), .value = {value, 5}}}};
     struct command command = ops[0];
     int64_t lease = 1 + (int64_t)draw(LEASES), back = (int64_t)draw(4) * (int64_t)draw(4);
     uint64_t kind = draw(40);
@@ -66,8 +67,9 @@ static void apply_random(struct kv *first, struct kv *second)
     if (kind < 10)
         command.u.put.lease = lease;
     else if (kind < 15)
-        command = (struct command){.op = COMMAND_DELETE_RANGE,
-                                   .u.delete_range = {text(key), text(kind < 13 ? "" : other)}};
+        command = (struct command){
+            .op = COMMAND_DELETE_RANGE,
+            .u.delete_range = {.key = text(key), .range_end = text(kind < 13 ? "" : other)}};
     else if (kind < 18)
         command = (struct command){.op = COMMAND_LEASE_GRANT,
                                    .u.lease_grant = {lease, 5 + draw(9)}};

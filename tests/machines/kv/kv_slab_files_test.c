@@ -617,8 +617,9 @@ static struct slice_counts slices_for_1000_keys(bool is_cold)
     assert_true(kv_hasher_sum(hasher) == hash_of(member->plain));
     kv_hasher_free(hasher);
 
-    apply_both(member, &(struct command){.op = COMMAND_DELETE_RANGE,
-                                         .u.delete_range = {all.key, all.range_end}});
+    apply_both(member,
+               &(struct command){.op = COMMAND_DELETE_RANGE,
+                                 .u.delete_range = {.key = all.key, .range_end = all.range_end}});
     while (kv_delete_some(member->kv))
         slices.deletion++;
 
