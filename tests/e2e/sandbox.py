@@ -25,6 +25,9 @@ ETC = {"hosts": "127.0.0.1 localhost\n", "resolv.conf": "nameserver 127.0.0.1\n"
 
 def enter(arguments):
     command = unshare_or_skip(["--mount", "--net"], "--map-root-user")
+    if os.geteuid() != 0:  # Inside, the user counts as root, and must not use the real root's temporary folders.
+        os.environ["TMPDIR"] = os.path.join(tempfile.gettempdir(), f"decree-test-{os.geteuid()}")
+        os.makedirs(os.environ["TMPDIR"], 0o700, exist_ok=True)
     os.execvpe(command[0], [*command, sys.executable, __file__, *arguments], dict(os.environ, **{IN_SANDBOX: "1"}))
 
 

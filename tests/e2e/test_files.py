@@ -30,7 +30,7 @@ LOG = '{"selfid": 1, "groups": [{"id": 1, "ip": "127.0.0.1", "port": 7001}],\n"p
 
 def decree(*words, status=0, stdin=b"", **variables):
     done = subprocess.run([DECREE, *words], input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60,
-                          env={**ENVIRONMENT, **variables})
+                          env={**ENVIRONMENT, "TMPDIR": os.getcwd(), **variables})
     assert done.returncode == status, done.stdout
     return done.stdout.decode(errors="replace")
 
