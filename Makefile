@@ -15,8 +15,10 @@ export PGO ?= yes
 # An environment's TIME is the format of time(1), so only the command line sets it.
 TIME =
 SIM_OPTIONS ?=
-# Further options of `meson test` for `make asan` and `make tsan`, such as the names of tests.
+# Further options of `meson test` for `make test`, `make asan` and `make tsan`, such as the names of tests.
 TEST_OPTIONS =
+# The steps that `make test-all` runs, such as STEPS=lint. The default is all of them.
+STEPS =
 # The fuzzers that `make fuzz` runs, such as FUZZER=wire.
 FUZZERS = $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZER = $(FUZZERS)
@@ -34,8 +36,8 @@ libdir = $$($(CC) -print-multiarch 2>/dev/null | sed -n 's,^.,--libdir=lib/&,p')
 override PREFIX := $(patsubst ~/%,$(HOME)/%,$(PREFIX))
 # Meson would take a relative DESTDIR from the build folder.
 staging = DESTDIR="$(if $(DESTDIR),$(shell realpath -ms "$(DESTDIR)"))"
-# Most tests wait more than they work.
-export MESON_TESTTHREADS ?= $(shell expr $$(nproc) + 3)
+# What runs the tests of a build folder.
+RUN_TESTS = scripts/run-tests
 
 # check_rights(target): ends before anything is built if the user may not write to the folder.
 define check_rights
@@ -79,10 +81,13 @@ test:
 	ninja -C $(BUILD) build.ninja
 	meson configure $(BUILD) -Dtests=enabled -Dpages=$$(web/ui/install-modules >&2 && echo build || echo none)
 	ninja -C $(BUILD)
-	meson test -C $(BUILD) --print-errorlogs; status=$$?; scripts/test-results $(BUILD); exit $$status
+	LEFT_OUT=$(if $(TEST_OPTIONS),no,yes) $(RUN_TESTS) $(BUILD) --no-suite thorough $(TEST_OPTIONS)
+
+test-all:
+	.ci/test-all $(STEPS)
 
 slow:
-	scripts/install-deps build test slow
+	scripts/install-deps build test thorough slow
 	$(MAKE) $(BUILD)/build.ninja
 	ninja -C $(BUILD) build.ninja
 	meson configure $(BUILD) -Dtests=enabled
@@ -92,7 +97,7 @@ slow:
 
 # The model within its larger bounds, and many runs of the simulator against it: docs/internals/model.md.
 model:
-	scripts/install-deps build test
+	scripts/install-deps build test thorough
 	$(MAKE) $(BUILD)/build.ninja
 	ninja -C $(BUILD) build.ninja
 	meson configure $(BUILD) -Dtests=enabled
@@ -115,12 +120,12 @@ cross cross-quick:
 asan:
 	scripts/install-deps build test
 	test -f $(BUILD)-asan/build.ninja || meson setup $(BUILD)-asan $(ASAN)
-	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 meson test -C $(BUILD)-asan --print-errorlogs --timeout-multiplier 4 --no-suite e2e --no-suite go --no-suite mutants --no-suite tidy --no-suite ui --no-suite unsanitized $(TEST_OPTIONS)
+	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 $(RUN_TESTS) $(BUILD)-asan --timeout-multiplier 4 --no-suite e2e --no-suite go --no-suite mutants --no-suite tidy --no-suite ui --no-suite unsanitized $(TEST_OPTIONS)
 
 tsan:
 	scripts/install-deps build test
 	test -f $(BUILD)-tsan/build.ninja || meson setup $(BUILD)-tsan -Db_sanitize=thread -Db_lundef=false
-	TSAN_OPTIONS=suppressions=$(CURDIR)/tests/tsan.supp meson test -C $(BUILD)-tsan --print-errorlogs --suite threads --timeout-multiplier 4 $(TEST_OPTIONS)
+	TSAN_OPTIONS=suppressions=$(CURDIR)/tests/tsan.supp $(RUN_TESTS) $(BUILD)-tsan --suite threads --timeout-multiplier 4 $(TEST_OPTIONS)
 
 fuzz: fuzz-setup
 	ninja -C $(BUILD)-fuzz $(FUZZER:%=tests/fuzz/fuzz_%)
@@ -181,14 +186,16 @@ lint:
 	BUILD=$(BUILD) scripts/lint
 
 format:
-	scripts/install-deps test node
+	scripts/install-deps lint node
 	scripts/format
 
 clean:
 	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-cross
+	rm -rf build-ci build-ci-*
 	rm -f decree_*.deb libdecree*.deb python3-decree_*.deb
 
+# Line numbers are enough for backtraces, and the rest of the debug information takes a fifth of a build.
 $(BUILD)/build.ninja:
-	meson setup $(BUILD) --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
+	CFLAGS="-g1 $(CFLAGS)" meson setup $(BUILD) -Ddebug=false --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
 
-.PHONY: all demo lab test slow model cross cross-quick asan tsan fuzz fuzz-setup bench soak install install-steps uninstall deb deb-check lint format clean
+.PHONY: all demo lab test test-all slow model cross cross-quick asan tsan fuzz fuzz-setup bench soak install install-steps uninstall deb deb-check lint format clean

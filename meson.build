@@ -205,7 +205,10 @@ if with_python
   subdir('python')
 endif
 if with_tests
-  cmocka_dep = declare_dependency(dependencies: cmocka_dep, compile_args: cold_args)
+  # The tests take longer to compile and to link than to run. lld cannot read what gcc leaves for the link to optimise.
+  has_lld = not get_option('b_lto') and not meson.is_cross_build() and cc.has_link_argument('-fuse-ld=lld')
+  cmocka_dep = declare_dependency(dependencies: cmocka_dep, link_args: has_lld ? ['-fuse-ld=lld'] : [],
+    compile_args: get_option('optimization') == '2' ? ['-Og'] : cold_args)
   subdir('web/lab')
   subdir('tests')
 endif

@@ -42,6 +42,7 @@ subdir('compat')
 subdir('pmmc')
 subdir('python')
 
+# `make test` leaves out the suite "thorough", which `make test-all` runs: see docs/internals/tests.md.
 # `meson test` runs all but what takes minutes and needs whole programs for itself; naming the suite runs that.
 # The limit of a test suits a usual machine. It is there for hangs, so a slow or busy machine gets four times as much.
 # A Python case that hangs prints the stacks of its threads before Meson ends it.

@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: MIT
-test('bench-scripts', import('python').find_installation(), suite: 'bench', timeout: 120,
+test('bench-scripts', import('python').find_installation(), suite: ['bench', 'thorough'], timeout: 120,
   args: ['-B', files('test_scripts.py')])
-test('bench-kubernetes', import('python').find_installation(), suite: 'bench', args: ['-B', files('test_kubernetes.py')])
+test('bench-kubernetes', import('python').find_installation(), suite: ['bench', 'thorough'], args: ['-B', files('test_kubernetes.py')])

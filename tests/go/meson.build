@@ -10,7 +10,7 @@ go_tests = custom_target('go_tests', input: go_files, output: 'go_tests', build_
 go_run = find_program('run')
 
 foreach name : ['Concurrency', 'KV', 'Kubernetes', 'Lease', 'Maintenance', 'Migrate', 'Pressure', 'Rights', 'Txn', 'Watch', 'Wrapper']
-  test('go-' + name.to_lower(), go_run, suite: ['go', 'processes'], timeout: 240, depends: decree_exe, env: {'DECREE': decree_exe.full_path()},
+  test('go-' + name.to_lower(), go_run, suite: ['go', 'processes', 'thorough'], timeout: 240, depends: decree_exe, env: {'DECREE': decree_exe.full_path()},
     args: [go_tests, '-test.run', '^Test' + name, '-test.v', '-test.timeout', '900s'])
 endforeach
 

@@ -2,10 +2,17 @@
 # Builds as users make them. Their programs have no sanitizer, so they cannot load a library that has one.
 link_member = executable('member', 'parent/member.c', dependencies: [decree_shared_dep, thread_dep])
 
-foreach name : ['headers', 'installed', 'subproject']
-  test('link-' + name, import('python').find_installation(), suite: ['link', 'processes', 'unsanitized'], timeout: 600,
+# The thorough ones need a compiler of C++, CMake or git.
+foreach name, part : {
+  'headers': ['test_headers.py', '', true],
+  'installed': ['test_installed.py', 'not cpp and not cmake', false],
+  'installed-cpp-cmake': ['test_installed.py', 'cpp or cmake', true],
+  'subproject': ['test_subproject.py', '', true],
+}
+  test('link-' + name, import('python').find_installation(), timeout: 600,
+    suite: ['link', 'processes', 'unsanitized'] + (part[2] ? ['thorough'] : []),
     depends: [link_member, decree_archive], priority: name == 'subproject' ? 1 : 0,
     env: {'DECREE_BUILD': meson.project_build_root(), 'DECREE_RELEASE': meson.project_version(),
       'PYTHONDONTWRITEBYTECODE': '1', 'PYTHONPATH': meson.project_source_root() / 'tests'},
-    args: ['-m', 'pytest', '-q', '-rA', '-p', 'no:cacheprovider', files('test_' + name + '.py')])
+    args: ['-m', 'pytest', '-q', '-rA', '-p', 'no:cacheprovider', files(part[0]), '-k', part[1]])
 endforeach

@@ -11,6 +11,6 @@ model_trace = executable('trace', link_whole: model_trace_main, link_with: simul
   dependencies: [sim_etcd_dep, jansson_dep, uv_dep])
 
 model_python = import('python').find_installation()
-test('model-search', model_python, args: files('test_search.py'), suite: ['model', 'unsanitized'], timeout: 600)
+test('model-search', model_python, args: files('test_search.py'), suite: ['model', 'thorough', 'unsanitized'], timeout: 600)
 test('model-replay', model_python, args: [files('test_replay.py'), meson.project_build_root(), meson.project_source_root()],
-  suite: ['model', 'unsanitized'], timeout: 600, depends: [model_trace, simulate])
+  suite: ['model', 'thorough', 'unsanitized'], timeout: 600, depends: [model_trace, simulate])

@@ -12,7 +12,7 @@ HERE = Path(__file__).resolve().parent
 def build(model: str, folder: Path, bounds: dict[str, int], flags: list[str]) -> Path:
     """Returns the program, in a new folder. It checks assertions only, and has no partial order reduction."""
     if shutil.which("spin") is None:
-        sys.exit("The model checker spin is missing. Install it: scripts/install-deps test")
+        sys.exit("The model checker spin is missing. Install it: scripts/install-deps thorough")
     folder.mkdir()
     for path in HERE.glob("*.pml"):  # pan writes a counterexample beside the model
         shutil.copy(path, folder)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
-test('scripts-results', import('python').find_installation(), suite: 'scripts', timeout: 60,
+test('scripts-results', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 60,
   args: [files('test_results.py'), files('../../scripts/test-results')])
-test('scripts-install', import('python').find_installation(), suite: 'scripts', timeout: 120,
+test('scripts-install', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 120,
   args: [files('test_install.py'), meson.project_source_root()])
-test('scripts-profile', import('python').find_installation(), suite: 'scripts', timeout: 120,
+test('scripts-profile', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 120,
   args: [files('test_profile.py'), files('../../scripts/profile-build')])

@@ -16,8 +16,12 @@ def log(*tests):
 
 
 class ResultsTest(unittest.TestCase):
-    def run_script(self, *options, **logs):
+    def run_script(self, *options, known=None, **logs):
         with tempfile.TemporaryDirectory() as folder:
+            os.makedirs(os.path.join(folder, "build", "meson-info"))
+            with open(os.path.join(folder, "build", "meson-info", "intro-tests.json"), "w", encoding="utf-8") as file:
+                json.dump([{"name": name, "suite": [f"decree:{suite}" for suite in suites]}
+                           for name, suites in (known or {}).items()], file)
             os.makedirs(os.path.join(folder, "build", "meson-logs"))
             for name, text in logs.items():
                 with open(os.path.join(folder, "build", "meson-logs", name + ".json"), "w", encoding="utf-8") as file:
@@ -40,6 +44,12 @@ class ResultsTest(unittest.TestCase):
         again = log(("e2e+processes", "kill", "OK", 5, ""))
         self.assertEqual(self.run_script(testlog=log(("e2e+processes", "kill", "FAIL", 7, "")), again=again),
                          ["failed: build: kill: FAIL", "0 passed, 1 failed"])
+
+    def test_tests_that_did_not_run_are_named_with_their_command(self):
+        known = {"kill": ["e2e"], "memory": ["e2e", "thorough"], "kv": ["go", "thorough"], "chart": ["slow"]}
+        lines = self.run_script("--left-out", known=known, testlog=log(("e2e", "kill", "OK", 1, ""), ("go", "kv", "OK", 2, "")))
+        self.assertEqual([line.split("`")[1] for line in lines[0::2]], ["make test-all", "make slow"])
+        self.assertEqual(lines[1::2], ["  memory", "  chart"])
 
     def test_skipped_tests_have_a_reason(self):
         printed = "PASSED a.py::b\nSKIPPED [2] ../a.py:7: fish is not installed (fish)\n"

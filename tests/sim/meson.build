@@ -19,6 +19,8 @@ test('sim-etcd-checkers', executable('test_sim_etcd_checkers', 'test_etcd_checke
 
 # Of many runs only the first are repeated with the sanitizers.
 unsanitized = ['sim', 'unsanitized']
+# `make test` has the first seeds of each kind, and `make test-all` also these.
+further_seeds = unsanitized + 'thorough'
 
 test('sim-seeds-1..250', simulate, args: ['--seeds', '1..250'], suite: 'sim', timeout: 180, priority: 1)
 # In this run, the next decision needs peers that lack the slots of the leader's last DECIDE record.
@@ -26,12 +28,14 @@ test('sim-seed-50063847', simulate, args: ['--seed', '50063847'], suite: unsanit
 # In this run, the sender of a checkpoint is cut off, and the other peers have an equal one.
 test('sim-seed-70149215', simulate, args: ['--seed', '70149215'], suite: unsanitized, timeout: 180)
 foreach range : ['251..500', '501..750', '751..1000']
-  test('sim-seeds-' + range, simulate, args: ['--seeds', range], suite: unsanitized, timeout: 180)
+  test('sim-seeds-' + range, simulate, args: ['--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
 
 # Journals that are cut all the time, in partitions and with broken disks: members miss what they need, and load it.
-test('sim-checkpoints-1..100', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..100', '--checkpoint-bytes', '16k',
-  '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
+foreach range, suites : {'1..25': unsanitized, '26..100': further_seeds}
+  test('sim-checkpoints-' + range, simulate, suite: suites, timeout: 180, args: ['--seeds', range, '--checkpoint-bytes', '16k',
+    '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
+endforeach
 # The same with segments whose files are reused, and with direct writes of sectors.
 test('sim-reuse-1..12', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..12', '--checkpoint-bytes', '16k',
   '--tail-bytes', '0', '--segment-bytes', '16k', '--spare-bytes', '128k', '--direct-writes', '50%', '--value-bytes', '2500'])
@@ -53,7 +57,8 @@ endforeach
 test('sim-deletion-in-a-run', simulate, args: ['--registers', '--seed', '8205057'], suite: unsanitized, timeout: 120)
 
 foreach wire : ['1', '2']
-  test('sim-wire-' + wire, simulate, args: ['--wire', wire, '--seeds', '1..60'], suite: unsanitized, timeout: 180)
+  test('sim-wire-' + wire + '-1..8', simulate, args: ['--wire', wire, '--seeds', '1..8'], suite: unsanitized, timeout: 180)
+  test('sim-wire-' + wire + '-9..60', simulate, args: ['--wire', wire, '--seeds', '9..60'], suite: further_seeds, timeout: 180)
 endforeach
 
 # Frequent repairs. In some runs the checkpoint is older than the first slot, because the registers have filled the journal.
@@ -65,12 +70,12 @@ test('sim-divergence-1..40', simulate, suite: unsanitized, timeout: 180, args: [
 # All subsets of damaged pairs: three records at three nodes, two at four and at five.
 foreach nodes, seeds : {'3': '0..511', '4': '0..255', '5': '0..1023'}
   test('sim-damaged-records-' + nodes, simulate, args: ['--scenario', 'damaged_records', '--nodes', nodes, '--seeds', seeds],
-    suite: unsanitized, timeout: 120)
+    suite: further_seeds, timeout: 120)
 endforeach
 test('sim-svg', import('python').find_installation(), suite: unsanitized, timeout: 180, args: [files('test_svg.py'), simulate])
 simulate_broken = executable('simulate_broken', 'broken_runs.c', link_whole: simulate_main, dependencies: [sim_etcd_dep, jansson_dep, uv_dep, argp_dep],
   link_args: '-Wl,--wrap=sim_run')
-test('sim-soak', import('python').find_installation(), suite: unsanitized, timeout: 300, args: [files('test_soak.py'), simulate_broken],
+test('sim-soak', import('python').find_installation(), suite: unsanitized + 'thorough', timeout: 300, args: [files('test_soak.py'), simulate_broken],
   env: {'PYTHONPATH': meson.project_source_root() / 'tests/e2e'})
 
 test('sim-etcd-seeds-1..40', simulate, args: ['--etcd', '--seeds', '1..40'], suite: 'sim', timeout: 180)
@@ -78,11 +83,12 @@ test('sim-etcd-seeds-1..40', simulate, args: ['--etcd', '--seeds', '1..40'], sui
 test('sim-etcd-seed-8091114', simulate, args: ['--etcd', '--seed', '8091114'], suite: 'sim', timeout: 180)
 # In this run, a compaction takes values that a slow observer has got already.
 test('sim-etcd-seed-8104064', simulate, args: ['--etcd', '--seed', '8104064'], suite: 'sim', timeout: 180)
-test('sim-etcd-seeds-41..500', simulate, args: ['--etcd', '--seeds', '41..500'], suite: unsanitized, timeout: 180)
+test('sim-etcd-seeds-41..150', simulate, args: ['--etcd', '--seeds', '41..150'], suite: unsanitized, timeout: 180)
+test('sim-etcd-seeds-151..500', simulate, args: ['--etcd', '--seeds', '151..500'], suite: further_seeds, timeout: 180)
 
 test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180, priority: 1)
 foreach range : ['171..340', '341..500']
-  test('register-seeds-' + range, simulate, args: ['--registers', '--seeds', range], suite: unsanitized, timeout: 180)
+  test('register-seeds-' + range, simulate, args: ['--registers', '--seeds', range], suite: further_seeds, timeout: 180)
 endforeach
 # In these runs, many operations compete for the runs of one key. In the last one, the final gets complete a run.
 foreach seed : ['60019960', '60027071', '60039009', '70026872', '60035383']
@@ -93,7 +99,7 @@ test('register-seed-with-tiny-pages', simulate, args: ['--registers', '--seed', 
 test('register-scenario-killed_in_turn', simulate, args: ['--registers', '--scenario', 'killed_in_turn', '--seeds', '1..4'],
   suite: unsanitized, timeout: 120)
 foreach wire : ['1', '2']
-  test('register-seeds-wire-' + wire, simulate, args: ['--registers', '--wire', wire, '--seeds', '501..520'], suite: unsanitized, timeout: 180)
+  test('register-seeds-wire-' + wire, simulate, args: ['--registers', '--wire', wire, '--seeds', '501..520'], suite: further_seeds, timeout: 180)
 endforeach
 
 # Machines with local checkpoints pass their states as streams. Some starts lack that ability, as in a rolling upgrade.

@@ -3,7 +3,7 @@ tidy_python = import('python').find_installation()
 root = meson.project_source_root()
 
 foreach check : ['layers', 'rooms', 'names', 'banned', 'portable', 'heads', 'sizes', 'leftovers', 'dead', 'public', 'pages', 'events', 'wording', 'format']
-  test('tidy-' + check, tidy_python, args: [files('tidy.py'), check, root], suite: 'tidy', timeout: 60)
+  test('tidy-' + check, tidy_python, args: [files('tidy.py'), check, root], suite: ['tidy', 'style', 'thorough'], timeout: 60)
 endforeach
 test('tidy-symbols', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'symbols', root, base_lib, paxos_lib, register_lib, broadcast_lib, log_lib, kv_lib,
@@ -16,4 +16,4 @@ test('tidy-calls', tidy_python, suite: 'tidy', timeout: 60,
     calls_lib, etcd_lib, engine_lib, start_lib, loop_lib, api_lib])
 test('tidy-exports', tidy_python, suite: 'tidy', timeout: 60,
   args: [files('tidy.py'), 'exports', root, decree_shared, decree_archive])
-test('tidy-finds', tidy_python, args: files('test_tidy.py'), suite: 'tidy', timeout: 60)
+test('tidy-finds', tidy_python, args: files('test_tidy.py'), suite: ['tidy', 'style', 'thorough'], timeout: 60)

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: MIT
+# shellcheck shell=bash
+# builds.sh -- the build folders and the steps that .ci/run and .ci/test-all have in common.
+#
+# The folders are build-ci and build-ci-*. They stay, so a second run compiles only what has changed.
+
+BUILD=build-ci
+# The file with the last commit at which `make test-all` has passed.
+# shellcheck disable=SC2034
+PASSED=.ci/test-all-passed
+# With `true` in the place of each test, Meson only builds what these tests need.
+ONLY_BUILD="meson test --wrapper true --logbase built --quiet -C"
+# The builds with a sanitizer call the compiler through this. The others call it as users do.
+QUOTED=$(printf %q "$PWD/.ci/quoted-includes")
+# The further options of `make asan`.
+asan_options=
+
+quietly() {
+    local log
+    log=$("$@" 2>&1) || { tail -n 100 <<<"$log"; return 1; }
+}
+
+# setup FOLDER OPTION... -- line numbers are enough for reports, and lld links the many tests faster.
+setup() {
+    [ -f "$1/build.ninja" ] || CC_LD=lld quietly meson setup "$@" -Ddebug=false -Dc_args=-g1 -Dtests=enabled
+}
+
+setup_strictly() {
+    CC=gcc setup $BUILD -Dwerror=true
+}
+
+# Warnings are no errors here: in code with the sanitizers' checks, gcc also warns of what cannot happen.
+prepare_address_sanitizer() {
+    CC="$QUOTED gcc" setup $BUILD-asan -Db_sanitize=address,undefined -Db_lundef=false -Doptimization=1
+    quietly make BUILD=$BUILD asan RUN_TESTS="$ONLY_BUILD" TEST_OPTIONS="$asan_options"
+}
+
+address_sanitizer() {
+    prepared address_sanitizer
+    ASAN_OPTIONS=malloc_context_size=4:quarantine_size_mb=32 counted make BUILD=$BUILD asan TEST_OPTIONS="--no-rebuild $asan_options"
+}
+
+prepare_thread_sanitizer() {
+    CC="$QUOTED gcc" setup $BUILD-tsan -Db_sanitize=thread -Db_lundef=false -Doptimization=1
+    quietly make BUILD=$BUILD tsan RUN_TESTS="$ONLY_BUILD"
+}
+
+thread_sanitizer() {
+    prepared thread_sanitizer
+    counted make BUILD=$BUILD tsan TEST_OPTIONS=--no-rebuild
+}
+
+lint() {
+    where_possible prepared lint || [ $? -eq 69 ]
+}
