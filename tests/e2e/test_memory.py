@@ -295,6 +295,18 @@ def test_answers_in_pieces_equal_whole_ones(limited):
         assert json_format.Parse(text, messages.TxnResponse()).responses == answer.responses
 
 
+def damage_a_value(node):
+    """It is the first of the newest segment that has values. The number of segments before and after it depends on timing."""
+    for path in sorted(glob.glob(node.data + "/*.journal"), reverse=True):
+        with open(path, "r+b") as file:
+            place = file.read().find(NOISE[6:100])
+            if place >= 0:
+                file.seek(place)
+                file.write(b"damage")
+                return
+    raise AssertionError(f"the journal of {node.name} has no value")
+
+
 def test_a_cluster_with_a_member_that_is_behind_and_one_that_is_damaged(limited):
     cluster, peaks = limited(3)
     cluster.arguments += ["--journal-bytes", str(VALUES * VALUE_BYTES // 4)]
@@ -313,9 +325,7 @@ def test_a_cluster_with_a_member_that_is_behind_and_one_that_is_damaged(limited)
     peaks.report(f"{behind.name} receives a checkpoint while writes go on")
 
     damaged.kill()
-    with open(sorted(glob.glob(damaged.data + "/*.journal"))[-3], "r+b") as file:
-        file.seek(2 * VALUE_BYTES)
-        file.write(b"damage")
+    damage_a_value(damaged)
     os.remove(max(glob.glob(damaged.data + "/*.checkpoint")))
     restart(cluster, damaged)
     wait_until(lambda: not damaged.is_running() or metric(damaged, "decree_repairs_total"), SECONDS, "the repair")
