@@ -65,6 +65,7 @@ def certs(tmp_path_factory):
 @pytest.fixture(autouse=True)
 def servers(tmp_path, monkeypatch, certs):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setitem(ENVIRONMENT, "TMPDIR", str(tmp_path))  # /tmp/decree-0 may belong to the real root.
     os.symlink(DECREE, "etcd")
     os.symlink(certs, "certs")
     running = Servers()
