@@ -5,3 +5,5 @@ test('scripts-install', import('python').find_installation(), suite: ['scripts',
   args: [files('test_install.py'), meson.project_source_root()])
 test('scripts-profile', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 120,
   args: [files('test_profile.py'), files('../../scripts/profile-build')])
+test('scripts-run-tests', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 120,
+  args: [files('test_run_tests.py'), files('../../scripts/run-tests')])
