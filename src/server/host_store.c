@@ -312,6 +312,49 @@ int host_store_load_base(struct host_store *store, char *error_text)
     return 0;
 }
 
+/* The folder of a new member is made later, in the nearest one that exists. */
+static void find_existing(const char *folder, char ret_path[static SLAB_FILES_PATH_BYTES])
+{
+    char *slash;
+
+    (void)snprintf(ret_path, SLAB_FILES_PATH_BYTES, "%s%s", folder[0] == '/' ? "" : "./", folder);
+    while (access(ret_path, F_OK) != 0 && errno == ENOENT &&
+           (slash = strrchr(ret_path, '/')) != NULL)
+        *slash = '\0';
+    if (ret_path[0] == '\0')
+        (void)snprintf(ret_path, SLAB_FILES_PATH_BYTES, "/");
+}
+
+int host_store_try_disk(const struct host_store *store, char *error_text)
+{
+    char folder[SLAB_FILES_PATH_BYTES], kind[32];
+    int error;
+
+    find_existing(store->data_dir, folder);
+    error = slab_files_try_mapping(folder);
+    if (error == 0)
+        return 0;
+    (void)os_direct_is_durable(folder, kind, sizeof(kind));
+    return sentence_fail(error_text, error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
+                         "the file system of %.400s (%s) cannot map files into memory: %s; "
+                         "choose a folder on another file system with --data",
+                         store->data_dir, kind, strerror(error));
+}
+
+int host_store_explain(const struct host_store *store, int error, char *error_text)
+{
+    const struct unclaimed_file *file = &store->folder.unclaimed;
+    char path[SLAB_FILES_PATH_BYTES];
+
+    if (file->error <= 0)
+        return error;
+    slab_files_path(store->files, file->number, path);
+    return sentence_fail(error_text, file->error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
+                         "cannot open or map the slab file %.400s: %s; remove the cause, and start "
+                         "again",
+                         path, strerror(file->error));
+}
+
 int host_store_check(const struct host_store *store, char *error_text)
 {
     char path[SLAB_FILES_PATH_BYTES];

@@ -41,6 +41,13 @@ void host_store_release(struct host_store *store); /* all zero is fine */
 /* The options for another store in the same folder. */
 struct kv_options host_store_options(struct host_store *store);
 
+/* Before the start. Errors, with an explanation in error_text: IO, if the file system cannot hold slab files; NOMEM. */
+int host_store_try_disk(const struct host_store *store, char *error_text);
+
+/* After a start that has failed with this error. If a slab file was the cause, explains that in error_text, and returns its
+ * error instead. */
+int host_store_explain(const struct host_store *store, int error, char *error_text);
+
 /* After the start. Errors, with an explanation in error_text: CORRUPT, if the store is incomplete (kv_mend.h),
  * and the member has no peer. */
 int host_store_check(const struct host_store *store, char *error_text);

@@ -429,7 +429,7 @@ static int member_open_node(struct member *member, char *error_text)
     int error = host_open(&member->host, &member->loop, &host, error_text);
 
     if (error != 0)
-        return error;
+        return host_store_explain(&member->store, error, error_text);
     chronicle_file_begin(member->chronicle);
     member->store.backend.upkeep = member_upkeep;
     host_store_attach(&member->store, member->host, etcd_front_services(member->front),
@@ -668,6 +668,9 @@ static int init_machines(struct member *member, bool restored, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
+    error = host_store_try_disk(&member->store, error_text);
+    if (error != 0)
+        return error;
     member->begins_with_base = restored;
     member->lacks_base = restored && base_is_replaced(options->data_dir);
     if (restored && !member->lacks_base)

@@ -6,6 +6,8 @@
  *     DISK_FILES      only files whose path ends with this text fail
  *     DISK_SYNCS      a path; each fdatasync() of a segment appends a byte to this file
  *     DISK_DELAY      a path; fdatasync() only waits for the number of milliseconds in this file
+ *     DISK_MAPS       "private": mmap() of a file fails with MAP_SHARED; "none": it always fails
+ *     DISK_OPENS      the errno with which open() of a slab file fails
  *
  * Asynchronous writes are refused, so the journal's thread makes all writes.
  */
@@ -19,6 +21,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -99,7 +102,7 @@ int fsync(int file)
     return fails(file) ? -1 : next(file);
 }
 
-/* With 64-bit offsets, the headers give this function and the next one the names that end with 64. */
+/* With 64-bit offsets, the headers give this function and the next ones the names that end with 64. */
 ssize_t pwritev(int file, const struct iovec *pieces, int count, off_t offset)
 {
     ssize_t (*next)(int, const struct iovec *, int, off_t);
@@ -108,6 +111,37 @@ ssize_t pwritev(int file, const struct iovec *pieces, int count, off_t offset)
     return (fcntl(file, F_GETFL) & O_DIRECT) != 0 && fails(file)
                ? -1
                : next(file, pieces, count, offset);
+}
+
+void *mmap(void *at, size_t size, int protection, int flags, int file, off_t offset)
+{
+    void *(*next)(void *, size_t, int, int, int, off_t);
+    const char *maps = file >= 0 ? getenv("DISK_MAPS") : NULL;
+
+    if (maps != NULL && (strcmp(maps, "none") == 0 || (flags & MAP_SHARED) != 0)) {
+        errno = ENODEV;
+        return MAP_FAILED;
+    }
+    FIND_NEXT(next, "mmap64");
+    return next(at, size, protection, flags, file, offset);
+}
+
+/* With _FORTIFY_SOURCE, the headers define open() themselves. */
+int open64(const char *path, int flags, ...)
+{
+    const char *number = strstr(path, ".slabs") != NULL ? getenv("DISK_OPENS") : NULL;
+    mode_t mode = 0;
+    va_list arguments;
+
+    if (number != NULL) {
+        errno = (int)strtol(number, NULL, 10);
+        return -1;
+    }
+    va_start(arguments, flags);
+    if ((flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE)
+        mode = va_arg(arguments, mode_t);
+    va_end(arguments);
+    return openat(AT_FDCWD, path, flags, mode);
 }
 
 int statfs(const char *path, struct statfs *status)

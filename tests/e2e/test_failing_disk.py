@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_failing_disk.py -- disks that fail their syncs, and file systems that would ignore direct ones; see failing_disk.c."""
+"""test_failing_disk.py -- disks that fail their syncs or reads, and file systems that lack something; see failing_disk.c."""
 import errno
 import os
 import subprocess
@@ -9,16 +9,23 @@ import pytest
 import rpc
 from nodes import DECREE
 from ports import free_ports
+from test_refusals import expect_row
+from test_slab_files import ALL, SMALL_JOURNAL, fill, slab_files, values
 from wait import wait_until
 
 SHIM = os.environ["FAILING_DISK"]
 EXT4, FUSE = "0xef53", "0x65735546"
 
 
-def serve(make_cluster, *arguments, **variables):
-    cluster = make_cluster(1)
+def start(cluster, *arguments, **variables):
     node = cluster.nodes[0]
     node.serve("--name", node.name, "--cluster", cluster.spec, *arguments, LD_PRELOAD=SHIM, **variables)
+    return node
+
+
+def serve(make_cluster, *arguments, **variables):
+    cluster = make_cluster(1)
+    node = start(cluster, *arguments, **variables)
     cluster.wait_for_leader()
     node.client.put(b"before", b"x", timeout=60)
     return cluster, node
@@ -92,3 +99,33 @@ def test_a_failed_sync_ends_a_synod(tmp_path):
         finally:
             process.kill()
     assert process.returncode == 74
+
+
+def test_a_file_system_without_shared_mappings_serves(make_cluster):
+    cluster, node = serve(make_cluster, *SMALL_JOURNAL, DISK_MAPS="private")
+    fill(cluster)
+    assert values(node) == ALL
+    node.kill()
+    start(cluster, DISK_MAPS="private")
+    cluster.wait_for_leader()
+    assert values(node) == ALL and "damaged" not in node.text_of_log()
+
+
+def test_a_file_system_without_any_mappings_is_refused_by_name(make_cluster):
+    node = start(make_cluster(1), DISK_MAPS="none", DISK_MAGIC=FUSE)
+    expect_row(node)
+    assert "(fuse) cannot map files into memory: " + os.strerror(errno.ENODEV) in node.text_of_log()
+    assert not os.path.exists(node.data)
+
+
+def test_a_slab_file_that_cannot_be_opened_is_no_damage(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.kill()
+    for number in errno.EACCES, errno.EMFILE, errno.ESTALE:
+        os.truncate(node.log, 0)
+        expect_row(start(cluster, DISK_OPENS=str(number)))
+        assert f"{slab_files(node.data)[0]}: {os.strerror(number)}" in node.text_of_log()
+        assert "damaged" not in node.text_of_log()
+    cluster.started()
+    assert values(node) == ALL

@@ -54,16 +54,22 @@ static void install_handler(void)
     (void)sigaction(SIGBUS, &action, &earlier_action);
 }
 
+/* A private mapping that nobody writes to shows the pages of the kernel's cache, as a shared one does. But FUSE with direct_io
+ * and 9p refuse a shared one. */
+static void *map_pages(int file, size_t size, uint64_t offset)
+{
+    return mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, (off_t)offset);
+}
+
 /* The part behind the end of a short file is replaced at once, so that it takes one mapping, and no signals. */
 static void *map_file(int file, size_t size)
 {
     struct stat status;
-    uint8_t *mapped = file < 0 ? MAP_FAILED : mmap(NULL, size, PROT_READ, MAP_SHARED, file, 0);
+    uint8_t *mapped = file < 0 ? map_zeros(NULL, size) : map_pages(file, size, 0);
     size_t kept;
 
-    if (mapped == MAP_FAILED)
-        return file < 0 || errno != ENOMEM ? map_zeros(NULL, size) : MAP_FAILED;
-    if (fstat(file, &status) != 0 || (uint64_t)status.st_size >= size)
+    if (mapped == MAP_FAILED || file < 0 || fstat(file, &status) != 0 ||
+        (uint64_t)status.st_size >= size)
         return mapped;
     kept = ((size_t)status.st_size + page_bytes - 1) / page_bytes * page_bytes;
     if (kept < size)
@@ -71,23 +77,29 @@ static void *map_file(int file, size_t size)
     return mapped;
 }
 
-const uint8_t *safe_map(int file, size_t size)
+int safe_map(int file, size_t size, const uint8_t **ret_mapped)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    void *mapped = MAP_FAILED;
+    void *mapped;
     size_t at = 0;
+    int error = 0;
 
     (void)pthread_once(&once, install_handler);
     pthread_mutex_lock(&mutex);
     while (at < mapping_count && mappings[at].begin != 0)
         at++;
-    if (at < MAPPINGS_MAX && (mapped = map_file(file, size)) != MAP_FAILED) {
+    if (at == MAPPINGS_MAX) {
+        error = ENOMEM;
+    } else if ((mapped = map_file(file, size)) == MAP_FAILED) {
+        error = errno;
+    } else {
         mappings[at].size = size;
         mappings[at].begin = (uintptr_t)mapped;
         mapping_count += at == mapping_count;
+        *ret_mapped = mapped;
     }
     pthread_mutex_unlock(&mutex);
-    return mapped == MAP_FAILED ? NULL : mapped;
+    return error;
 }
 
 void safe_unmap(const uint8_t *mapped, size_t size)

@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* file may be -1. The first call installs the handler of SIGBUS. Returns NULL when out of memory or mappings. */
-const uint8_t *safe_map(int file, size_t size);
+/* file may be -1. The first call installs the handler of SIGBUS. Returns 0 or an errno. */
+int safe_map(int file, size_t size, const uint8_t **ret_mapped);
 void safe_unmap(const uint8_t *mapped, size_t size);
 
 /* Takes the pages of one mapping in so many out of the process' memory; the next call continues with others. */

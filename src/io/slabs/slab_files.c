@@ -134,8 +134,6 @@ static int files_open(void *context, uint64_t number, bool writes, int *ret_file
     }
     if (file >= 0)
         *ret_file = file;
-    if (file == -EMFILE || file == -ENFILE || file == -ENOMEM)
-        return SLAB_NO_MEMORY;
     return file == -ENOENT ? SLAB_MISSING : file < 0 ? -file : 0;
 }
 
@@ -252,17 +250,17 @@ static int files_list(void *context, void (*visit)(void *argument, uint64_t numb
 
 /* ---- memory ---- */
 
-static const uint8_t *files_map(void *context, int file, uint64_t size)
+static int files_map(void *context, int file, uint64_t size, const uint8_t **ret_mapped)
 {
     struct slab_files *files = context;
-    const uint8_t *mapped = size == (size_t)size ? safe_map(file, (size_t)size) : NULL;
+    int error = size == (size_t)size ? safe_map(file, (size_t)size, ret_mapped) : ENOMEM;
 
-    if (mapped != NULL && files->mapping_count++ == 0) {
+    if (error == 0 && files->mapping_count++ == 0) {
         pthread_mutex_lock(&files->mutex);
         pthread_cond_signal(&files->workers[0].wake);
         pthread_mutex_unlock(&files->mutex);
     }
-    return mapped;
+    return error;
 }
 
 static void files_unmap(void *context, const uint8_t *mapped, uint64_t size)
@@ -545,6 +543,21 @@ int slab_files_lock(const struct slab_files *files, int *ret_file)
 
     (void)snprintf(path, sizeof(path), "%s/" LOCK_NAME, files->options.directory);
     return -fs_system()->ops->lock(fs_system(), path, ret_file);
+}
+
+/* If no file can be made, the journal reports why. */
+int slab_files_try_mapping(const char *directory)
+{
+    int file = unnamed_file_open_empty(directory), error;
+    const uint8_t *mapped = NULL;
+
+    if (file < 0)
+        return 0;
+    error = safe_map(file, 1, &mapped);
+    if (error == 0)
+        safe_unmap(mapped, 1);
+    close(file);
+    return error;
 }
 
 void slab_files_cancel(struct slab_files *files)

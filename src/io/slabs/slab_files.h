@@ -48,6 +48,9 @@ void slab_files_note_load(struct slab_files *files);
 /* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
 int slab_files_lock(const struct slab_files *files, int *ret_file);
 
+/* Maps a file without a name in the directory. Returns 0, or the errno with which its file system refuses that. */
+int slab_files_try_mapping(const char *directory);
+
 /* From now on, jobs that write fail at once. */
 void slab_files_cancel(struct slab_files *files);
 

@@ -20,14 +20,11 @@ uint64_t unnamed_file_room(const char *directory)
 }
 
 /* On NFS, older overlayfs and other systems than Linux, the file has a name for a moment. */
-int unnamed_file_open(const char *directory, size_t size)
+int unnamed_file_open_empty(const char *directory)
 {
     char path[PATH_MAX];
-    int file;
+    int file = os_open_unnamed(directory);
 
-    if (unnamed_file_room(directory) < 2 * UNNAMED_FILE_JOURNAL_BYTES + size)
-        return -ENOSPC;
-    file = os_open_unnamed(directory);
     if (file == -EOPNOTSUPP) {
         (void)snprintf(path, sizeof(path), "%s/slab.XXXXXX", directory);
         file = os_open_temporary(path);
@@ -35,4 +32,11 @@ int unnamed_file_open(const char *directory, size_t size)
             (void)unlink(path);
     }
     return file;
+}
+
+int unnamed_file_open(const char *directory, size_t size)
+{
+    return unnamed_file_room(directory) < 2 * UNNAMED_FILE_JOURNAL_BYTES + size
+               ? -ENOSPC
+               : unnamed_file_open_empty(directory);
 }

@@ -53,7 +53,7 @@ struct image_files { /* of a list */
     struct slab_file **all;
     size_t count, capacity;
     struct revision last;
-    bool no_memory;
+    bool no_memory; /* or another error that is no damage; see slab_folder_claim() */
 };
 
 /* ---- image_load_list.c ---- */

@@ -22,7 +22,7 @@ static const char *add_file(struct image_files *files, struct reader *reader)
         file = slab_folder_claim(files->kv->store.folder, number, size, values_at);
     files->no_memory = file == NULL;
     if (file == NULL)
-        return "no memory, address or descriptor is left for a slab file";
+        return "the system has refused to open or to map a slab file";
     files->all[files->count++] = file;
     return NULL;
 }

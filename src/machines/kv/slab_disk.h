@@ -33,7 +33,7 @@ enum slab_error {                      /* that the store tells apart; any other 
 enum slab_event_kind {
     SLAB_WRITE_FAILED = 1, /* the first failure of a series */
     SLAB_WRITES_AGAIN,
-    SLAB_FILE_FLAWED, /* it is missing, short or unreadable, or has a wrong header (error 0) */
+    SLAB_FILE_FLAWED, /* it is missing or short, or has a wrong header (error 0) */
     SLAB_VALUE_DAMAGED,
     SLAB_TABLE_DAMAGED,
     SLAB_TABLE_NEEDED, /* a reader has met a damaged table, and cannot go on: report() must not return */
@@ -90,8 +90,8 @@ struct slab_disk {
     int (*list)(void *context, void (*visit)(void *argument, uint64_t number), void *argument);
 
     /* Maps so many bytes, also if the file has fewer, or is -1. What it lacks, or the disk cannot read, is zeros. The
-     * mapping outlasts the file's name and its descriptor. Returns NULL when out of memory. */
-    const uint8_t *(*map)(void *context, int file, uint64_t size);
+     * mapping outlasts the file's name and its descriptor. */
+    int (*map)(void *context, int file, uint64_t size, const uint8_t **ret_mapped);
     void (*unmap)(void *context, const uint8_t *mapped, uint64_t size);
     /* These mapped bytes will be read soon. Does not wait for them. May be NULL. */
     void (*prefetch)(void *context, const uint8_t *bytes, size_t size);

@@ -162,27 +162,39 @@ void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, i
     file->is_flawed = true;
 }
 
-/* A lack of descriptors or memory is no damage. */
+/* Maps the file, or zeros if it is missing. *ret_flaw is 0, SLAB_MISSING or SLAB_SHORT. */
+static int map_listed(const struct slab_disk *disk, struct slab_job *found, int *ret_flaw)
+{
+    int opened = -1, error = disk->open(disk->context, found->number, false, &opened);
+    uint64_t size = 0;
+
+    *ret_flaw = error;
+    if (error == SLAB_MISSING)
+        return disk->map(disk->context, -1, found->size, &found->mapped);
+    if (error != 0)
+        return error;
+    error = disk->measure(disk->context, opened, &size, &found->disk_bytes);
+    if (error == 0)
+        error = disk->map(disk->context, opened, found->size, &found->mapped);
+    disk->close(disk->context, opened);
+    *ret_flaw = size < found->size ? SLAB_SHORT : 0;
+    return error;
+}
+
 struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
                                     uint64_t values_at)
 {
     const struct slab_disk *disk = &folder->disk;
     struct slab_job found = {.number = number, .size = size, .values_at = values_at};
-    int opened = -1, error = disk->open(disk->context, number, false, &opened);
-    struct slab_file *file;
+    int flaw, error = map_listed(disk, &found, &flaw);
+    struct slab_file *file = error == 0 ? slab_folder_add(folder, &found) : NULL;
 
-    if (error == SLAB_NO_MEMORY)
-        return NULL;
-    if (error == 0)
-        error = disk->measure(disk->context, opened, &size, &found.disk_bytes);
-    found.mapped = disk->map(disk->context, opened, found.size);
-    if (opened >= 0)
-        disk->close(disk->context, opened);
-    if (found.mapped == NULL || (file = slab_folder_add(folder, &found)) == NULL)
+    folder->unclaimed = (struct unclaimed_file){number, error};
+    if (file == NULL)
         return NULL;
     file->listed = folder->lists;
-    if (error != 0 || size < found.size)
-        slab_folder_note_flaw(folder, file, error != 0 ? error : SLAB_SHORT);
+    if (flaw != 0)
+        slab_folder_note_flaw(folder, file, flaw);
     else if (disk->prefetch != NULL)
         disk->prefetch(disk->context, file->mapped, (size_t)values_at);
     return file;

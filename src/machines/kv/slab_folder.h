@@ -68,6 +68,11 @@ struct spoiled_read { /* borrowed until the next kv_tidy() or command */
     const struct filed_slab *slab;
 };
 
+struct unclaimed_file { /* that a start has failed to open or to map; this is no damage */
+    uint64_t number;
+    int error; /* 0: there is no such file */
+};
+
 struct slab_folder {
     struct slab_disk disk;
     struct slab_limits limits;
@@ -94,6 +99,7 @@ struct slab_folder {
     uint32_t jobs;               /* under way, beside those of scrubs */
     uint64_t spoiled_reads;      /* see kv_mend.h */
     struct spoiled_read spoiled; /* the last of them */
+    struct unclaimed_file unclaimed;
 };
 
 /* ---- for the owner ---- */
@@ -137,7 +143,7 @@ void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind k
 void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, int error);
 
 /* Both return NULL when out of memory. The first takes the file of a job that has written it. The second maps a file that the
- * loaded list names, whatever has become of it. */
+ * loaded list names, also if it is short or missing. At any other error it sets folder->unclaimed, and returns NULL. */
 struct slab_file *slab_folder_add(struct slab_folder *folder, const struct slab_job *job);
 struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
                                     uint64_t values_at);

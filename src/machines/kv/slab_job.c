@@ -230,8 +230,8 @@ static void fill_file(struct file_out *out)
         job->error = disk->sync_folder(disk->context);
     if (job->error == 0)
         job->error = disk->measure(disk->context, out->file, &size, &job->disk_bytes);
-    if (job->error == 0 && (job->mapped = disk->map(disk->context, out->file, job->size)) == NULL)
-        job->error = SLAB_NO_MEMORY;
+    if (job->error == 0)
+        job->error = disk->map(disk->context, out->file, job->size, &job->mapped);
 }
 
 static void run_write(struct slab_job *job, const struct slab_disk *disk)

@@ -129,15 +129,21 @@ static int slabs_list(void *context, void (*visit)(void *argument, uint64_t numb
     return -slabs->fs->ops->list(slabs->fs, slabs->folder, slabs_list_name, &listing);
 }
 
-static const uint8_t *slabs_map(void *context, int file, uint64_t size)
+static int slabs_map(void *context, int file, uint64_t size, const uint8_t **ret_mapped)
 {
     struct sim_slabs *slabs = context;
     uint8_t *mapped = calloc(1, (size_t)size);
+    ssize_t got;
 
-    if (mapped == NULL || file < 0 || fs_read_all(slabs->fs, file, mapped, (size_t)size, 0) >= 0)
-        return mapped;
-    free(mapped);
-    return NULL;
+    if (mapped == NULL)
+        return SLAB_NO_MEMORY;
+    got = file < 0 ? 0 : fs_read_all(slabs->fs, file, mapped, (size_t)size, 0);
+    if (got < 0) {
+        free(mapped);
+        return (int)-got;
+    }
+    *ret_mapped = mapped;
+    return 0;
 }
 
 static void slabs_unmap(void *context, const uint8_t *mapped, uint64_t size)
