@@ -37,6 +37,8 @@ struct node {
     decree_lsn records;
     uint64_t commands, tail_bytes;
     bool is_cut_off, is_released, is_damaged, can_mend, refuses, waits;
+    bool has_rot; /* in a record that no command needs */
+    unsigned abstentions;
     bool has_order, has_finish, wants_checkpoint, has_local, saves_locally, is_failing;
     unsigned gives, open_gives, takes, whole_takes, checkpoints, pieces_read;
     uint64_t taken;
@@ -304,6 +306,11 @@ static bool lacks_state(void *context)
     return ((struct node *)context)->is_failing && ((struct node *)context)->is_damaged;
 }
 
+static bool has_rot(void *context)
+{
+    return ((struct node *)context)->has_rot;
+}
+
 static void *mend_begin(void *context, struct exchange_hint *hint)
 {
     const struct node *node = context;
@@ -398,6 +405,12 @@ static void propose(unsigned count)
         assert_int_equal(propose_at(&nodes[0]), 0);
 }
 
+static void on_difference(void *context, enum engine_difference difference, decree_node_id peer)
+{
+    (void)peer;
+    ((struct node *)context)->abstentions += difference == ENGINE_ABSTAINS;
+}
+
 static void open_engine(struct node *node)
 {
     decree_node_id id = node->standing.self;
@@ -413,6 +426,7 @@ static void open_engine(struct node *node)
                  .proposals_max = 64,
                  .seed = id},
         .members = &members,
+        .hooks = {.context = node, .on_difference = on_difference},
         .machine = {.context = node,
                     .apply = apply,
                     .save_begin = save_begin,
@@ -433,6 +447,7 @@ static void open_engine(struct node *node)
                      .take_switch = take_switch,
                      .take_end = take_end,
                      .lacks_state = lacks_state,
+                     .is_damaged = has_rot,
                      .mend_begin = mend_begin}};
 
     assert_int_equal(engine_open(&node->engine, &config), 0);
@@ -708,6 +723,61 @@ static void a_leader_whose_commands_wait_passes_the_lead_on(void **state)
     RUN_UNTIL(leader_of(&nodes[0]) != n5->standing.self);
 }
 
+/* The nodes from this one on miss some commands, and then cannot get them, while all stores have damage. */
+static void expect_service_beside_stuck_nodes(struct node *first)
+{
+    for (struct node *node = first; node < nodes + NODES; node++)
+        node->is_cut_off = node->waits = true;
+    propose(40);
+    for (struct node *node = nodes; node < nodes + NODES; node++) {
+        node->is_cut_off = false;
+        node->has_rot = true;
+    }
+    run(5 * SECOND_NS);
+    assert_false(has_caught_up(first));
+    for (struct node *node = nodes; node < nodes + NODES; node++)
+        assert_int_equal(node->abstentions, 0);
+    propose(1);
+}
+
+static void a_damaged_member_votes_while_a_minority_is_stuck(void **state)
+{
+    (void)state;
+    expect_service_beside_stuck_nodes(n4);
+}
+
+static void leave_two_voters(void)
+{
+    struct roster roster = *engine_roster(nodes[0].engine);
+    struct decree_members members = {.epoch = ++roster.epoch, .count = NODES};
+    struct decree_value *notes, *command;
+    int outcome = 1;
+
+    for (uint32_t i = 0; i < NODES; i++) {
+        members.ids[i] = roster.members[i].id;
+        if (i < 2)
+            continue;
+        members.learners |= 1u << i;
+        roster.members[i].flags &= ~(uint32_t)ROSTER_VOTER;
+    }
+    notes = roster_encode(&roster);
+    members.notes = notes->data;
+    members.notes_size = notes->size;
+    command = decree_members_encode(&members);
+    assert_int_equal(engine_configure(nodes[0].engine, command, on_done, &outcome), 0);
+    RUN_UNTIL(outcome == 0);
+    assert_int_equal(roster_set(engine_roster(nodes[0].engine), ROSTER_VOTER), 3);
+    decree_value_unref(command);
+    decree_value_unref(notes);
+}
+
+static void a_damaged_member_votes_however_many_learners_are_stuck(void **state)
+{
+    (void)state;
+    leave_two_voters();
+    expect_service_beside_stuck_nodes(&nodes[2]);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start_all, stop_all)
@@ -728,6 +798,8 @@ int main(void)
         CASE(commands_wait_for_a_part),
         CASE(a_leader_whose_commands_wait_passes_the_lead_on),
         CASE(a_whole_state_replaces_what_cannot_be_mended_while_commands_come),
+        CASE(a_damaged_member_votes_while_a_minority_is_stuck),
+        CASE(a_damaged_member_votes_however_many_learners_are_stuck),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

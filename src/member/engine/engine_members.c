@@ -51,11 +51,12 @@ static void members_learn(struct engine *engine, const struct roster *roster)
 
 static void members_apply(struct engine *engine, const struct decree_members *configuration)
 {
+    int error = configuration_check(configuration, engine->view.self, &engine->view.configured);
+
     engine->view.applied_epoch = configuration->epoch;
     engine->applied_lsn = 0;
     engine->out.wants |= WANT_TURN | WANT_GREETINGS;
-    (void)membership_init(&engine->view.configured, configuration->ids, configuration->count,
-                          engine->view.self);
+    assert(error == 0); /* the core counts by the same configuration */
     if (roster_decode(configuration->notes, configuration->notes_size, &engine->scratch))
         members_learn(engine, &engine->scratch);
 }
