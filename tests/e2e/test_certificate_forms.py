@@ -14,9 +14,15 @@ from wait import wait_until
 CA = "basicConstraints=critical,CA:true"
 HOST = "subjectAltName=IP:127.0.0.1"
 CONSTRAINED = CA + ";nameConstraints=permitted~DNS:example.test,permitted~IP:127.0.0.0/255.0.0.0"
+POLICY = "certificatePolicies=1.2.3.4"
+DEMANDING = f"{CA};policyConstraints=requireExplicitPolicy:0;{POLICY}"
+PSS = "sign=-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:"
+KEYS = {"P-256": "EC -pkeyopt ec_paramgen_curve:P-256", "secp256k1": "EC -pkeyopt ec_paramgen_curve:secp256k1", "RSA": "RSA",
+        "Ed25519": "ED25519", "Ed448": "ED448", "large exponent": "RSA -pkeyopt rsa_keygen_pubexp:4294967297"}
 
 # A form is a chain, from the trusted certificate to the leaf. Each has the lines of openssl's extensions, with ; between them
-# and ~ for openssl's own ;. Words of this test: subject=NAME, old (it has expired), and the kinds of second copies in issue().
+# and ~ for openssl's own ;. Words of this test: subject=NAME, key=KIND (see KEYS), sign=OPTIONS (of openssl x509), old (it has
+# expired), and the kinds of second copies in issue().
 ACCEPTED = {
     "ordinary": [CA, CA, HOST],
     "no digitalSignature": [CA, HOST + ";keyUsage=keyEncipherment,dataEncipherment"],
@@ -32,8 +38,13 @@ ACCEPTED = {
     "constraints on mail and one in the subject": [CA + ";nameConstraints=permitted~email:example.test",
                                                    HOST + ";subject=/CN=a/emailAddress=a@other.test"],
     "the leaf itself is trusted": [HOST + ";nsCertType=objsign"],
+    "the policy that is demanded": [CA, DEMANDING, f"{HOST};{POLICY}"],
+    "a policy that nobody demands": [CA, f"{CA};{POLICY}", HOST + ";certificatePolicies=1.2.3.5"],
+    "Ed25519 and PSS": [CA + ";key=RSA", f"{CA};key=Ed25519;{PSS}digest", HOST],
+    "names of all kinds within the constraints": [
+        CONSTRAINED + ",permitted~email:example.test,permitted~URI:.example.test,excluded~DNS:a.b.example.test",
+        HOST + ",DNS:*.EXAMPLE.test,email:a@sub.example.test,URI:spiffe://u@a.example.test:1/%41?%"],
 }
-# Each has a mark for which OpenSSL alone refuses it anyway, so that the rule itself must do it.
 REFUSED = {
     "an unknown CA": ([CA + ";untrusted", HOST], "unknown CA"),
     "a CA of the same name": ([CA + ";other key trusted", HOST], "has another key"),
@@ -51,24 +62,65 @@ REFUSED = {
     "a CA with a critical type": ([CA + ";nsCertType=critical,objCA", HOST], "critical extension"),
     "a CA that the file rejects": ([CA + ";rejected", HOST], "rejected"),
     "an unknown critical extension": ([CA, HOST + ";1.2.3.4=critical,ASN1:NULL"], "critical extension"),
+    "a critical extension that only OpenSSL knows": ([CA, HOST + ";noCheck=critical,ignored"], "critical extension"),
+    "a critical name of another kind": ([CA, "subjectAltName=critical,RID:1.2.3"], "critical extension"),
+    "a critical constraint on ids": ([CA, CA + ";nameConstraints=critical,excluded~RID:1.2.3", HOST], "critical extension"),
+    "a root without constraints": (["keyUsage=keyCertSign", HOST], "is no CA"),
+    "a root with only Netscape's type": (["nsCertType=sslCA", HOST], "is no CA"),
+    "an issuer in other letters": ([CA + ";subject=/CN=letters;capitals trusted", HOST], "another case"),
+    "a copy of the trusted leaf": ([f"{CA};{HOST};copy trusted"], "is another certificate"),
+    "a foreign curve": ([CA, CA + ";key=secp256k1", HOST], "curve"),
+    "Ed448": ([CA + ";key=Ed448", HOST], "another kind of key"),
+    "SHA-224": ([CA, HOST + ";sign=-sha224"], "is signed neither"),
+    "a long salt": ([CA + ";key=RSA", f"{HOST};{PSS}max"], "salt"),
+    "an extension in BER": ([CA, HOST + ";2.5.29.14=DER:048101aa"], "malformed extension"),
+    "an address of five bytes": ([CA, "2.5.29.17=DER:300787050102030405"], "malformed subject alternative name"),
+    "a host outside of ASCII": ([CA, "2.5.29.17=DER:30038201e4"], "malformed subject alternative name"),
+    "a URI with a bad port": ([CA, HOST + ",URI:https://a.test:b"], "malformed subject alternative name"),
+    "a mask with a gap": ([CA, CA + ";nameConstraints=excluded~IP:10.0.0.0/255.0.255.0", HOST], "malformed name constraint"),
+    "mail in an excluded subdomain": ([CA + ";nameConstraints=excluded~email:a.test", HOST + ",email:u@b.a.test"], "excluded"),
+    "a URI in an excluded subdomain": ([CA + ";nameConstraints=excluded~URI:a.test", HOST + ",URI:x://b.a.test/"], "excluded"),
+    "an address outside of the constraints": ([CONSTRAINED, HOST + ",IP:::1"], "permitted subtree"),
+    "a host that only ends alike": ([CONSTRAINED, HOST + ",DNS:anexample.test"], "permitted subtree"),
+    "an empty label under constraints": ([CONSTRAINED, HOST + ",DNS:a..example.test"], "name syntax"),
+    "a constrained URI without a host": ([CA + ";nameConstraints=excluded~URI:a.test", HOST + ",URI:urn:a:b"], "name syntax"),
 }
-FORMS = {**ACCEPTED, **{name: [*chain[:-1], chain[-1] + ";nsCertType=objsign"] for name, (chain, _) in REFUSED.items()}}
-OWN_WORDS = {"old", "rejected", "renewed", "untrusted", "other key trusted", "old copy trusted", "old copy sent"}
+# Debian's etcd may be built with an older Go than etcd 3.6 is, and then it lets these in.
+REFUSED_BY_NEW_GO = {
+    "no policy where one is demanded": ([CA, DEMANDING, HOST], "lacks a certificate policy"),
+    "another policy than is demanded": ([CA, DEMANDING, HOST + ";certificatePolicies=1.2.3.5"], "lacks a certificate policy"),
+    "any policy where that is inhibited": ([CA, DEMANDING + ";inhibitAnyPolicy=0", HOST + ";certificatePolicies=2.5.29.32.0"],
+                                           "lacks a certificate policy"),
+    "a mapping of any policy": ([CA, CA + ";policyMappings=2.5.29.32.0:1.2.3", HOST], "anyPolicy"),
+    "a wildcard for an excluded host": ([CA + ";nameConstraints=excluded~DNS:n1.a.test", HOST + ",DNS:*.a.test"], "excluded"),
+    "a negative serial number": ([CA, HOST + ";sign=-set_serial -5"], "negative serial"),
+    "a large exponent": ([CA + ";key=large exponent", HOST], "exponent"),
+    "a critical key id": ([CA, HOST + ";subjectKeyIdentifier=critical,hash"], "as critical"),
+}
+CAUSES = {name: cause for name, (_, cause) in {**REFUSED, **REFUSED_BY_NEW_GO}.items()}
+FORMS = {**ACCEPTED, **{name: chain for name, (chain, _) in {**REFUSED, **REFUSED_BY_NEW_GO}.items()}}
+OWN_WORDS = {"capitals trusted", "copy trusted", "old", "rejected", "renewed", "untrusted", "other key trusted",
+             "old copy trusted", "old copy sent"}
 
 
 def openssl(*words):
     return subprocess.run(["openssl", *map(str, words)], check=True, capture_output=True, text=True).stdout
 
 
+def setting(lines, name, default):
+    return next((line.removeprefix(name + "=") for line in lines if line.startswith(name + "=")), default)
+
+
 def sign(path, subject, lines, issuer, days):
     """Makes PATH.pem for PATH.key, which is new unless it exists."""
     key, request, extensions = (path.with_suffix(ending) for ending in (".key", ".csr", ".ext"))
     if not key.exists():
-        openssl("ecparam", "-genkey", "-name", "prime256v1", "-noout", "-out", key)
-    extensions.write_text("".join(line.replace("~", ";") + "\n" for line in lines))
+        openssl("genpkey", "-algorithm", *KEYS[setting(lines, "key", "P-256")].split(), "-out", key)
+    extensions.write_text("".join(line.replace("~", ";") + "\n" for line in lines if not line.startswith(("key=", "sign="))))
     openssl("req", "-new", "-key", key, "-subj", subject, "-out", request)
     signer = ["-key", key] if issuer is None else ["-CA", issuer.with_suffix(".pem"), "-CAkey", issuer.with_suffix(".key")]
-    openssl("x509", "-req", "-in", request, *signer, "-days", days, "-extfile", extensions, "-out", path.with_suffix(".pem"))
+    openssl("x509", "-req", "-in", request, *signer, *setting(lines, "sign", "").split(), "-days", days,
+            "-extfile", extensions, "-out", path.with_suffix(".pem"))
     return path.with_suffix(".pem").read_text()
 
 
@@ -77,12 +129,16 @@ def issue(folder, name, chain):
     trusted, sent, issuer = "", "", None
     for depth, text in enumerate(chain):
         path, words = folder / (name if depth == len(chain) - 1 else f"{name}-{depth}"), text.split(";")
-        subject = next((word.removeprefix("subject=") for word in words if word.startswith("subject=")), f"/CN={path.name}")
+        subject = setting(words, "subject", f"/CN={path.name}")
         lines = [word for word in words if word not in OWN_WORDS and not word.startswith("subject=")]
         if "old copy trusted" in words:
             trusted += sign(path, subject, lines, issuer, 0)
         old_copy = sign(path, subject, lines, issuer, 0) if "old copy sent" in words else ""
         renewed = sign(path, subject, [CA], issuer, 9) if "renewed" in words else ""
+        if "copy trusted" in words:
+            renewed = sign(path, subject, lines, issuer, 9)
+        if "capitals trusted" in words:
+            renewed = sign(path, subject.upper(), lines, issuer, 9)
         certificate = sign(path, subject, lines, issuer, 0 if "old" in words else 9)
         if "other key trusted" in words:
             trusted += sign(folder / f"{name}-other", subject, lines, None, 9)
@@ -150,7 +206,8 @@ def serve(files, tmp_path):
 @pytest.mark.parametrize("server", ["etcd", "decree"])
 def test_clients_are_judged_alike(server, serve, files):
     port = serve([program("etcd")] if server == "etcd" else [DECREE, "serve"])
-    assert [name for name in FORMS if is_served(port, files, name)] == list(ACCEPTED)
+    names = [name for name in FORMS if server == "decree" or name not in REFUSED_BY_NEW_GO]
+    assert [name for name in names if is_served(port, files, name) != (name in ACCEPTED)] == []
 
 
 def put(port, files):
@@ -165,10 +222,15 @@ def test_servers_are_accepted(name, serve, files):
     assert done.stdout == "OK\n", done.stderr
 
 
-@pytest.mark.parametrize("name", REFUSED)
+@pytest.mark.parametrize("name", CAUSES)
 def test_the_log_names_the_cause(name, serve, files, tmp_path):
     port = serve([DECREE, "serve"])
     assert not is_served(port, files, name)
     log = tmp_path / f"{port}.log"
     wait_until(lambda: "the client's certificate" in log.read_text(), 30, "the refusal is logged")
-    assert REFUSED[name][1] in log.read_text()
+    assert CAUSES[name] in log.read_text()
+
+
+def test_a_member_warns_of_its_own_certificate(serve, tmp_path):
+    port = serve([DECREE, "serve"], "a negative serial number")
+    assert re.search("certificate_unfit.*negative serial number", (tmp_path / f"{port}.log").read_text())

@@ -101,7 +101,7 @@ static bool bytes_are_name(const unsigned char *bytes, size_t size, const char *
            strncasecmp((const char *)bytes, host, size) == 0;
 }
 
-/* A star stands for the whole first label, whatever follows it. */
+/* A star stands for the whole first label, if further labels follow it. */
 static bool pattern_matches(const ASN1_STRING *pattern, const char *host)
 {
     const unsigned char *bytes = ASN1_STRING_get0_data(pattern);
@@ -111,8 +111,8 @@ static bool pattern_matches(const ASN1_STRING *pattern, const char *host)
     if (size == 0 || memchr(bytes, 0, size) != NULL)
         return false;
     return bytes_are_name(bytes, size, host) ||
-           (bytes[0] == '*' && (size == 1 || bytes[1] == '.') && label > 0 &&
-            bytes_are_name(bytes + 1, size - 1, host + label));
+           (bytes[0] == '*' && size > 2 && bytes[1] == '.' && bytes[size - 1] != '.' && label > 0 &&
+            host[0] != '-' && bytes_are_name(bytes + 1, size - 1, host + label));
 }
 
 /* An IPv4 address equals its form in IPv6. */

@@ -6,12 +6,14 @@
  */
 #include "tls_chain.h"
 
+#include <string.h>
 #include <time.h>
 
-#include <openssl/core_names.h>
 #include <openssl/x509v3.h>
 
 #include "tls_certificate.h"
+#include "tls_form.h"
+#include "tls_names.h"
 
 #define STEPS_MAX 200 /* of one search: issuers that it tries, and signatures that it checks */
 
@@ -24,37 +26,23 @@ struct search {
         verdict; /* of the first chain that has failed for more than an unknown CA */
 };
 
+/* Notes the error, unless an earlier one is noted. Returns whether it is an error. */
 static bool search_refuses(struct search *search, X509 *certificate, int error)
 {
     if (error != X509_V_OK && search->verdict.error == TLS_CHAIN_UNKNOWN_CA)
-        search->verdict = (struct tls_chain_verdict){error,
-                                                     X509_up_ref(certificate) ? certificate : NULL};
+        search->verdict = (struct tls_chain_verdict){
+            .error = error, .refused = X509_up_ref(certificate) ? certificate : NULL};
     return error != X509_V_OK;
 }
 
-/* OpenSSL knows these extensions and this search does not, so they count as unknown. */
-static bool has_unknown_critical(X509 *certificate)
+/* The same for a flaw that has no code in OpenSSL, or NULL. */
+static bool search_finds_flaw(struct search *search, X509 *certificate, const char *flaw)
 {
-    static const int nids[] = {NID_netscape_cert_type, NID_sbgp_ipAddrBlock,
-                               NID_sbgp_autonomousSysNum};
+    bool is_first = search->verdict.error == TLS_CHAIN_UNKNOWN_CA;
 
-    for (size_t i = 0; i < sizeof(nids) / sizeof(nids[0]); i++) {
-        int at = X509_get_ext_by_NID(certificate, nids[i], -1);
-
-        if (at >= 0 && X509_EXTENSION_get_critical(X509_get_ext(certificate, at)))
-            return true;
-    }
-    return (X509_get_extension_flags(certificate) & EXFLAG_CRITICAL) != 0;
-}
-
-static bool has_explicit_curve(const EVP_PKEY *key)
-{
-    int is_explicit = 0;
-
-    return EVP_PKEY_is_a(key, "EC") &&
-           EVP_PKEY_get_int_param(key, OSSL_PKEY_PARAM_EC_DECODED_FROM_EXPLICIT_PARAMS,
-                                  &is_explicit) &&
-           is_explicit != 0;
+    if (flaw != NULL && search_refuses(search, certificate, X509_V_ERR_CERT_REJECTED) && is_first)
+        search->verdict.flaw = flaw;
+    return flaw != NULL;
 }
 
 static int judge_alone(const struct search *search, X509 *certificate)
@@ -65,20 +53,15 @@ static int judge_alone(const struct search *search, X509 *certificate)
 
     if ((flags & (EXFLAG_INVALID | EXFLAG_PROXY)) != 0)
         return X509_V_ERR_INVALID_EXTENSION;
-    if (has_unknown_critical(certificate))
-        return X509_V_ERR_UNHANDLED_CRITICAL_EXTENSION;
     if (key == NULL || EVP_PKEY_get_security_bits(key) < search->security_bits)
         return certificate == X509_STORE_CTX_get0_cert(search->store) ? X509_V_ERR_EE_KEY_TOO_SMALL
                                                                       : X509_V_ERR_CA_KEY_TOO_SMALL;
-    if (has_explicit_curve(key))
-        return X509_V_ERR_EC_KEY_EXPLICIT_PARAMS;
     if (X509_check_trust(certificate,
                          search->usage == XKU_SSL_CLIENT ? X509_TRUST_SSL_CLIENT
                                                          : X509_TRUST_SSL_SERVER,
                          0) == X509_TRUST_REJECTED)
         return X509_V_ERR_CERT_REJECTED;
-    if (X509_cmp_time(X509_get0_notBefore(certificate), NULL) == 0 ||
-        now < tls_certificate_start(certificate))
+    if (now < tls_certificate_start(certificate))
         return X509_V_ERR_CERT_NOT_YET_VALID;
     if (now >= tls_certificate_end(certificate))
         return X509_V_ERR_CERT_HAS_EXPIRED;
@@ -86,51 +69,88 @@ static int judge_alone(const struct search *search, X509 *certificate)
                                                                  : X509_V_ERR_INVALID_PURPOSE;
 }
 
-static bool subtrees_name_subjects(const STACK_OF(GENERAL_SUBTREE) *subtrees)
-{
-    for (int i = 0; i < sk_GENERAL_SUBTREE_num(subtrees); i++)
-        if (sk_GENERAL_SUBTREE_value(subtrees, i)->base->type == GEN_DIRNAME)
-            return true;
-    return false;
-}
-
-/* OpenSSL checks the subject too, so it gets a copy without one. */
-static int judge_alternative_names(const X509 *certificate, NAME_CONSTRAINTS *constraints)
-{
-    X509 *copy = X509_dup(certificate);
-    X509_NAME *empty = X509_NAME_new();
-    int error = X509_V_ERR_OUT_OF_MEM;
-
-    /* X509_check_purpose() reads the extensions. */
-    if (copy != NULL && empty != NULL && X509_set_subject_name(copy, empty) &&
-        X509_check_purpose(copy, -1, 0) == 1)
-        error = NAME_CONSTRAINTS_check(copy, constraints);
-    X509_NAME_free(empty);
-    X509_free(copy);
-    return error;
-}
-
 static bool constraints_refuse(struct search *search, int depth)
 {
     const X509 *issuer = sk_X509_value(search->chain, depth);
-    int critical = -1;
-    NAME_CONSTRAINTS *constraints = X509_get_ext_d2i(issuer, NID_name_constraints, &critical, NULL);
-    bool refuses = false, binds_subjects;
 
-    if (constraints == NULL)
-        return critical != -1 && search_refuses(search, sk_X509_value(search->chain, 0),
-                                                X509_V_ERR_INVALID_EXTENSION);
-    binds_subjects = critical == 1 && (subtrees_name_subjects(constraints->permittedSubtrees) ||
-                                       subtrees_name_subjects(constraints->excludedSubtrees));
-    for (int i = 0; !refuses && i < depth; i++) {
+    if (X509_get_ext_by_NID(issuer, NID_name_constraints, -1) < 0)
+        return false;
+    for (int i = 0; i < depth; i++) {
         X509 *below = sk_X509_value(search->chain, i);
 
-        refuses = search_refuses(search, below,
-                                 binds_subjects ? NAME_CONSTRAINTS_check(below, constraints)
-                                                : judge_alternative_names(below, constraints));
+        if (search_refuses(search, below, tls_names_judge(below, issuer)))
+            return true;
     }
-    NAME_CONSTRAINTS_free(constraints);
-    return refuses;
+    return false;
+}
+
+/* Go and OpenSSL both follow RFC 5280 here. Any policy will do, but a CA may demand that one holds for the whole chain. */
+static bool policies_refuse(struct search *search)
+{
+    STACK_OF(ASN1_OBJECT) *wanted = sk_ASN1_OBJECT_new_null();
+    X509_POLICY_TREE *tree = NULL;
+    int is_demanded, result = X509_PCY_TREE_INTERNAL;
+
+    if (wanted != NULL && sk_ASN1_OBJECT_push(wanted, OBJ_nid2obj(NID_any_policy)) > 0)
+        result = X509_policy_check(&tree, &is_demanded, search->chain, wanted, 0);
+    X509_policy_tree_free(tree);
+    sk_ASN1_OBJECT_free(wanted);
+    return result != X509_PCY_TREE_VALID &&
+           search_finds_flaw(search, sk_X509_value(search->chain, 0),
+                             result == X509_PCY_TREE_FAILURE
+                                 ? "lacks a certificate policy that its CA demands"
+                                 : "has invalid certificate policies in its chain");
+}
+
+/* OpenSSL's comparison ignores case, blanks and the types of strings, and Go's does not. */
+static bool names_are_identical(const X509_NAME *name, const X509_NAME *other)
+{
+    const unsigned char *bytes, *other_bytes;
+    size_t size, other_size;
+
+    return X509_NAME_get0_der(name, &bytes, &size) &&
+           X509_NAME_get0_der(other, &other_bytes, &other_size) && size == other_size &&
+           memcmp(bytes, other_bytes, size) == 0;
+}
+
+static const ASN1_OCTET_STRING *alternative_names(const X509 *certificate)
+{
+    int at = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1);
+
+    return at >= 0 ? X509_EXTENSION_get_data(X509_get_ext(certificate, at)) : NULL;
+}
+
+/* Go takes two certificates with the same names and key for a loop. */
+static bool is_same_holder(const X509 *certificate, const X509 *other)
+{
+    const ASN1_OCTET_STRING *names = alternative_names(certificate);
+    const ASN1_OCTET_STRING *other_names = alternative_names(other);
+
+    return names_are_identical(X509_get_subject_name(certificate), X509_get_subject_name(other)) &&
+           EVP_PKEY_eq(X509_get0_pubkey(certificate), X509_get0_pubkey(other)) == 1 &&
+           (names == NULL || other_names == NULL ? names == other_names
+                                                 : ASN1_OCTET_STRING_cmp(names, other_names) == 0);
+}
+
+/* Judges how the certificate at this depth has issued the one below it. */
+static bool link_refuses(struct search *search, int depth)
+{
+    const X509 *issuer = sk_X509_value(search->chain, depth);
+    X509 *below = sk_X509_value(search->chain, depth - 1);
+    int bits = 0;
+
+    if (!X509_get_signature_info(below, NULL, NULL, &bits, NULL) || bits < search->security_bits)
+        return search_refuses(search, below, X509_V_ERR_CA_MD_TOO_WEAK);
+    if (!names_are_identical(X509_get_issuer_name(below), X509_get_subject_name(issuer)))
+        return search_finds_flaw(
+            search, below,
+            "names its issuer with another case, spacing or type of string than the CA's subject has");
+    for (int i = 0; i < depth; i++)
+        if (is_same_holder(sk_X509_value(search->chain, i), issuer))
+            return search_finds_flaw(
+                search, sk_X509_value(search->chain, i),
+                "has the names and the key of its CA, but is another certificate than the one in the CA file");
+    return search_finds_flaw(search, below, tls_form_foreign_signature(below));
 }
 
 static int judge_as_issuer(const struct search *search, int depth)
@@ -177,18 +197,15 @@ static bool search_approves(struct search *search)
                                           sk_X509_value(search->chain, depth)))
             return false;
     for (int depth = top; depth > 0; depth--) {
-        X509 *below = sk_X509_value(search->chain, depth - 1);
-        int bits = 0;
+        X509 *issuer = sk_X509_value(search->chain, depth);
 
-        if (!X509_get_signature_info(below, NULL, NULL, &bits, NULL) ||
-            bits < search->security_bits)
-            return !search_refuses(search, below, X509_V_ERR_CA_MD_TOO_WEAK);
-        if (search_refuses(search, sk_X509_value(search->chain, depth),
-                           judge_as_issuer(search, depth)) ||
+        if (search_finds_flaw(search, issuer, tls_form_unusable(issuer)) ||
+            link_refuses(search, depth) ||
+            search_refuses(search, issuer, judge_as_issuer(search, depth)) ||
             constraints_refuse(search, depth))
             return false;
     }
-    return true;
+    return !policies_refuse(search);
 }
 
 static bool search_succeed(struct search *search)
@@ -231,6 +248,21 @@ static bool is_trusted_itself(X509_STORE_CTX *store, const X509 *certificate)
     return found;
 }
 
+/* Judges what needs no issuer: the leaf, and the form of all that was sent with it. */
+static bool search_may_begin(struct search *search, X509 *leaf)
+{
+    const STACK_OF(X509) *sent = X509_STORE_CTX_get0_untrusted(search->store);
+
+    for (int i = 0; i < sk_X509_num(sent); i++) {
+        X509 *other = sk_X509_value(sent, i);
+
+        if (other != leaf && search_finds_flaw(search, other, tls_form_unreadable(other)))
+            return false;
+    }
+    return !search_finds_flaw(search, leaf, tls_form_unusable(leaf)) &&
+           !search_refuses(search, leaf, judge_alone(search, leaf));
+}
+
 struct tls_chain_verdict tls_chain_find(X509_STORE_CTX *store, uint32_t usage)
 {
     int level = X509_VERIFY_PARAM_get_auth_level(X509_STORE_CTX_get0_param(store));
@@ -241,14 +273,13 @@ struct tls_chain_verdict tls_chain_find(X509_STORE_CTX *store, uint32_t usage)
                                              : level == 3 ? 128
                                              : level == 4 ? 192
                                                           : 256,
-                            .verdict = {TLS_CHAIN_UNKNOWN_CA, NULL}};
+                            .verdict = {.error = TLS_CHAIN_UNKNOWN_CA}};
     X509 *leaf = X509_STORE_CTX_get0_cert(store);
     bool found;
 
     if (search.chain == NULL)
-        return (struct tls_chain_verdict){X509_V_ERR_OUT_OF_MEM, NULL};
-    found = !search_refuses(&search, leaf, judge_alone(&search, leaf)) &&
-            sk_X509_push(search.chain, leaf) > 0 &&
+        return (struct tls_chain_verdict){.error = X509_V_ERR_OUT_OF_MEM};
+    found = search_may_begin(&search, leaf) && sk_X509_push(search.chain, leaf) > 0 &&
             (is_trusted_itself(store, leaf) ? search_succeed(&search) : search_on(&search));
     sk_X509_free(search.chain);
     if (!found && search.verdict.error == TLS_CHAIN_UNKNOWN_CA && X509_up_ref(leaf))
@@ -256,5 +287,5 @@ struct tls_chain_verdict tls_chain_find(X509_STORE_CTX *store, uint32_t usage)
     if (!found)
         return search.verdict;
     X509_free(search.verdict.refused);
-    return (struct tls_chain_verdict){X509_V_OK, NULL};
+    return (struct tls_chain_verdict){.error = X509_V_OK};
 }

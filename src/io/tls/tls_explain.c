@@ -97,6 +97,10 @@ static void explain_usage(struct explanation *why, bool is_client)
 static void explain_certificate(struct explanation *why, X509 *certificate)
 {
     explain_add(why, "%s's certificate '%s' ", why->other, tls_words_subject(certificate).text);
+    if (why->state->flaw != NULL) {
+        explain_add(why, "%s: issue it again", why->state->flaw);
+        return;
+    }
     switch (why->state->refusal) {
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
         explain_unknown_ca(why, certificate);

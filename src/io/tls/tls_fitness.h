@@ -6,7 +6,7 @@
 
 #include "tls_context.h"
 
-/* Checks the extended key usage, and that a SAN exists. is_peer: the context also connects to its like. */
+/* Checks the form, the extended key usage, and that a SAN exists. is_peer: the context also connects to its like. */
 void tls_fitness_check(struct tls_context *context, bool is_peer);
 
 /* Checks that an existing SAN has the host. A wildcard address passes. */

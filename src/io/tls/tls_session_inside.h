@@ -9,8 +9,9 @@
 
 struct tls_session {
     struct tls_set *set;
-    X509 *refused; /* the certificate that has failed verification, or NULL */
-    int refusal;   /* the X509_V_ERR_* for it */
+    X509 *refused;    /* the certificate that has failed verification, or NULL */
+    int refusal;      /* the X509_V_ERR_* for it */
+    const char *flaw; /* as in struct tls_chain_verdict */
     bool offers_http2;
     bool was_asked_for_certificate;
     char host[]; /* that was dialled; empty when accepting */

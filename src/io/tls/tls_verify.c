@@ -15,14 +15,12 @@ static int verify_refuse(struct tls_session *state, X509 *certificate, int error
     return error;
 }
 
-/* A chain is good if OpenSSL or Go would accept it. */
 static int verify_chain(struct tls_session *state, const SSL *session, X509_STORE_CTX *store)
 {
-    struct tls_chain_verdict verdict;
+    struct tls_chain_verdict verdict = tls_chain_find(
+        store, SSL_is_server(session) ? XKU_SSL_CLIENT : XKU_SSL_SERVER);
 
-    if (X509_verify_cert(store) == 1)
-        return X509_V_OK;
-    verdict = tls_chain_find(store, SSL_is_server(session) ? XKU_SSL_CLIENT : XKU_SSL_SERVER);
+    state->flaw = verdict.flaw;
     X509_free(state->refused);
     state->refused = verdict.refused;
     return verdict.error;

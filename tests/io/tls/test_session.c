@@ -142,8 +142,8 @@ static void test_names_match_as_in_go(void **state)
 {
     static const char *const good[] = {"n1.etcd", "my_pod.etcd", "N1.ETCD.", "::ffff:10.0.0.1",
                                        "10.0.0.2"};
-    static const char *const bad[] = {"etcd",     "a.n1.etcd", "n1.etcd.test",
-                                      "n1.xetcd", "db1.test",  "::10.0.0.1"};
+    static const char *const bad[] = {"etcd",     "a.n1.etcd",  "n1.etcd.test", "n1.xetcd",
+                                      "db1.test", "::10.0.0.1", "-n1.etcd"};
     struct trial *trial = *state;
     X509 *certificate = ISSUE(trial, trial->ca, "n1", .hosts = "*.etcd,10.0.0.1,::ffff:10.0.0.2",
                               .is_server = true)
