@@ -266,6 +266,7 @@ static bool connect_within(struct client *client, uint64_t timeout_ms)
         return true;
     if (client->own_tls != NULL && client->has_connected) /* a watch may outlive its certificate */
         (void)tls_context_reload(client->own_tls);
+    client->connection_count++;
     client->connection = grpc_client_open(&client->loop, &client->endpoints.items[client->at],
                                           &sink);
     if (client->connection == NULL) {

@@ -15,4 +15,11 @@ enum grpc_status client_backup_follow(struct client *client,
                                       const Decree__V1__BackupRequest *request, uint64_t silence_ms,
                                       client_backup_take *take, void *context);
 
+/* Asks the same server for the native hash of its history up to a revision. After an error, the next call goes to the next server. */
+enum grpc_status client_backup_hash(struct client *client, int64_t revision, uint64_t timeout_ms,
+                                    uint32_t *ret_hash, int64_t *ret_compacted);
+
+/* Calls that see the same number have used the same connection, and so have reached the same process. It is not 0 after a call. */
+uint64_t client_connection_number(const struct client *client);
+
 #endif

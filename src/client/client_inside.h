@@ -28,6 +28,7 @@ struct client {
     bool call_is_done;
     struct grpc_client *connection; /* NULL: none */
     bool connection_is_ready;
+    uint64_t connection_count; /* that were opened */
     char text[REPLY_TEXT_BYTES], hint[REPLY_TEXT_BYTES];
     bool was_answered; /* of the last call, as the next */
     size_t request_bytes;

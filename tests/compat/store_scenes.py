@@ -411,6 +411,7 @@ class Backups(Alone):
             (self.folder / "followed").touch()
             self.node.client.put(b"key/000", b"of today")
             values["moments"].append(self.follow(None))
+            assert len(json.loads(run("backup", "list", self.folder / "backups", "--json"))["histories"]) == 1
 
 
 SCENES = {"slabs": Slabs, "reused": Reused, "nested": Nested, "takeover": TakenOver, "migration": Migration, "annex": Annex,

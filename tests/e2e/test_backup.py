@@ -3,6 +3,7 @@
 import datetime
 import glob
 import json
+import os
 import resource
 import shutil
 import signal
@@ -48,7 +49,7 @@ class Follower:
 
         def has_it():
             status = (self.ask("status") or [{}])[0]
-            is_there = status.get("revision") == revision
+            is_there = status.get("revision") == revision and status["fresh"]
             return is_there and datetime.datetime.fromisoformat(status["time"]) > since and status["time"]
         return wait_until(has_it, SECONDS, f"the backup has revision {revision}", pause=0.2)
 
@@ -74,6 +75,13 @@ def now():
 
 def put(node, key, value=b"v", **options):
     return node.client.put(key, value, **options).header.revision
+
+
+def begin_anew(cluster):
+    """The new cluster has the id of the old one, as after a second restore of one snapshot."""
+    cluster.nodes[0].kill()
+    shutil.rmtree(cluster.nodes[0].data)
+    cluster.started()
 
 
 @pytest.fixture
@@ -163,9 +171,7 @@ def test_gaps_full_disks_other_histories_and_damage(make_cluster, follower, tmp_
     follower.start(node.endpoint)
     follower.reach(last)
     follower.kill()
-    node.kill()
-    shutil.rmtree(node.data)
-    cluster.started()
+    begin_anew(cluster)
     while put(node, b"other") < last:
         pass
     follower.start(node.endpoint, "--full-every", "1s")
@@ -214,3 +220,112 @@ def test_a_refusal_and_a_damaged_value_are_named_as_such(make_cluster, follower)
     follower.start(node.endpoint)
     follower.says("a file of this member is damaged")
     assert "another history" not in follower.log.read_text()
+
+
+def histories(follower):
+    return len(follower.ask("list")[0]["histories"])
+
+
+# Both histories have the same length, and the same last change. None deletes the key, and a number compacts.
+@pytest.mark.parametrize("first, second, is_same", [
+    ([(b"a", b"1"), (b"ready", b"")], [(b"a", b"2"), (b"ready", b"")], False),
+    ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b"")], False),
+    ([(b"a", b"1"), (b"b", b"1"), 3], [(b"c", b"1"), (b"d", b"1"), 3], False),
+    ([(b"a", b"1"), (b"b", b"1"), (b"a", None)], [(b"a", b"1"), (b"b", b"1"), (b"a", None), 4], True),
+], ids=["other_keys", "only_the_past_differs", "compacted", "the_same_but_compacted"])
+def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, second, is_same):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+
+    def play(steps):
+        for step in steps:
+            if isinstance(step, int):
+                decree("compact", step, "--endpoints", node.endpoint)
+            elif step[1] is None:
+                node.client.delete(step[0])
+            else:
+                put(node, *step)
+        return node.client.range(b"x").header.revision
+
+    revision = play(first)
+    follower.start(node.endpoint)
+    follower.reach(revision)
+    follower.process.send_signal(signal.SIGSTOP)
+    begin_anew(cluster)
+    play(second)
+    last = put(node, b"later")
+    follower.process.send_signal(signal.SIGCONT)
+    follower.reach(last)
+    assert follower.hash("latest") == node.client.hash_kv(last).hash
+    assert histories(follower) == (1 if is_same else 2)
+    decree("backup", "verify", follower.folder)
+
+
+def test_lost_files_are_noticed_and_replaced(make_cluster, follower):
+    node = make_cluster(1).started().nodes[0]
+    follower.start(node.endpoint)
+    follower.reach(put(node, b"a"))
+
+    def newest(ending):
+        return max(follower.folder.glob("*" + ending))
+
+    for count, lose in enumerate([lambda: newest(".snapshot").unlink(), lambda: newest(".changes").unlink(),
+                                  lambda: os.truncate(newest(".changes"), 100), lambda: follower.folder.rename(
+                                      follower.folder.with_name("gone"))], 1):
+        lose()
+        last = put(node, b"a")
+        wait_until(lambda: follower.log.read_text().count("by somebody else") == count, SECONDS, "the follower names the loss")
+        follower.reach(last)
+        assert follower.hash("latest") == node.client.hash_kv(last).hash
+    assert "A follower is running" in decree("backup", "status", follower.folder)
+    decree("backup", "verify", follower.folder)
+
+
+def test_status_0_means_that_the_latest_moment_restores(make_cluster, follower):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    follower.start(node.endpoint)
+    follower.reach(put(node, b"a"))
+    follower.kill()
+    begin_anew(cluster)
+    put(node, b"needle" * 9)
+    follower.start(node.endpoint)
+    follower.reach(2)
+    follower.reach(put(node, b"the last change"))
+    follower.kill()
+    files = {file: file.read_bytes() for file in follower.folder.iterdir()}
+    changes, snapshot = follower.folder / "00000002.changes", follower.folder / "00000002.snapshot"
+    last_change = files[changes].index(b"the last change")
+
+    for harm in ({snapshot: files[snapshot].replace(b"needle", b"noodle")}, {snapshot: None}, {changes: None},
+                 {changes: None, snapshot: None}, {changes: b""}, {changes: files[changes][:last_change]},
+                 {changes: files[changes][:last_change].ljust(len(files[changes]), b"\0")}):
+        for file, contents in harm.items():
+            file.unlink() if contents is None else file.write_bytes(contents)
+        for part in ("status", "verify"):
+            assert "00000002." in decree("backup", part, follower.folder, status=78)
+        follower.export("latest", status=78)
+        for file in harm:
+            file.write_bytes(files[file])
+    decree("backup", "status", follower.folder, "--max-age", "1h")
+
+
+def test_nothing_is_deleted_for_a_date_or_for_a_damaged_snapshot(make_cluster, follower):
+    node = make_cluster(1).started().nodes[0]
+    put(node, b"needle" * 9)
+    follower.start(node.endpoint, "--full-every", "1s")
+    follower.says("00000002.snapshot")
+    os.utime(follower.folder / "00000002.snapshot", (0, 0))
+    follower.says("00000003.snapshot")
+    follower.reach(put(node, b"a"))
+    follower.kill()
+    assert (follower.folder / "00000001.snapshot").exists()
+
+    for snapshot in sorted(follower.folder.glob("*.snapshot"))[1:]:
+        snapshot.write_bytes(snapshot.read_bytes().replace(b"needle", b"noodle"))
+    follower.start(node.endpoint, "--keep", "1ms")
+    follower.says("00000001.changes' and its snapshot")
+    log = follower.log.read_text()
+    before = log[:log.index("deleted '")]
+    assert "00000002.snapshot' stay, because a restore from it fails" in before
+    assert "saved a full snapshot" in before[before.index("is damaged"):]

@@ -256,3 +256,19 @@ def test_what_can_not_be_saved(single, tmp_path):
     assert os.listdir(tmp_path) == ["cluster0"]
     for part in ([], ["save"], ["status"], ["restore"], ["convert"]):
         assert "Usage:" in decree("snapshot", *part, "--help")
+
+
+def test_rotation_reads_what_stays_and_trusts_no_date(make_cluster, tmp_path):
+    node = make_cluster(1).started().nodes[0]
+
+    def save(name):
+        node.client.put(b"key", b"needle")
+        decree("snapshot", "save", tmp_path / name, "--rotate=db-*", "--keep=2", "--endpoints", node.endpoint)
+        return " ".join(sorted(file.name for file in tmp_path.glob("db-*")))
+
+    assert [save("db-1"), save("db-2")][-1] == "db-1 db-2"
+    (tmp_path / "db-2").write_bytes((tmp_path / "db-2").read_bytes().replace(b"needle", b"noodle"))
+    assert save("db-3") == "db-1 db-2 db-3"
+    assert save("db-4") == "db-3 db-4"
+    os.utime(tmp_path / "db-4", (0, 0))
+    assert "db-4" in save("db-5")

@@ -358,6 +358,57 @@ static void test_a_gap_has_its_revisions_but_no_times(void **state)
     bed_end(&bed);
 }
 
+static int64_t followed_ms(const struct bed *bed)
+{
+    struct backup_moments moments = {.has_snapshot = is_there};
+    struct source source = {bed->file.data, bed->file.size};
+    struct backup_reader reader = {.context = &source, .read = read_source};
+    int64_t ms;
+
+    assert_int_equal(backup_moments_add(&moments, &reader, 1), BACKUP_END);
+    ms = moments.followed_ms - moments.bases[0].followed_ms;
+    backup_moments_release(&moments);
+    byte_buffer_release(&reader.buffer);
+    return ms;
+}
+
+static void test_a_wrong_clock_makes_nothing_older(void **state)
+{
+    enum { YEAR = 365 * 86400 };
+    static const struct {
+        size_t second; /* by the follower's clock; the checks really come a second apart */
+        bool is_first;
+        int64_t followed_ms;
+    } checks[] = {{1, false, 1000},        {2, false, 2000},       {YEAR + 3, false, 3000},
+                  {YEAR + 4, false, 4000}, {5, false, 4000},       {6, false, 5000},
+                  {YEAR, true, 5000},      {YEAR + 1, false, 6000}};
+    struct bed bed;
+
+    (void)state;
+    bed_begin(&bed);
+    for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
+        bed.step = checks[i].second;
+        bed.is_first = checks[i].is_first;
+        drain(&bed);
+        assert_int_equal(followed_ms(&bed), checks[i].followed_ms);
+    }
+    bed_end(&bed);
+}
+
+static void test_a_torn_mark_counts_as_none(void **state)
+{
+    uint8_t bytes[BACKUP_MARK_BYTES];
+
+    (void)state;
+    backup_mark_write(bytes, &(struct backup_mark){7, 5120, 1042});
+    assert_int_equal(backup_mark_read(bytes).end, 5120);
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        bytes[i] ^= 1;
+        assert_int_equal(backup_mark_read(bytes).file, 0);
+        bytes[i] ^= 1;
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +416,8 @@ int main(void)
         cmocka_unit_test(test_a_snapshot_that_is_ahead_of_its_file),
         cmocka_unit_test(test_every_cut_and_flip),
         cmocka_unit_test(test_a_gap_has_its_revisions_but_no_times),
+        cmocka_unit_test(test_a_wrong_clock_makes_nothing_older),
+        cmocka_unit_test(test_a_torn_mark_counts_as_none),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

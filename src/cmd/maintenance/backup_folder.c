@@ -12,10 +12,11 @@
 #include <decree/error.h>
 
 #include "array.h"
-#include "backup_text.h"
 #include "fs_util.h"
 
 #define LOCK_FILE "backup.lock"
+#define MARK_ENDING \
+    ".end" /* with the number 0, so that a copy in the order of names takes it first */
 #define NAME_BYTES_MAX 64u
 
 struct backup_path backup_path(const char *folder, uint64_t number, const char *ending)
@@ -52,14 +53,26 @@ static int folder_compare_numbers(const void *left, const void *right)
 }
 
 /* Returns 0 for other files. */
-static uint64_t folder_number_of(const char *name)
+static uint64_t folder_number_of(const char *name, const char *ending)
 {
     uint64_t number = strtoull(name, NULL, 10);
 
-    return number < UINT32_MAX &&
-                   strcmp(backup_path("", number, BACKUP_CHANGES).text + 1, name) == 0
+    return number < UINT32_MAX && strcmp(backup_path("", number, ending).text + 1, name) == 0
                ? number
                : 0;
+}
+
+static struct backup_mark folder_read_mark(const struct backup_folder *folder)
+{
+    int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_RDONLY | O_CLOEXEC);
+    uint8_t bytes[BACKUP_MARK_BYTES];
+    bool is_read;
+
+    if (file < 0)
+        return (struct backup_mark){0};
+    is_read = pread(file, bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes);
+    close(file);
+    return is_read ? backup_mark_read(bytes) : (struct backup_mark){0};
 }
 
 int backup_folder_list(struct backup_folder *folder)
@@ -69,10 +82,11 @@ int backup_folder_list(struct backup_folder *folder)
     DIR *directory;
 
     folder->count = 0;
-    folder->damaged_file = folder->torn_file = 0;
+    folder->damaged_file = folder->torn_file = folder->last_snapshot = 0;
     backup_moments_release(&folder->moments);
     if (error != 0)
         return error;
+    folder->mark = folder_read_mark(folder);
     directory = opendir(folder->path);
     if (directory == NULL && errno == ENOTDIR)
         return sentence_fail(folder->sentence, DECREE_INVALID,
@@ -81,8 +95,11 @@ int backup_folder_list(struct backup_folder *folder)
     if (directory == NULL)
         return folder_fail(folder, "list", folder->path, errno);
     while (error == 0 && (errno = 0, entry = readdir(directory)) != NULL) {
-        uint64_t number = folder_number_of(entry->d_name);
+        uint64_t number = folder_number_of(entry->d_name, BACKUP_CHANGES);
+        uint64_t snapshot = folder_number_of(entry->d_name, BACKUP_SNAPSHOT);
 
+        if (snapshot > folder->last_snapshot)
+            folder->last_snapshot = snapshot;
         if (!ARRAY_RESERVE(folder->numbers, folder->room, folder->count + 1, 16))
             error = sentence_explain(folder->sentence, DECREE_NOMEM);
         else if (number != 0)
@@ -94,6 +111,14 @@ int backup_folder_list(struct backup_folder *folder)
     if (folder->count > 0)
         qsort(folder->numbers, folder->count, sizeof(folder->numbers[0]), folder_compare_numbers);
     return error;
+}
+
+uint64_t backup_folder_last_number(const struct backup_folder *folder)
+{
+    uint64_t number = folder->count > 0 ? folder->numbers[folder->count - 1] : 0;
+
+    number = folder->last_snapshot > number ? folder->last_snapshot : number;
+    return folder->mark.file > number ? folder->mark.file : number;
 }
 
 void backup_folder_release(struct backup_folder *folder)
@@ -151,14 +176,19 @@ bool backup_snapshot_identify(const char *path, struct backup_full *ret_full)
     return is_read;
 }
 
-static bool folder_has_snapshot(void *context, uint64_t file, const struct backup_full *full)
+bool backup_folder_has_snapshot(const struct backup_folder *folder, uint64_t number,
+                                const struct backup_full *full)
 {
-    const struct backup_folder *folder = context;
     struct backup_full found;
 
-    return backup_snapshot_identify(backup_path(folder->path, file, BACKUP_SNAPSHOT).text,
+    return backup_snapshot_identify(backup_path(folder->path, number, BACKUP_SNAPSHOT).text,
                                     &found) &&
            found.bytes == full->bytes && memcmp(found.sum, full->sum, BACKUP_SUM_BYTES) == 0;
+}
+
+static bool folder_has_snapshot(void *folder, uint64_t number, const struct backup_full *full)
+{
+    return backup_folder_has_snapshot(folder, number, full);
 }
 
 static int folder_read_file(struct backup_folder *folder, uint64_t number)
@@ -187,15 +217,17 @@ static int folder_read_file(struct backup_folder *folder, uint64_t number)
     return backup_folder_close_file(folder, number, &reader, error);
 }
 
-static int folder_read_from(struct backup_folder *folder, size_t first)
+int backup_folder_read_between(struct backup_folder *folder, uint64_t first, uint64_t last)
 {
     int error = 0;
 
     backup_moments_release(&folder->moments);
     folder->moments.context = folder;
     folder->moments.has_snapshot = folder_has_snapshot;
-    for (size_t i = first; error == 0 && i < folder->count; i++)
-        error = folder_read_file(folder, folder->numbers[i]);
+    folder->damaged_file = folder->torn_file = 0;
+    for (size_t i = 0; error == 0 && i < folder->count; i++)
+        if (first <= folder->numbers[i] && folder->numbers[i] <= last)
+            error = folder_read_file(folder, folder->numbers[i]);
     return error;
 }
 
@@ -203,7 +235,7 @@ int backup_folder_read(struct backup_folder *folder)
 {
     int error = backup_folder_list(folder);
 
-    return error != 0 ? error : folder_read_from(folder, 0);
+    return error != 0 ? error : backup_folder_read_between(folder, 0, UINT64_MAX);
 }
 
 int backup_folder_read_newest(struct backup_folder *folder)
@@ -213,29 +245,92 @@ int backup_folder_read_newest(struct backup_folder *folder)
     for (size_t i = folder->count; error == 0 && folder->moments.span_count == 0 && i-- > 0;)
         if (i == 0 ||
             access(backup_path(folder->path, folder->numbers[i], BACKUP_SNAPSHOT).text, F_OK) == 0)
-            error = folder_read_from(folder, i);
+            error = backup_folder_read_between(folder, folder->numbers[i], UINT64_MAX);
     return error;
+}
+
+int backup_folder_check_end(struct backup_folder *folder, const struct backup_moment *latest)
+{
+    struct backup_place end = backup_moments_end(&folder->moments);
+    const struct backup_mark *mark = &folder->mark;
+    uint64_t number = latest->place.file;
+    const char *fault, *ending = BACKUP_CHANGES;
+    int error = DECREE_CORRUPT;
+
+    if (folder->damaged_file != 0 && folder->damaged_file >= number) {
+        number = folder->damaged_file;
+        fault = "is damaged";
+    } else if (folder->torn_file > number) {
+        number = folder->torn_file - 1;
+        fault = "is missing, or has lost its end";
+    } else if (folder->last_snapshot > end.file || mark->file > end.file ||
+               (mark->file == end.file && mark->end > end.end)) {
+        number = folder->last_snapshot > mark->file ? folder->last_snapshot : mark->file;
+        fault = "is missing, or has lost its end";
+    } else if (folder->moments.lost_base > number) {
+        number = folder->moments.lost_base;
+        ending = BACKUP_SNAPSHOT;
+        fault = "is missing, or is not the file that was saved";
+    } else if (end.file > number) {
+        number = end.file;
+        fault = "begins anew, and has no full snapshot yet";
+        error = DECREE_NOT_FOUND;
+    } else {
+        return 0;
+    }
+    return sentence_fail(folder->sentence, error, "the latest moment is %s: '%.500s' %s",
+                         error == DECREE_CORRUPT ? "damaged" : "incomplete",
+                         backup_path(folder->path, number, ending).text, fault);
 }
 
 /* ---- for the follower ---- */
 
-int backup_folder_lock(struct backup_folder *folder)
+bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark)
 {
-    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_WRONLY | O_CREAT | O_CLOEXEC,
+                    0600);
+    uint8_t bytes[BACKUP_MARK_BYTES];
+    bool is_written;
+
+    if (file < 0)
+        return false;
+    backup_mark_write(bytes, mark);
+    is_written = fs_write_all(fs_system(), file, bytes, sizeof(bytes), 0) == 0;
+    return close(file) == 0 && is_written;
+}
+
+bool backup_path_names(const char *path, int file)
+{
+    struct stat named, opened;
+
+    return stat(path, &named) == 0 && fstat(file, &opened) == 0 && named.st_dev == opened.st_dev &&
+           named.st_ino == opened.st_ino;
+}
+
+int backup_folder_lock(struct backup_folder *folder, int *lock)
+{
+    struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     int file, error = folder_check_path(folder);
     char path[PATH_MAX];
 
     if (error != 0)
         return error;
+    (void)snprintf(path, sizeof(path), "%s/" LOCK_FILE, folder->path);
+    if (*lock >= 0 && backup_path_names(path, *lock))
+        return 0;
+    if (*lock >= 0)
+        close(*lock);
+    *lock = -1;
     error = fs_make_directories(fs_system(), folder->path);
     if (error != 0)
         return folder_fail(folder, "make the folder", folder->path, -error);
-    (void)snprintf(path, sizeof(path), "%s/" LOCK_FILE, folder->path);
     file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (file < 0)
         return folder_fail(folder, "write", path, errno);
-    if (fcntl(file, F_SETLK, &lock) == 0)
+    if (fcntl(file, F_SETLK, &whole) == 0) {
+        *lock = file;
         return 0;
+    }
     error = errno;
     close(file);
     if (error != EACCES && error != EAGAIN)
@@ -258,39 +353,4 @@ bool backup_folder_is_followed(const struct backup_folder *folder)
     is_locked = fcntl(file, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
     close(file);
     return is_locked;
-}
-
-/* Whether a restore can begin with this file alone. A snapshot that a kill has left without its frame cannot replace older ones. */
-static bool folder_stands_alone(const struct backup_folder *folder, size_t index)
-{
-    struct backup_folder alone = {
-        .path = folder->path, .numbers = folder->numbers, .count = index + 1};
-    bool has_span = folder_read_from(&alone, index) == 0 && alone.moments.span_count > 0;
-
-    backup_moments_release(&alone.moments);
-    return has_span;
-}
-
-void backup_folder_trim(struct backup_folder *folder, int64_t time_ms)
-{
-    size_t first_kept = backup_folder_list(folder) == 0 && folder->count > 0 ? folder->count - 1
-                                                                             : 0;
-    struct stat found;
-
-    for (; first_kept > 0; first_kept--)
-        if (stat(backup_path(folder->path, folder->numbers[first_kept], BACKUP_SNAPSHOT).text,
-                 &found) == 0 &&
-            found.st_mtime < time_ms / 1000 && folder_stands_alone(folder, first_kept))
-            break;
-    for (size_t i = 0; i < first_kept; i++) {
-        struct backup_path path = backup_path(folder->path, folder->numbers[i], BACKUP_SNAPSHOT);
-
-        if (unlink(path.text) == 0 || errno == ENOENT)
-            path = backup_path(folder->path, folder->numbers[i], BACKUP_CHANGES);
-        if (unlink(path.text) != 0) {
-            backup_say("cannot delete '%s': %s", path.text, strerror(errno));
-            return;
-        }
-        backup_say("deleted '%s' and its snapshot, which are older than --keep", path.text);
-    }
 }

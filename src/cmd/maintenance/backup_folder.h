@@ -17,6 +17,8 @@ struct backup_folder {
     const char *path;
     uint64_t *numbers; /* of the files of changes, ascending */
     size_t count, room;
+    uint64_t last_snapshot;  /* the highest number of a snapshot; 0: none */
+    struct backup_mark mark; /* as it was before the listing */
     struct backup_moments moments;
     uint64_t damaged_file,
         torn_file; /* the last that is damaged, and that lacks the end of the one before; 0: none */
@@ -38,6 +40,16 @@ void backup_folder_release(struct backup_folder *folder);
 int backup_folder_read(struct backup_folder *folder);
 int backup_folder_read_newest(struct backup_folder *folder);
 
+/* After a listing: fills the moments from the files with these numbers alone. */
+int backup_folder_read_between(struct backup_folder *folder, uint64_t first, uint64_t last);
+
+/* After a reading up to the last file: whether the folder still has its newest changes, and this moment is their last. Errors:
+ * CORRUPT; NOT_FOUND if the follower has begun anew, and has no full snapshot yet. */
+int backup_folder_check_end(struct backup_folder *folder, const struct backup_moment *latest);
+
+/* The highest number that a file has, or has had. */
+uint64_t backup_folder_last_number(const struct backup_folder *folder);
+
 /* The reader needs a close after an error too. The close returns `error`, or else IO if a read has failed. */
 int backup_folder_open_file(struct backup_folder *folder, uint64_t number,
                             struct backup_reader *ret_reader);
@@ -47,11 +59,19 @@ int backup_folder_close_file(struct backup_folder *folder, uint64_t number,
 /* Gives the size of a snapshot file, and the SHA-256 at its end. */
 bool backup_snapshot_identify(const char *path, struct backup_full *ret_full);
 
-/* Makes the folder if it is missing, and locks it until the process ends. Errors: IO, LOCKED. */
-int backup_folder_lock(struct backup_folder *folder);
+/* Whether the snapshot with this number has that size and ends with that sum. */
+bool backup_folder_has_snapshot(const struct backup_folder *folder, uint64_t number,
+                                const struct backup_full *full);
+
+/* Returns false if the mark cannot be written. */
+bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark);
+
+/* Makes the folder if it is missing, and locks it until the process ends. *lock is the descriptor, and -1 at first. A later call
+ * locks anew if somebody has deleted the lock's file. Errors: IO, LOCKED. */
+int backup_folder_lock(struct backup_folder *folder, int *lock);
 bool backup_folder_is_followed(const struct backup_folder *folder);
 
-/* Deletes the files that are only needed for moments before this time, the oldest first. */
-void backup_folder_trim(struct backup_folder *folder, int64_t time_ms);
+/* Whether the path still names this open file. */
+bool backup_path_names(const char *path, int file);
 
 #endif

@@ -4,6 +4,9 @@
  * All decisions are made at a checked message, which comes once a second: the file is synced, a full snapshot is begun or named,
  * and the next file is begun. When a stream ends, the file is cut back to its last whole frame, or after an error of the disk to
  * its last synced one. The next stream continues from there.
+ *
+ * A stream on a new connection may come from another history. It is ended at its first message, and opened again once the server
+ * has proved its history (backup_proof.h).
  */
 #include <assert.h>
 #include <errno.h>
@@ -18,6 +21,8 @@
 
 #include "backup_commands.h"
 #include "backup_full.h"
+#include "backup_proof.h"
+#include "backup_retention.h"
 #include "backup_text.h"
 #include "client_backup.h"
 #include "client_connection.h"
@@ -32,7 +37,6 @@
 #define CHANGES_BYTES_MIN ((uint64_t)64 << 20) /* that make a new full snapshot worth its cost */
 #define REPEAT_MS 60000                        /* of a complaint */
 #define REPORT_MS 600000
-#define TRIM_MS 60000
 #define KEPT_BYTES ((size_t)1 << 20)
 
 struct follower {
@@ -46,32 +50,29 @@ struct follower {
     int file;            /* -1: the next message begins a new one */
     struct backup_place written, whole, synced;
     int disk_error; /* an errno */
+    int lock;
+    struct backup_mark mark; /* what the folder's mark should say */
+    bool is_marked;          /* it says that */
+    bool has_entries;        /* behind the mark */
+    bool is_tentative;   /* this process has begun the chain, and has no full snapshot for it yet */
+    bool has_lost_files; /* the folder's sentence says which */
+
+    struct backup_proof proof;
+    uint64_t proven_connection;
+    bool needs_proof;
 
     struct full_job job;
     struct backup_base base; /* the newest; of this file if it has its number */
     int64_t first_revision;  /* that the chain can restore; 0: none yet */
     int64_t copy_ms;         /* the time of the newest moment that can be restored; 0: none */
     int64_t clock_offset_ms; /* at most the member's clock plus this is the steady clock here */
-    bool has_message, is_announced, has_ever_followed, has_told_refusal;
-    int64_t full_at_ms, full_retry_ms, trim_at_ms, report_at_ms, complain_at_ms; /* steady */
+    bool has_message, is_announced, has_ever_followed, has_told_refusal, has_retention;
+    int64_t base_at_ms, full_at_ms, full_retry_ms, report_at_ms, complain_at_ms; /* steady */
 };
-
-static int64_t steady_ms(void)
-{
-    return (int64_t)(uv_hrtime() / 1000000);
-}
 
 static struct backup_path follower_path(const struct follower *follower, const char *ending)
 {
     return backup_path(follower->folder.path, follower->number, ending);
-}
-
-static void follower_trim(struct follower *follower)
-{
-    if (steady_ms() < follower->trim_at_ms)
-        return;
-    follower->trim_at_ms = steady_ms() + TRIM_MS;
-    backup_folder_trim(&follower->folder, backup_now_ms() - follower->arguments->keep_ms);
 }
 
 /* ---- the file; each function returns false after an error of the disk ---- */
@@ -129,6 +130,7 @@ static bool follower_begin_file(struct follower *follower, uint64_t cluster_id)
         return false;
     }
     follower->number = header.number;
+    follower->is_tentative = follower->cluster_id == 0;
     follower->cluster_id = cluster_id;
     follower->synced = follower->whole = follower->written;
     return true;
@@ -138,7 +140,9 @@ static bool follower_append(struct follower *follower, const struct backup_frame
 {
     if (!follower_flush(follower, backup_frame_write(&follower->out, frame, follower->written.sum)))
         return false;
+    follower->has_entries = follower->has_entries || frame->body.size > 0;
     if ((frame->flags & BACKUP_WHOLE) != 0) {
+        follower->written.file = follower->number;
         follower->written.revision = frame->revision;
         follower->written.proof = frame->proof;
         follower->written.time_ms = frame->time_ms;
@@ -147,14 +151,76 @@ static bool follower_append(struct follower *follower, const struct backup_frame
     return true;
 }
 
+/* Comes after a sync. A mark that cannot be written is only behind, so that is no error. */
+static void follower_mark(struct follower *follower)
+{
+    const struct backup_place *synced = &follower->synced;
+
+    if (follower->has_entries) {
+        follower->mark = (struct backup_mark){synced->file, synced->end, synced->revision};
+        follower->has_entries = follower->is_marked = false;
+    }
+    if (!follower->is_marked && !follower->is_tentative)
+        follower->is_marked = backup_folder_write_mark(&follower->folder, &follower->mark);
+}
+
+/* ---- files that somebody else deletes, cuts or replaces ---- */
+
+/* Returns the number of a file of changes that a restore needs, and that is not as it was written; 0: there is none. */
+static uint64_t follower_find_loss(const struct follower *follower)
+{
+    struct stat found;
+
+    if (!backup_path_names(follower_path(follower, BACKUP_CHANGES).text, follower->file) ||
+        fstat(follower->file, &found) != 0 || (uint64_t)found.st_size != follower->written.end)
+        return follower->number;
+    for (uint64_t number = follower->base.file; number != 0 && number < follower->number; number++)
+        if (access(backup_path(follower->folder.path, number, BACKUP_CHANGES).text, F_OK) != 0)
+            return number;
+    return 0;
+}
+
+/* Comes before a write, which would hide a cut. Returns false if the chain must end. */
+static bool follower_has_its_changes(struct follower *follower)
+{
+    struct backup_folder *folder = &follower->folder;
+    uint64_t lost = follower->file >= 0 ? follower_find_loss(follower) : 0;
+
+    if (lost == 0)
+        return true;
+    (void)sentence_fail(folder->sentence, 0, "'%.500s' was deleted or changed by somebody else",
+                        backup_path(folder->path, lost, BACKUP_CHANGES).text);
+    follower->has_lost_files = true;
+    return false;
+}
+
+static void follower_check_snapshot(struct follower *follower)
+{
+    struct backup_base *base = &follower->base;
+
+    if (base->file == 0 || backup_folder_has_snapshot(&follower->folder, base->file, &base->full))
+        return;
+    backup_say("'%s' was deleted or changed by somebody else. A new full snapshot follows",
+               backup_path(follower->folder.path, base->file, BACKUP_SNAPSHOT).text);
+    *base = (struct backup_base){0};
+    follower->first_revision = 0;
+    follower->is_announced = false;
+}
+
+/* ---- the end of a stream, and of a chain ---- */
+
 /* After a failed sync nobody knows what the disk has, so all that is not synced is written again. */
 static bool follower_cut_back(struct follower *follower)
 {
+    struct stat found;
+
     if (follower->disk_error != 0)
         follower->whole = follower->synced;
     follower->written = follower->whole;
-    if (follower->file < 0)
-        return true;
+    if (follower->file < 0 || follower->has_lost_files)
+        return !follower->has_lost_files;
+    if (fstat(follower->file, &found) == 0 && (uint64_t)found.st_size < follower->whole.end)
+        return follower_has_its_changes(follower);
     if (ftruncate(follower->file, (off_t)follower->whole.end) != 0)
         return follower_check_disk(follower, -errno);
     return follower_sync(follower);
@@ -163,13 +229,21 @@ static bool follower_cut_back(struct follower *follower)
 static void follower_end_chain(struct follower *follower)
 {
     full_job_cancel(&follower->job);
+    if (follower->file >= 0 &&
+        (follower->is_tentative || follower->whole.end == BACKUP_HEADER_BYTES)) {
+        struct backup_path path = follower_path(follower, BACKUP_CHANGES);
+
+        /* Nothing can be restored from this file. */
+        if (backup_path_names(path.text, follower->file) && unlink(path.text) == 0)
+            follower->number--;
+    }
     follower_close_file(follower);
-    if (follower->whole.end == BACKUP_HEADER_BYTES &&
-        unlink(follower_path(follower, BACKUP_CHANGES).text) == 0)
-        follower->number--;
     follower->written = follower->whole = follower->synced = (struct backup_place){0};
     follower->cluster_id = 0;
     follower->first_revision = follower->full_at_ms = 0;
+    follower->base = (struct backup_base){0};
+    follower->proof = (struct backup_proof){0};
+    follower->is_announced = follower->has_lost_files = false;
 }
 
 /* ---- full snapshots ---- */
@@ -179,14 +253,14 @@ static void follower_postpone_full(struct follower *follower)
     int64_t wait_ms = follower->full_retry_ms > 0 ? 2 * follower->full_retry_ms : FULL_RETRY_MS_MIN;
 
     follower->full_retry_ms = wait_ms < FULL_RETRY_MS_MAX ? wait_ms : FULL_RETRY_MS_MAX;
-    follower->full_at_ms = steady_ms() + follower->full_retry_ms;
+    follower->full_at_ms = backup_steady_ms() + follower->full_retry_ms;
 }
 
 static void follower_begin_full(struct follower *follower)
 {
     struct full_job *job = &follower->job;
 
-    if (job->is_running || steady_ms() < follower->full_at_ms)
+    if (job->is_running || backup_steady_ms() < follower->full_at_ms)
         return;
     job->path = follower_path(follower, BACKUP_SNAPSHOT);
     job->cluster_id = follower->cluster_id;
@@ -215,7 +289,9 @@ static bool follower_name_full(struct follower *follower, struct backup_frame fr
     }
     follower->base = (struct backup_base){
         .full = *full, .file = follower->number, .time_ms = frame.time_ms};
-    follower->full_retry_ms = follower->trim_at_ms = 0;
+    follower->base_at_ms = backup_steady_ms();
+    follower->full_retry_ms = 0;
+    follower->is_tentative = false;
     if (follower->first_revision == 0)
         follower->first_revision = full->revision;
     backup_say("saved a full snapshot of revision %" PRId64 " with %" PRIu64 " bytes as '%s'",
@@ -223,13 +299,16 @@ static bool follower_name_full(struct follower *follower, struct backup_frame fr
     return true;
 }
 
+/* A snapshot too many does no harm, so either clock makes one due, and so does a date that has gone back. */
 static bool follower_is_full_due(const struct follower *follower)
 {
+    int64_t every_ms = follower->arguments->full_every_ms;
     uint64_t bytes = follower->whole.end;
 
     return follower->whole.revision >= follower->base.full.revision &&
            ((bytes > follower->base.full.bytes && bytes > CHANGES_BYTES_MIN) ||
-            follower->whole.time_ms - follower->base.time_ms >= follower->arguments->full_every_ms);
+            llabs(follower->whole.time_ms - follower->base.time_ms) >= every_ms ||
+            backup_steady_ms() - follower->base_at_ms >= every_ms);
 }
 
 /* ---- messages ---- */
@@ -238,7 +317,8 @@ static bool follower_is_full_due(const struct follower *follower)
  * of this process shifts no change to a later time. The offset may grow by 1 ms a second, for clocks of different speeds. */
 static int64_t follower_time_of(struct follower *follower, const Decree__V1__BackupChanges *changes)
 {
-    int64_t offset_ms = steady_ms() - (int64_t)(changes->clock_ms & (UINT64_MAX >> 2)), time_ms;
+    int64_t offset_ms = backup_steady_ms() - (int64_t)(changes->clock_ms & (UINT64_MAX >> 2)),
+            time_ms;
 
     follower->clock_offset_ms += changes->is_checked != 0;
     if (!follower->has_message || offset_ms < follower->clock_offset_ms)
@@ -254,10 +334,10 @@ static void follower_report(struct follower *follower)
     follower->copy_ms = follower->whole.time_ms;
     follower->complain_at_ms = 0;
     follower->has_told_refusal = false;
-    if (follower->is_announced && steady_ms() < follower->report_at_ms)
+    if (follower->is_announced && backup_steady_ms() < follower->report_at_ms)
         return;
     follower->is_announced = true;
-    follower->report_at_ms = steady_ms() + REPORT_MS;
+    follower->report_at_ms = backup_steady_ms() + REPORT_MS;
     backup_say("following %s; the newest copy is %s old, at revision %" PRId64,
                client_endpoint(follower->client),
                backup_age_text(backup_now_ms() - follower->copy_ms).text, follower->whole.revision);
@@ -270,6 +350,8 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
         (follower->job.is_running && atomic_load(&follower->job.is_done) &&
          !follower_name_full(follower, *frame)))
         return false;
+    follower_mark(follower);
+    follower_check_snapshot(follower);
     follower_report(follower);
     if (follower->base.file != follower->number) {
         follower_begin_full(follower);
@@ -277,8 +359,18 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
         follower_close_file(follower);
         return false;
     }
-    follower_trim(follower);
-    return true;
+    return backup_folder_lock(&follower->folder, &follower->lock) == 0;
+}
+
+/* The first stream of a chain needs no proof. */
+static bool follower_trusts_stream(struct follower *follower)
+{
+    uint64_t connection = client_connection_number(follower->client);
+
+    if (follower->cluster_id == 0)
+        follower->proven_connection = connection;
+    follower->needs_proof = connection != follower->proven_connection;
+    return !follower->needs_proof;
 }
 
 static bool follower_take(void *context, const Decree__V1__BackupChanges *changes)
@@ -295,6 +387,11 @@ static bool follower_take(void *context, const Decree__V1__BackupChanges *change
         .body = {changes->entries.data, changes->entries.len}};
 
     follower->has_message = follower->has_ever_followed = true;
+    if (!follower->has_retention)
+        follower->has_retention = backup_retention_start(follower->folder.path,
+                                                         follower->arguments->keep_ms);
+    if (!follower_trusts_stream(follower) || !follower_has_its_changes(follower))
+        return false;
     if (follower->file < 0 && !follower_begin_file(follower, changes->cluster_id))
         return false;
     return follower_append(follower, &frame) &&
@@ -306,9 +403,9 @@ static bool follower_take(void *context, const Decree__V1__BackupChanges *change
 static void follower_complain(struct follower *follower, const char *where, const char *reason)
 {
     follower->is_announced = false;
-    if (steady_ms() < follower->complain_at_ms)
+    if (backup_steady_ms() < follower->complain_at_ms)
         return;
-    follower->complain_at_ms = steady_ms() + REPEAT_MS;
+    follower->complain_at_ms = backup_steady_ms() + REPEAT_MS;
     if (follower->copy_ms == 0)
         backup_say("%s: %s. There is no copy yet; trying again", where, reason);
     else
@@ -339,7 +436,7 @@ static enum grpc_status follower_stream(struct follower *follower)
     uint64_t silence_ms = follower->arguments->settings.timeout_ms;
     enum grpc_status code = GRPC_CANCELLED;
 
-    follower->has_message = false;
+    follower->has_message = follower->needs_proof = false;
     follower->disk_error = 0;
     if (follower_cut_back(follower)) {
         request.cluster_id = follower->cluster_id;
@@ -351,6 +448,71 @@ static enum grpc_status follower_stream(struct follower *follower)
     }
     (void)follower_cut_back(follower);
     return code;
+}
+
+static void follower_begin_anew(struct follower *follower, const char *reason)
+{
+    backup_say("%.*s. A new full snapshot follows, and the old files stay",
+               (int)strcspn(reason, ";\n"), reason);
+    follower_end_chain(follower);
+}
+
+/* Returns false if the server has not answered. */
+static bool follower_prove(struct follower *follower)
+{
+    uint64_t connection = client_connection_number(follower->client);
+    enum proof_result result = backup_prove(&follower->proof, &follower->folder, &follower->whole,
+                                            follower->client);
+
+    if (result == PROOF_SAME)
+        follower->proven_connection = connection;
+    else if (result == PROOF_FAILED)
+        follower_begin_anew(follower, follower->folder.sentence);
+    else
+        follower_complain_of_server(follower, follower->proof.code);
+    return result != PROOF_UNANSWERED;
+}
+
+/* Acts on the end of a stream. Returns how long the next one must wait. */
+static unsigned follower_recover(struct follower *follower, enum grpc_status code,
+                                 unsigned pause_ms)
+{
+    char reason[SENTENCE_BYTES];
+
+    if (follower->has_lost_files) {
+        follower_begin_anew(follower, follower->folder.sentence);
+        return pause_ms;
+    }
+    if (follower->disk_error != 0) {
+        follower_complain(follower, follower->folder.path, strerror(follower->disk_error));
+        return RETRY_MS;
+    }
+    if (follower->needs_proof)
+        return follower_prove(follower) ? 0 : RETRY_MS;
+    if ((code == GRPC_OUT_OF_RANGE || code == GRPC_ABORTED) && follower->cluster_id != 0) {
+        (void)sentence_fail(reason, 0, "%s: %s", client_endpoint(follower->client),
+                            client_error_text(follower->client));
+        follower_begin_anew(follower, reason);
+        return 0;
+    }
+    if (code == GRPC_CANCELLED && follower->has_message)
+        return follower->file < 0 ? 0 : pause_ms; /* the next file begins, or the lock is lost */
+    follower_complain_of_server(follower, code);
+    return pause_ms;
+}
+
+/* The folder may be deleted at any time, and another follower may take the new one. This one then ends at once, with its threads. */
+static void follower_await_lock(struct follower *follower)
+{
+    int error;
+
+    while ((error = backup_folder_lock(&follower->folder, &follower->lock)) != 0) {
+        if (error == DECREE_LOCKED)
+            _Exit(
+                command_fail(exit_status(error), "decree backup: %s\n", follower->folder.sentence));
+        follower_complain(follower, follower->folder.path, follower->folder.sentence);
+        uv_sleep(RETRY_MS);
+    }
 }
 
 /* Once it has followed, it outlasts every error. Before, it ends if all servers refuse it. */
@@ -371,52 +533,37 @@ static int follower_run(struct follower *follower)
                                 client_endpoint(follower->client));
         if (refusals == servers && !follower->has_ever_followed)
             return client_failure(follower->client, code);
-        if (follower->disk_error != 0) {
-            follower_complain(follower, follower->folder.path, strerror(follower->disk_error));
-            uv_sleep(RETRY_MS);
-        } else if ((code == GRPC_OUT_OF_RANGE || code == GRPC_ABORTED) &&
-                   follower->cluster_id != 0) {
-            backup_say("%s: %s. A new full snapshot follows, and the old files stay",
-                       client_endpoint(follower->client), client_error_text(follower->client));
-            follower->is_announced = false;
-            follower_end_chain(follower);
-            continue;
-        } else if (code == GRPC_CANCELLED && follower->file < 0 && follower->has_message) {
-            continue; /* the next file begins */
-        } else {
-            follower_complain_of_server(follower, code);
-        }
-        follower_trim(follower);
-        uv_sleep(failures > 0 && failures % servers == 0 ? RETRY_MS : NEXT_SERVER_MS);
+        uv_sleep(follower_recover(
+            follower, code, failures > 0 && failures % servers == 0 ? RETRY_MS : NEXT_SERVER_MS));
+        follower_await_lock(follower);
     }
 }
 
 /* ---- the start ---- */
 
-/* A newest file without a whole frame is deleted. A damaged one stays as it is, and a new chain begins after it. */
+/* A newest file that has never had a whole frame is deleted. */
 static int follower_read_folder(struct follower *follower)
 {
     struct backup_folder *folder = &follower->folder;
-    const struct backup_moments *moments = &folder->moments;
 
     for (;;) {
         int error = backup_folder_read_newest(folder);
+        uint64_t number = backup_folder_last_number(folder);
 
-        follower->number = folder->count > 0 ? folder->numbers[folder->count - 1] : 0;
-        if (error != 0 || folder->count == 0)
+        follower->number = number;
+        if (error != 0 || number == 0)
             return error;
         (void)unlink(follower_path(follower, BACKUP_SNAPSHOT ".part").text);
-        if (folder->damaged_file == follower->number ||
-            (moments->chain_count > 0 &&
-             moments->chains[moments->chain_count - 1].last.file == follower->number))
+        if (number == backup_moments_end(&folder->moments).file || number == folder->damaged_file ||
+            number == folder->last_snapshot || number == folder->mark.file)
             return 0;
-        (void)unlink(follower_path(follower, BACKUP_SNAPSHOT).text);
         if (unlink(follower_path(follower, BACKUP_CHANGES).text) != 0)
             return sentence_fail(folder->sentence, DECREE_IO, "cannot delete '%.500s': %s",
                                  follower_path(follower, BACKUP_CHANGES).text, strerror(errno));
     }
 }
 
+/* After a newest file that is damaged or missing, a new chain begins. One that has lost its end gets these changes again. */
 static int follower_resume(struct follower *follower)
 {
     const struct backup_moments *moments = &follower->folder.moments;
@@ -424,14 +571,22 @@ static int follower_resume(struct follower *follower)
 
     if (moments->span_count > 0)
         follower->copy_ms = moments->spans[moments->span_count - 1].last.time_ms;
-    if (follower->number == 0 || follower->folder.damaged_file == follower->number)
+    if (follower->number == 0)
         return 0;
+    if (follower->folder.damaged_file == follower->number ||
+        backup_moments_end(moments).file != follower->number) {
+        backup_say(
+            "'%s' is damaged or missing. A new full snapshot follows, and the old files stay",
+            follower_path(follower, BACKUP_CHANGES).text);
+        return 0;
+    }
     chain = &moments->chains[moments->chain_count - 1];
     follower->cluster_id = chain->cluster_id;
     follower->first_revision = chain->first_revision;
     follower->written = follower->whole = follower->synced = chain->last;
-    if (moments->base_count > 0)
+    if (chain->first_revision != 0)
         follower->base = moments->bases[moments->base_count - 1];
+    follower->base_at_ms = backup_steady_ms() - (moments->followed_ms - follower->base.followed_ms);
     follower->file = open(follower_path(follower, BACKUP_CHANGES).text, O_WRONLY | O_CLOEXEC);
     if (follower->file >= 0)
         return 0;
@@ -445,14 +600,14 @@ int backup_follow(const struct backup_arguments *arguments)
     int error, status;
 
     follower = (struct follower){
-        .arguments = arguments, .folder.path = arguments->folder, .file = -1};
+        .arguments = arguments, .folder.path = arguments->folder, .file = -1, .lock = -1};
     status = client_connect(&arguments->settings, &follower.client);
     if (status != EXIT_OK)
         return status;
     (void)umask(077);
     (void)signal(SIGXFSZ, SIG_IGN);
     command_end_on_signal();
-    error = backup_folder_lock(&follower.folder);
+    error = backup_folder_lock(&follower.folder, &follower.lock);
     if (error == 0)
         error = follower_read_folder(&follower);
     if (error == 0)

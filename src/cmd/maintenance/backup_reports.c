@@ -5,7 +5,7 @@
 #include <decree/error.h>
 
 #include "backup_commands.h"
-#include "backup_folder.h"
+#include "backup_store.h"
 #include "backup_text.h"
 #include "exit_status.h"
 #include "go_quote.h"
@@ -26,6 +26,20 @@ static const char *json_bool(bool value)
 
 /* ---- status ---- */
 
+/* Restores the latest moment as a test. NOT_FOUND: it has no complete copy. */
+static int status_try_restore(const struct backup_arguments *arguments,
+                              struct backup_folder *folder)
+{
+    struct backup_moment latest;
+    int error = backup_moment_latest(folder, &latest);
+
+    if (error == 0)
+        error = backup_store_try(folder, &latest);
+    if (error != 0 && (error != DECREE_NOT_FOUND || folder->moments.span_count > 0))
+        fprintf(stderr, "%s: %s\n", arguments->command, folder->sentence);
+    return error;
+}
+
 int backup_status(const struct backup_arguments *arguments)
 {
     struct backup_folder folder = {.path = arguments->folder};
@@ -41,6 +55,9 @@ int backup_status(const struct backup_arguments *arguments)
     age_ms = backup_now_ms() - last.time_ms;
     is_fresh = last.file != 0 && llabs(age_ms) <= arguments->age_ms_max;
     is_followed = backup_folder_is_followed(&folder);
+    error = status_try_restore(arguments, &folder);
+    is_fresh = is_fresh && error != DECREE_NOT_FOUND;
+    is_damaged = is_damaged || error == DECREE_CORRUPT;
     if (arguments->settings.format == OUTPUT_JSON) {
         printf("{\"fresh\":%s,\"following\":%s,\"damaged\":%s", json_bool(is_fresh),
                json_bool(is_followed), json_bool(is_damaged));
@@ -53,14 +70,19 @@ int backup_status(const struct backup_arguments *arguments)
             puts("There is no complete copy yet.");
         else
             printf("The newest copy is %s old%s: revision %" PRId64 " of %s.\n",
-                   backup_age_text(age_ms).text, is_fresh ? "" : ", which exceeds --max-age",
+                   backup_age_text(age_ms).text,
+                   llabs(age_ms) <= arguments->age_ms_max ? "" : ", which exceeds --max-age",
                    last.revision, backup_time_text(last.time_ms).text);
+        if (last.file != 0 && error != 0)
+            puts("The latest moment cannot be restored.");
         puts(is_followed ? "A follower is running." : "No follower is running.");
     }
     backup_folder_release(&folder);
     status = output_finish();
     if (is_damaged)
         return exit_status(DECREE_CORRUPT);
+    if (error != 0 && error != DECREE_NOT_FOUND)
+        return exit_status(error);
     return is_fresh ? status : EXIT_FAILED;
 }
 

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <time.h>
 
+#include <uv.h>
+
 #include "go_values.h"
 #include "sentence.h"
 
@@ -22,6 +24,11 @@ int64_t backup_now_ms(void)
 
     (void)clock_gettime(CLOCK_REALTIME, &now);
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+int64_t backup_steady_ms(void)
+{
+    return (int64_t)(uv_hrtime() / 1000000);
 }
 
 /* ---- reading; each take_*() moves *text behind what it has read ---- */

@@ -9,7 +9,8 @@ struct backup_text {
     char text[96];
 };
 
-int64_t backup_now_ms(void); /* since 1970 */
+int64_t backup_now_ms(void);    /* since 1970 */
+int64_t backup_steady_ms(void); /* since some moment; nobody can set this clock */
 
 /* Reads "7d", "1d12h" or "90s". */
 bool backup_duration_parse(const char *text, int64_t *ret_ms);

@@ -24,7 +24,7 @@ static const char help[] =
     "restore the store of any moment, with its leases and users.\n"
     "\n"
     "  follow    the same as --follow: copy each change, until Ctrl-C\n"
-    "  status    print how old the newest copy is; for monitoring\n"
+    "  status    test the newest copy, and print how old it is; for monitoring\n"
     "  list      print the times and revisions that can be restored\n"
     "  changes   print the revisions that have changed or deleted keys\n"
     "  verify    check every file, and restore from every snapshot as a test\n"
@@ -51,7 +51,8 @@ static const char help[] =
 
 static const struct argp_option follow_options[] = {
     {"follow", KEY_FOLLOW, "DIR", OPTION_HIDDEN, NULL, 1},
-    {"keep", KEY_KEEP, "TIME", 0, "Keep every moment for at least this long (default 7d)", 1},
+    {"keep", KEY_KEEP, "TIME", 0,
+     "Keep every moment until the follower has run this long (default 7d)", 1},
     {"full-every", KEY_FULL_EVERY, "TIME", 0,
      "Take a full snapshot this often (default 24h), and whenever the changes outgrow the last", 1},
     {0},
@@ -91,12 +92,12 @@ static const struct backup_part parts[] = {
      "Exit status: 0 after SIGINT or SIGTERM; 1 the servers refuse; 64 wrong command line; 74 DIR cannot be used; 75 another "
      "follower has DIR."},
     {"status", "decree backup status", "DIR", status_options, backup_status,
-     "Prints how old the newest copy in DIR is. A copy counts only when a quorum has confirmed that it lacks nothing.\v"
+     "Restores the newest copy in DIR as a test, and prints how old it is. A copy counts only when a quorum has confirmed that it lacks nothing.\v"
      "Example:\n"
      "  decree backup status /srv/backups --max-age 30s --json\n"
      "\n"
-     "Exit status: 0 the copy is fresh; 1 it is too old, or there is none; " FOLDER_STATUS
-     "; 78 the newest changes are damaged."},
+     "Exit status: 0 the copy is fresh and restores; 1 it is too old, or there is none; " FOLDER_STATUS
+     "; 78 its files are damaged or missing."},
     {"list", "decree backup list", "DIR", NULL, backup_list,
      "Prints the revisions and the times that DIR can restore. The times have a gap wherever no follower was connected.\v"
      "Example:\n"

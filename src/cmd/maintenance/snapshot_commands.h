@@ -4,9 +4,14 @@
 #ifndef DECREE_CMD_SNAPSHOT_COMMANDS_H
 #define DECREE_CMD_SNAPSHOT_COMMANDS_H
 
+#include <stdint.h>
+
 int snapshot_save(int argc, char **argv);
 int snapshot_status(int argc, char **argv);
 int snapshot_restore(int argc, char **argv);
 int snapshot_convert(int argc, char **argv);
+
+/* Reads a snapshot as `decree snapshot status` does. Returns its revision, or 0 after a sentence if it is not whole. */
+int64_t snapshot_sound_revision(const char *path, char *sentence);
 
 #endif

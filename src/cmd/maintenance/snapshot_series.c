@@ -17,7 +17,9 @@
 #include <unistd.h>
 
 #include "exit_status.h"
+#include "sentence.h"
 #include "sha256.h"
+#include "snapshot_commands.h"
 
 #define BLOCK_BYTES 512 /* both formats have a multiple of this before their sum */
 #define PART_ENDING ".part"
@@ -27,6 +29,7 @@ struct series_file {
     char name[NAME_MAX + 1];
     struct timespec written;
     uint64_t bytes;
+    int64_t revision; /* 0: it is not sound */
 };
 
 struct series {
@@ -34,6 +37,7 @@ struct series {
     char folder[PATH_MAX];
     DIR *directory;
     struct stat own; /* of the file that is saved; all zero if it is missing */
+    bool is_saved;   /* that file is complete, and counts as the newest */
     struct series_file *files;
     size_t count, capacity;
     uint64_t deleted_count, deleted_bytes;
@@ -104,7 +108,59 @@ static int series_compare(const void *left, const void *right)
     return strcmp(a->name, b->name);
 }
 
-/* Deletes from the oldest on, until `kept` files besides `file` are left, or more than `bytes` are gone. */
+static int64_t series_read(const char *path)
+{
+    char sentence[SENTENCE_BYTES];
+    int64_t revision = snapshot_sound_revision(path, sentence);
+
+    if (revision == 0)
+        fprintf(stderr, "warning: %s\n", sentence);
+    return revision;
+}
+
+/* Counts the sound files that are newer than this one by their date, and not older by their revision. */
+static uint64_t series_count_successors(const struct series *series, size_t index,
+                                        int64_t saved_revision)
+{
+    int64_t least = series->files[index].revision > 0 ? series->files[index].revision : 1;
+    uint64_t count = saved_revision >= least;
+
+    for (size_t i = index + 1; i < series->count; i++)
+        count += series->files[i].revision >= least;
+    return count;
+}
+
+/* Deletes the files that have `kept` successors, from the oldest on, until more than `bytes` are gone. */
+static int series_delete_replaced(struct series *series, const char *file, uint64_t kept,
+                                  uint64_t bytes)
+{
+    char path[PATH_MAX + NAME_MAX + 1];
+    int64_t saved_revision;
+    int status = EXIT_OK;
+
+    if (series->count == 0 || series->count + series->is_saved <= kept)
+        return EXIT_OK;
+    qsort(series->files, series->count, sizeof(series->files[0]), series_compare);
+    saved_revision = series->is_saved ? series_read(file) : 0;
+    if (series->is_saved && saved_revision == 0)
+        return command_fail(EX_IOERR, "decree: '%s' cannot be read back, so nothing is deleted\n",
+                            file);
+    for (size_t i = 0; i < series->count; i++) {
+        (void)snprintf(path, sizeof(path), "%s/%s", series->folder, series->files[i].name);
+        series->files[i].revision = series_read(path);
+    }
+    for (size_t i = 0; status == EXIT_OK && i < series->count && series->deleted_bytes <= bytes;
+         i++) {
+        if (series_count_successors(series, i, saved_revision) >= kept)
+            status = series_delete(series, &series->files[i]);
+        else if (series->is_saved && series->files[i].revision > saved_revision)
+            fprintf(stderr,
+                    "warning: %s/%s stays, because it has a later revision than the cluster\n",
+                    series->folder, series->files[i].name);
+    }
+    return status;
+}
+
 static int series_shorten(struct series *series, const char *file, uint64_t kept, uint64_t bytes)
 {
     char path[PATH_MAX];
@@ -120,11 +176,8 @@ static int series_shorten(struct series *series, const char *file, uint64_t kept
         return series_fail(series, "list", "");
     while (status == EXIT_OK && (entry = readdir(series->directory)) != NULL)
         status = series_visit(series, entry->d_name);
-    if (series->count > 0)
-        qsort(series->files, series->count, sizeof(series->files[0]), series_compare);
-    for (size_t i = 0; status == EXIT_OK && i + kept < series->count; i++)
-        if (series->deleted_bytes <= bytes)
-            status = series_delete(series, &series->files[i]);
+    if (status == EXIT_OK)
+        status = series_delete_replaced(series, file, kept, bytes);
     closedir(series->directory);
     free(series->files);
     return status;
@@ -132,9 +185,9 @@ static int series_shorten(struct series *series, const char *file, uint64_t kept
 
 int snapshot_series_trim(const char *file, const char *pattern, uint64_t count)
 {
-    struct series series = {.pattern = pattern};
+    struct series series = {.pattern = pattern, .is_saved = true};
 
-    return series_shorten(&series, file, count - 1, UINT64_MAX);
+    return series_shorten(&series, file, count, UINT64_MAX);
 }
 
 int snapshot_series_make_room(const char *file, const char *pattern, uint64_t bytes,

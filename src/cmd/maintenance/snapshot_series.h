@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot_series.h -- deletes the oldest of the snapshots beside a file whose names match a pattern.
  *
- * The newest one always stays. Only a plain file with the size of a whole snapshot counts, so that other files stay, and
- * one that was cut off does not pass for the newest. NAME.part is deleted when no save has written to it for ten minutes.
+ * A snapshot is deleted only when enough others replace it. These are read first, and must be sound. They must have a later date
+ * and at least its revision, so that neither a wrong clock nor an emptied cluster displaces the good ones.
+ *
+ * Only a plain file with the size of a whole snapshot counts, so that other files stay.
+ * NAME.part is deleted when no save has written to it for ten minutes.
  *
  * Both functions print what they delete on stderr, and return 0, or an exit status after an error text.
  */

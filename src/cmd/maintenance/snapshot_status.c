@@ -66,6 +66,7 @@ static error_t snapshot_status_parse_option(int key, char *argument, struct argp
 struct status_row {
     uint32_t hash;
     int64_t revision, compacted;
+    int64_t store_revision; /* a compaction may have removed the last change */
     uint64_t keys, bytes, leases, alarms;
     char sha256[2 * SHA256_BYTES + 1];         /* a bare database has none */
     char version[ETCD_DATABASE_VERSION_BYTES]; /* of etcd's only, since 3.6 */
@@ -95,6 +96,7 @@ static int check_etcd(const char *path, struct status_row *ret_row, char *senten
         return error;
     *ret_row = (struct status_row){.hash = database->hash,
                                    .revision = database->last_revision,
+                                   .store_revision = database->revision,
                                    .compacted = database->compacted,
                                    .keys = database->key_count,
                                    .bytes = database->bytes,
@@ -117,6 +119,7 @@ static int check_file(const char *path, struct status_row *ret_row, char *senten
     if (error != 0)
         return error == DECREE_INVALID ? check_etcd(path, ret_row, sentence) : error;
     *ret_row = (struct status_row){.revision = header->revision,
+                                   .store_revision = header->revision,
                                    .compacted = header->compacted,
                                    .keys = header->record_count,
                                    .bytes = summary.file_bytes,
@@ -126,6 +129,13 @@ static int check_file(const char *path, struct status_row *ret_row, char *senten
         ret_row->hash = ret_row->hash << 8 | summary.sum[i];
     short_text_hex(ret_row->sha256, summary.sum, SHA256_BYTES);
     return 0;
+}
+
+int64_t snapshot_sound_revision(const char *path, char *sentence)
+{
+    struct status_row row;
+
+    return check_file(path, &row, sentence) == 0 ? row.store_revision : 0;
 }
 
 static void snapshot_status_print_json(const struct status_row *row, bool native)

@@ -6,6 +6,7 @@
 #include "checksum.h"
 
 #define MAGIC "decreeB\n"
+#define MARK_MAGIC "decreeE\n"
 #define MAGIC_BYTES 8u
 #define FORMAT_VERSION 1u
 #define HEAD_BYTES 44u
@@ -73,7 +74,33 @@ void backup_full_write(uint8_t body[static BACKUP_FULL_BYTES], const struct back
     write_bytes(&writer, full->sum, BACKUP_SUM_BYTES);
 }
 
+void backup_mark_write(uint8_t bytes[static BACKUP_MARK_BYTES], const struct backup_mark *mark)
+{
+    struct writer writer;
+
+    writer_init(&writer, bytes, BACKUP_MARK_BYTES);
+    write_bytes(&writer, MARK_MAGIC, MAGIC_BYTES);
+    write_u64(&writer, mark->file);
+    write_u64(&writer, mark->end);
+    write_u64(&writer, (uint64_t)mark->revision);
+    write_u64(&writer, checksum(bytes, BACKUP_MARK_BYTES - CHECKSUM_BYTES, 0));
+}
+
 /* ---- reading ---- */
+
+struct backup_mark backup_mark_read(const uint8_t bytes[static BACKUP_MARK_BYTES])
+{
+    uint8_t right[BACKUP_MARK_BYTES];
+    struct backup_mark mark;
+    struct reader reader;
+
+    reader_init(&reader, bytes + MAGIC_BYTES, BACKUP_MARK_BYTES - MAGIC_BYTES);
+    mark.file = read_u64(&reader);
+    mark.end = read_u64(&reader);
+    mark.revision = (int64_t)read_u64(&reader);
+    backup_mark_write(right, &mark);
+    return memcmp(bytes, right, sizeof(right)) == 0 ? mark : (struct backup_mark){0};
+}
 
 struct backup_full backup_full_read(const struct backup_frame *frame)
 {

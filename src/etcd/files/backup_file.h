@@ -3,6 +3,7 @@
  *
  *     00000007.changes     a header and frames. It begins with a new feed (change_feed.h), so it has all users and leases
  *     00000007.snapshot    an ordinary snapshot, taken while that file was written. It counts once a frame names it
+ *     00000000.end         a mark: how far the changes reach at least. Releases before 0.4.0 neither write nor read it
  *
  * Numbers are little-endian, and a checksum is XXH3 with 64 bits. Commit dacae7b4 is the first that writes this format.
  *
@@ -25,6 +26,14 @@
  *
  * Only what ends with a whole frame counts. A kill or a full disk may leave a part of a frame behind that, and a loss of power
  * may leave zeros. Anything else is damage.
+ *
+ * MARK. A file that has lost its end looks like one whose writer was killed, so the mark says what was durable. It is written in
+ * place after the sync of the changes. It may be behind them, and a mark with a wrong checksum counts as none.
+ *      0  8  "decreeE\n"
+ *      8  8  the number of the newest file of changes
+ *     16  8  the bytes of that file up to its last whole frame with entries
+ *     24  8  the revision there
+ *     32  8  checksum of bytes 0 to 31; seed 0
  */
 #ifndef DECREE_ETCD_BACKUP_FILE_H
 #define DECREE_ETCD_BACKUP_FILE_H
@@ -32,6 +41,7 @@
 #include "change_feed.h"
 
 #define BACKUP_HEADER_BYTES 48u
+#define BACKUP_MARK_BYTES 40u
 #define BACKUP_SUM_BYTES 32u
 #define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
 
@@ -59,6 +69,14 @@ struct backup_full {
     uint64_t bytes;
     uint8_t sum[BACKUP_SUM_BYTES];
 };
+
+struct backup_mark { /* all zero: none */
+    uint64_t file, end;
+    int64_t revision;
+};
+
+void backup_mark_write(uint8_t bytes[static BACKUP_MARK_BYTES], const struct backup_mark *mark);
+struct backup_mark backup_mark_read(const uint8_t bytes[static BACKUP_MARK_BYTES]);
 
 /* They append, and return the checksum that seeds the next frame. */
 uint64_t backup_header_write(struct byte_buffer *out, const struct backup_header *header);

@@ -6,7 +6,8 @@
 
 #include "array.h"
 
-#define CHECKS_APART_MS_MAX 5000 /* within a span; they come each second */
+#define CHECK_MS 1000            /* between the checked frames of a stream, at least */
+#define CHECKS_APART_MS_MAX 5000 /* within a span */
 #define STREAMS_APART_MS_MAX 250 /* the follower opens a new stream for each file */
 
 void backup_moments_release(struct backup_moments *moments)
@@ -27,6 +28,7 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
                                .chain = moments->chain_count - 1,
                                .file = file,
                                .time_ms = frame->time_ms,
+                               .followed_ms = moments->followed_ms,
                                .before_file = moments->before_file};
     struct backup_chain *chain = &moments->chains[base.chain];
 
@@ -73,6 +75,15 @@ static bool moments_add_check(struct backup_moments *moments, const struct backu
     return true;
 }
 
+static void moments_count_time(struct backup_moments *moments, int64_t time_ms)
+{
+    int64_t passed_ms = time_ms - moments->checked_ms;
+
+    if (!moments->has_new_stream && passed_ms > 0)
+        moments->followed_ms += passed_ms < CHECK_MS ? passed_ms : CHECK_MS;
+    moments->checked_ms = time_ms;
+}
+
 /* Whether the revision of the wish is the current one at some point of this frame. */
 static bool moments_is_wished(const struct backup_wish *wish, const struct backup_place *before,
                               const struct backup_place *place)
@@ -103,6 +114,8 @@ static bool moments_add_frame(struct backup_moments *moments, const struct backu
     if (place->time_ms <= wish->time_ms)
         moments->before_wish = *place;
     chain->last = *place;
+    if ((frame->flags & BACKUP_CHECKED) != 0)
+        moments_count_time(moments, place->time_ms);
     if ((frame->flags & BACKUP_FULL) != 0 && !moments_add_base(moments, frame, place->file))
         return false;
     return (frame->flags & BACKUP_CHECKED) == 0 || moments_add_check(moments, place);
@@ -183,6 +196,29 @@ bool backup_moments_find(const struct backup_moments *moments, size_t chain,
                         has_later_base;
     *ret_moment = moment;
     return moment.base.file != 0;
+}
+
+struct backup_moment backup_moments_last_of(const struct backup_moments *moments, size_t index)
+{
+    const struct backup_base *base = &moments->bases[index];
+    struct backup_place place = moments->chains[base->chain].last;
+
+    assert(index < moments->base_count);
+    if (index + 1 < moments->base_count && base[1].chain == base->chain &&
+        base[1].file > base->file)
+        place = base[1].before_file;
+    return (struct backup_moment){
+        .base = *base,
+        .place = place,
+        .revision = place.revision > base->full.revision ? place.revision : base->full.revision};
+}
+
+struct backup_place backup_moments_end(const struct backup_moments *moments)
+{
+    for (size_t i = moments->chain_count; i-- > 0;)
+        if (moments->chains[i].last.file != 0)
+            return moments->chains[i].last;
+    return (struct backup_place){0};
 }
 
 /* The checksums show that the files are still those in which the moment was found. */

@@ -6,6 +6,10 @@
  *
  * A revision means the last moment at which it was the current one. So the revision before a deletion has all users and leases
  * that were made before that deletion.
+ *
+ * The FOLLOWED TIME measures ages without trusting a date. A member marks one frame a second as checked, by its steady clock. Each
+ * such frame adds the time since the one before by the follower's clock, but at most that second. So a jump of a clock, or a pause
+ * of the follower, makes nothing older.
  */
 #ifndef DECREE_ETCD_BACKUP_MOMENTS_H
 #define DECREE_ETCD_BACKUP_MOMENTS_H
@@ -30,6 +34,7 @@ struct backup_base { /* a snapshot that is there */
     size_t chain;
     uint64_t file;
     int64_t time_ms;
+    int64_t followed_ms;             /* of all files up to its frame */
     struct backup_place before_file; /* the last one of the chain before its file */
 };
 
@@ -63,12 +68,14 @@ struct backup_moments { /* all zero at first, but for the next three */
     struct backup_span *spans;
     struct backup_base *bases;
     size_t chain_count, span_count, base_count, chain_room, span_room, base_room;
+    int64_t followed_ms;
     uint64_t lost_base; /* the last file that names a snapshot which is not there; 0: none */
     bool is_torn;       /* the last file continues one that is missing, or whose end is */
 
     struct backup_place before_wish,
         at_wish; /* of a time: the last frame up to it; the same, once a span has it */
     struct backup_place before_file;
+    int64_t checked_ms; /* the time of the last checked frame */
     size_t chain_at_wish;
     bool is_in_span, has_new_stream;
 };
@@ -82,6 +89,12 @@ enum backup_read backup_moments_add(struct backup_moments *moments, struct backu
 /* After all files: the moment of the wish in this chain. Returns false if it has none. Only a revision can be in several chains. */
 bool backup_moments_find(const struct backup_moments *moments, size_t chain,
                          struct backup_moment *ret_moment);
+
+/* The last moment that has this base, by its index, as its newest one. The base may be ahead of all frames. */
+struct backup_moment backup_moments_last_of(const struct backup_moments *moments, size_t index);
+
+/* The last whole frame of all files. */
+struct backup_place backup_moments_end(const struct backup_moments *moments);
 
 /* Replays one file, from that of the base to that of the place. Returns NULL, or what is wrong. */
 const char *backup_moment_replay(const struct backup_moment *moment, struct backup_reader *reader,

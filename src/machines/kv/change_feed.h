@@ -98,4 +98,7 @@ const char *change_replay_add(struct change_replay *replay, struct kv_bytes entr
                               int64_t compacted);
 const char *change_replay_end(struct change_replay *replay, uint64_t *ret_stand_ins);
 
+/* Compacts a replayed store. A revision that is compacted already, or that the store has not reached, changes nothing. */
+void change_replay_compact(struct kv *kv, int64_t revision);
+
 #endif

@@ -137,7 +137,11 @@ const char *change_replay_end(struct change_replay *replay, uint64_t *ret_stand_
     if (kv->revision != replay->until || !replay->has_reset)
         return "the changes do not lead to this revision";
     *ret_stand_ins = kv_build_attach_leases(kv, REPLAY_STAND_IN_SECONDS);
-    if (replay->compacted > kv->compacted)
-        (void)kv_compact(kv, replay->compacted);
+    change_replay_compact(kv, replay->compacted);
     return NULL;
+}
+
+void change_replay_compact(struct kv *kv, int64_t revision)
+{
+    (void)kv_compact(kv, revision);
 }

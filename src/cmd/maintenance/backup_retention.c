@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_retention.c -- see backup_retention.h. */
+#include "backup_retention.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include <decree/error.h>
+#include <uv.h>
+
+#include "backup_store.h"
+#include "backup_text.h"
+#include "thread_util.h"
+
+#define LOOK_MS_MIN 500 /* between two looks at the folder */
+#define LOOK_MS_MAX 10000
+#define RETRY_MS 3600000 /* before a snapshot that has failed its test gets another one */
+
+struct aged_snapshot {
+    uint64_t file;
+    struct backup_full full;
+    int64_t due_ms; /* by the steady clock: when it may replace the files before it */
+};
+
+struct retention {
+    struct backup_folder folder;
+    int64_t keep_ms;
+    struct aged_snapshot *snapshots; /* in the order of their files */
+    size_t count;
+};
+
+/* A snapshot that is new, or was taken again, has no age yet. Only the first look has read the moments. */
+static int64_t retention_due_ms(const struct retention *retention, const struct aged_snapshot *seen)
+{
+    const struct backup_moments *moments = &retention->folder.moments;
+    int64_t age_ms = 0;
+
+    for (size_t i = 0; i < retention->count; i++)
+        if (retention->snapshots[i].file == seen->file &&
+            memcmp(retention->snapshots[i].full.sum, seen->full.sum, BACKUP_SUM_BYTES) == 0)
+            return retention->snapshots[i].due_ms;
+    for (size_t i = 0; i < moments->base_count; i++)
+        if (moments->bases[i].file == seen->file)
+            age_ms = moments->followed_ms - moments->bases[i].followed_ms;
+    return backup_steady_ms() - age_ms + retention->keep_ms;
+}
+
+/* Notes the snapshots of the listed files. Returns false if there is no memory. */
+static bool retention_look(struct retention *retention)
+{
+    const struct backup_folder *folder = &retention->folder;
+    struct aged_snapshot *found = calloc(folder->count + 1, sizeof(*found));
+    size_t count = 0;
+
+    if (found == NULL)
+        return false;
+    for (size_t i = 0; i < folder->count; i++) {
+        struct aged_snapshot *seen = &found[count];
+
+        seen->file = folder->numbers[i];
+        if (!backup_snapshot_identify(backup_path(folder->path, seen->file, BACKUP_SNAPSHOT).text,
+                                      &seen->full))
+            continue;
+        seen->due_ms = retention_due_ms(retention, seen);
+        count++;
+    }
+    free(retention->snapshots);
+    retention->snapshots = found;
+    retention->count = count;
+    return true;
+}
+
+/* Restores from a snapshot and the changes up to the next one. NOT_FOUND: no frame has confirmed it, maybe not yet. */
+static int retention_test(struct retention *retention, size_t index)
+{
+    struct backup_folder *folder = &retention->folder;
+    const struct aged_snapshot *snapshot = &retention->snapshots[index];
+    const struct backup_moments *moments = &folder->moments;
+    struct backup_moment moment;
+    int error = backup_folder_read_between(
+        folder, snapshot->file, index + 1 < retention->count ? snapshot[1].file - 1 : UINT64_MAX);
+
+    if (error != 0)
+        return error;
+    if (folder->damaged_file != 0 || folder->torn_file != 0 || moments->lost_base == snapshot->file)
+        return sentence_fail(folder->sentence, DECREE_CORRUPT, "it or its changes are damaged");
+    if (moments->span_count == 0 || moments->bases[0].file != snapshot->file)
+        return DECREE_NOT_FOUND;
+    moment = backup_moments_last_of(moments, 0);
+    return backup_store_try(folder, &moment);
+}
+
+/* The oldest files go first, so that a kill leaves a whole backup. */
+static void retention_delete_before(const struct backup_folder *folder, uint64_t first_kept)
+{
+    for (uint64_t number = folder->numbers[0]; number < first_kept; number++) {
+        struct backup_path path = backup_path(folder->path, number, BACKUP_SNAPSHOT);
+
+        if (unlink(path.text) == 0 || errno == ENOENT)
+            path = backup_path(folder->path, number, BACKUP_CHANGES);
+        if (unlink(path.text) == 0) {
+            backup_say("deleted '%s' and its snapshot, which are older than --keep", path.text);
+        } else if (errno != ENOENT) {
+            backup_say("cannot delete '%s': %s", path.text, strerror(errno));
+            return;
+        }
+    }
+}
+
+static void retention_trim(struct retention *retention)
+{
+    struct backup_folder *folder = &retention->folder;
+
+    for (size_t i = retention->count; i-- > 0;) {
+        struct aged_snapshot *snapshot = &retention->snapshots[i];
+        int error;
+
+        if (snapshot->file == folder->numbers[0] || backup_steady_ms() < snapshot->due_ms)
+            continue;
+        error = retention_test(retention, i);
+        snapshot->due_ms = backup_steady_ms() +
+                           (error == DECREE_NOT_FOUND && retention->keep_ms < RETRY_MS
+                                ? retention->keep_ms
+                                : RETRY_MS);
+        if (error == 0) {
+            retention_delete_before(folder, snapshot->file);
+            return;
+        }
+        if (error != DECREE_NOT_FOUND)
+            backup_say("the files before '%s' stay, because a restore from it fails: %s",
+                       backup_path(folder->path, snapshot->file, BACKUP_SNAPSHOT).text,
+                       folder->sentence);
+    }
+}
+
+static void *retention_run(void *context)
+{
+    struct retention *retention = context;
+    int64_t pause_ms = retention->keep_ms / 8;
+
+    pause_ms = pause_ms < LOOK_MS_MIN ? LOOK_MS_MIN : pause_ms;
+    pause_ms = pause_ms > LOOK_MS_MAX ? LOOK_MS_MAX : pause_ms;
+    for (int error = backup_folder_read(&retention->folder);;
+         error = backup_folder_list(&retention->folder)) {
+        if (error == 0 && retention_look(retention))
+            retention_trim(retention);
+        uv_sleep((unsigned)pause_ms);
+    }
+    return NULL;
+}
+
+bool backup_retention_start(const char *path, int64_t keep_ms)
+{
+    static struct retention retention;
+    pthread_t thread;
+
+    retention = (struct retention){.folder.path = path, .keep_ms = keep_ms};
+    return thread_start(&thread, "retention", retention_run, &retention) == 0;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_store.h -- finds the moment that a user names in a backup, and builds the store of a moment. Errors are those of
+ * decree/error.h, with a text in the folder's sentence. */
+#ifndef DECREE_CMD_BACKUP_STORE_H
+#define DECREE_CMD_BACKUP_STORE_H
+
+#include "backup_folder.h"
+#include "file_store.h"
+
+/* Reads the folder, and finds the moment of a value of --to; NULL is the latest. Errors: INVALID, CORRUPT, and those of reading. */
+int backup_moment_find(struct backup_folder *folder, const char *to,
+                       struct backup_moment *ret_moment);
+
+/* The same for the latest moment of a folder that is read already. Errors: those of backup_folder_check_end(), and NOT_FOUND if
+ * there is no complete copy. */
+int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret_moment);
+
+/* A process has one open store at a time, because each may take its whole budget of memory. Another thread waits in the load. */
+struct backup_store {
+    struct file_store file;
+    uint64_t stand_ins; /* see change_replay_end() */
+};
+
+/* The load gives the store of the moment's snapshot, and the replay takes it to the moment. The open does both. The store needs a
+ * close after an error too. near: as for file_store_open(); NULL is the snapshot. Errors: CORRUPT, VERSION, IO, NOMEM. */
+int backup_store_load(struct backup_store *store, struct backup_folder *folder,
+                      const struct backup_moment *moment, const char *near);
+int backup_store_replay(struct backup_store *store, struct backup_folder *folder,
+                        const struct backup_moment *moment);
+int backup_store_open(struct backup_store *store, struct backup_folder *folder,
+                      const struct backup_moment *moment, const char *near);
+void backup_store_close(struct backup_store *store);
+
+/* Builds the store as a test, and closes it. */
+int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment);
+
+#endif

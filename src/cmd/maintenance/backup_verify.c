@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_verify.c -- decree backup verify: restores from every snapshot as a test.
+ *
+ * The changes behind a snapshot must lead to the keys of the next snapshot of its chain. Otherwise the chain has two histories,
+ * which a follower of release 0.3.0 could write.
+ */
+#include <inttypes.h>
+
+#include <decree/error.h>
+
+#include "backup_commands.h"
+#include "backup_store.h"
+#include "checksum.h"
+#include "exit_status.h"
+#include "output_finish.h"
+
+struct verifier {
+    const char *command;
+    bool is_quiet, is_sound;
+    struct backup_folder folder;
+    bool expects_sum; /* of the next snapshot, from the changes before it */
+    uint64_t sum;
+};
+
+/* Prints the folder's sentence after an error. */
+static void verify_judge(struct verifier *verifier, int error)
+{
+    if (error == 0)
+        return;
+    fprintf(stderr, "%s: %s\n", verifier->command, verifier->folder.sentence);
+    verifier->is_sound = false;
+}
+
+static void verify_add_pair(void *context, const struct kv_pair *pair)
+{
+    const int64_t numbers[] = {pair->create_revision, pair->mod_revision, pair->version,
+                               pair->lease};
+    uint64_t *sum = context;
+
+    *sum = checksum(pair->key.data, pair->key.size, checksum(numbers, sizeof(numbers), *sum));
+    *sum = checksum(pair->value.data, pair->value.size, *sum);
+}
+
+/* Only the present pairs count, because two stores of one revision may be compacted differently. */
+static uint64_t verify_sum_pairs(const struct backup_store *store)
+{
+    const struct kv_bytes lowest = {(const uint8_t *)"", 1};
+    const struct kv_range_request all = {.key = lowest, .range_end = lowest};
+    struct kv_range_result result;
+    uint64_t sum = 0;
+
+    (void)kv_range(store->file.kv, &all, verify_add_pair, &sum, &result);
+    return sum;
+}
+
+/* Moves the moment on to the revision of the next snapshot, if the chain has one and reaches it. */
+static bool verify_aim_at_next(const struct backup_moments *moments, size_t index,
+                               struct backup_moment *moment)
+{
+    struct backup_moment next;
+
+    if (index + 1 == moments->base_count)
+        return false;
+    next = backup_moments_last_of(moments, index + 1);
+    if (next.base.chain != moment->base.chain || next.place.revision < next.base.full.revision ||
+        next.base.full.revision < moment->revision)
+        return false;
+    moment->place = next.place;
+    moment->revision = next.base.full.revision;
+    return true;
+}
+
+static void verify_base(struct verifier *verifier, size_t index)
+{
+    struct backup_folder *folder = &verifier->folder;
+    struct backup_moment moment = backup_moments_last_of(&folder->moments, index);
+    struct backup_path path = backup_path(folder->path, moment.base.file, BACKUP_SNAPSHOT);
+    bool has_next = verify_aim_at_next(&folder->moments, index, &moment);
+    struct backup_store store;
+    int error = backup_store_load(&store, folder, &moment, NULL);
+
+    if (error == 0 && verifier->expects_sum && verify_sum_pairs(&store) != verifier->sum)
+        verify_judge(verifier, sentence_fail(folder->sentence, DECREE_CORRUPT,
+                                             "'%.500s' has other keys than the changes before it "
+                                             "lead to, so those mix two histories of the cluster",
+                                             path.text));
+    if (error == 0)
+        error = backup_store_replay(&store, folder, &moment);
+    verifier->expects_sum = error == 0 && has_next;
+    if (verifier->expects_sum)
+        verifier->sum = verify_sum_pairs(&store);
+    backup_store_close(&store);
+    verify_judge(verifier, error);
+    if (error == 0 && !verifier->is_quiet)
+        printf("%s and its changes restore revision %" PRId64 "\n", path.text, moment.revision);
+}
+
+static void verify_missing(struct verifier *verifier, uint64_t number, const char *ending)
+{
+    struct backup_folder *folder = &verifier->folder;
+
+    verify_judge(verifier, sentence_fail(folder->sentence, DECREE_CORRUPT,
+                                         "'%.500s' is missing, or is not the file that was saved",
+                                         backup_path(folder->path, number, ending).text));
+}
+
+int backup_verify(const struct backup_arguments *arguments)
+{
+    struct verifier verifier = {.command = arguments->command,
+                                .is_quiet = arguments->settings.format == OUTPUT_JSON,
+                                .folder.path = arguments->folder};
+    struct backup_folder *folder = &verifier.folder;
+    const struct backup_moments *moments = &folder->moments;
+    int status, error = backup_folder_read(folder);
+    struct backup_moment latest;
+
+    if (error != 0) {
+        backup_folder_release(folder);
+        return command_fail(exit_status(error), "%s: %s\n", arguments->command, folder->sentence);
+    }
+    verifier.is_sound = folder->damaged_file == 0 && folder->torn_file == 0;
+    verify_judge(&verifier, backup_moment_latest(folder, &latest));
+    if (moments->lost_base != 0)
+        verify_missing(&verifier, moments->lost_base, BACKUP_SNAPSHOT);
+    for (size_t i = 1; i < folder->count; i++)
+        if (folder->numbers[i] != folder->numbers[i - 1] + 1)
+            verify_missing(&verifier, folder->numbers[i] - 1, BACKUP_CHANGES);
+    for (size_t i = 0; i < moments->base_count; i++)
+        verify_base(&verifier, i);
+    if (verifier.is_quiet)
+        printf("{\"sound\":%s,\"snapshots\":%zu}\n", verifier.is_sound ? "true" : "false",
+               moments->base_count);
+    else if (moments->span_count == 0)
+        puts("There is no complete backup");
+    else
+        puts(verifier.is_sound ? "The backup is sound" : "The backup is damaged");
+    backup_folder_release(folder);
+    status = output_finish();
+    return verifier.is_sound ? status : exit_status(DECREE_CORRUPT);
+}
