@@ -11,11 +11,9 @@
 
 #include "fs_util.h"
 
-#define NAME_END ".aside"
-
 void aside_name(const struct aside *aside, char *name)
 {
-    snprintf(name, FS_NAME_MAX, "%s.%" PRIu64 NAME_END, aside->original, aside->sequence);
+    snprintf(name, FS_NAME_MAX, "%s.%" PRIu64 ASIDE_ENDING, aside->original, aside->sequence);
 }
 
 static bool aside_parse(const char *name, struct aside *ret_aside)
@@ -104,7 +102,7 @@ static int aside_keep(const struct directory *directory, const struct aside *asi
     int result;
 
     for (uint64_t number = aside->sequence; is_taken; number++) {
-        snprintf(kept, sizeof(kept), "%s.%" PRIu64 ".kept", aside->original, number);
+        snprintf(kept, sizeof(kept), "%s.%" PRIu64 KEPT_ENDING, aside->original, number);
         if ((result = directory_has(directory, kept, &is_taken)) != 0)
             return result;
     }

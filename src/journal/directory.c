@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "checkpoint.h"
 #include "fs_util.h"
 #include "segment.h"
 
@@ -70,6 +71,16 @@ int directory_first_segment(const struct directory *directory, uint64_t *ret_num
     if (result == 0)
         *ret_number = lowest;
     return result;
+}
+
+bool directory_name_is_remains(const char *name)
+{
+    const char *ending = strrchr(name, '.');
+
+    if (ending == NULL)
+        return strcmp(name, END_MARK_NAME) == 0 || strcmp(name, SALVAGING_NAME) == 0;
+    return fs_name_number(name, CHECKPOINT_ENDING) != 0 || strcmp(ending, ASIDE_ENDING) == 0 ||
+           strcmp(ending, KEPT_ENDING) == 0;
 }
 
 static int read_open_file(struct fs *fs, int file, size_t bytes_max, uint8_t **ret_data,

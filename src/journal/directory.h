@@ -12,6 +12,8 @@
 #define END_MARK_NAME "synced"
 #define ERASING_NAME "erasing"
 #define SALVAGING_NAME "salvaging"
+#define ASIDE_ENDING ".aside"
+#define KEPT_ENDING ".kept"
 
 struct directory { /* all borrowed */
     struct fs *fs;
@@ -28,6 +30,9 @@ int directory_list(const struct directory *directory, int (*entry)(void *context
 
 /* Finds the lowest number of a segment; 0 if there is no segment. */
 int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
+
+/* Returns true for the names of files that only a member with data makes, beside its identity, members and segments. */
+bool directory_name_is_remains(const char *name);
 
 /* Reads at most bytes_max bytes into memory that the caller frees. Unreadable sectors become zeros.
  * Returns NOT_FOUND if the file does not exist. */

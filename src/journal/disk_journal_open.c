@@ -9,6 +9,7 @@
  */
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -125,6 +126,13 @@ static int first_segment_unused(struct disk_journal *journal, bool *ret_unused,
     return 0;
 }
 
+static int note_remains(void *context, const char *name)
+{
+    if (directory_name_is_remains(name))
+        (void)snprintf(context, FS_NAME_MAX, "%s", name);
+    return 0;
+}
+
 /* There is no identity: makes the directory whole, if it is a new one. */
 static int make_new(struct disk_journal *journal, struct store_error *error)
 {
@@ -134,6 +142,7 @@ static int make_new(struct disk_journal *journal, struct store_error *error)
                                   .number = 1,
                                   .bytes = journal->first_segment_bytes};
     struct directory directory = disk_journal_directory(journal, error);
+    char remains[FS_NAME_MAX] = "";
     uint64_t highest = 0;
     bool unused = true, has_members;
     int result;
@@ -149,6 +158,12 @@ static int make_new(struct disk_journal *journal, struct store_error *error)
         return store_error_set(error, DECREE_CORRUPT, 0,
                                "%s holds a journal but its file identity is missing",
                                journal->directory);
+    if ((result = directory_list(&directory, note_remains, remains)) != 0)
+        return result;
+    if (remains[0] != '\0')
+        return store_error_set(error, DECREE_CORRUPT, 0,
+                               "%s holds %s but its file identity is missing", journal->directory,
+                               remains);
     do
         journal->identity.incarnation = fs->ops->random(fs);
     while (journal->identity.incarnation == 0);

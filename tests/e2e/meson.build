@@ -16,7 +16,7 @@ failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.
 e2e_usual = ['abuse', 'admin_outputs', 'admin_tools', 'as_etcd', 'auth_commands', 'backup', 'cert', 'command_line', 'compacted',
   'damage', 'etcdctl', 'etcdctl_scripts', 'failing_disk', 'files', 'finding_servers', 'from_etcd', 'full_disk', 'gateway', 'helps',
   'http2', 'insight', 'kill', 'lock', 'log', 'login', 'machines', 'maintenance', 'member_command', 'members', 'metrics', 'migrate',
-  'old_copies', 'partition', 'pictures', 'readme', 'refusals', 'register_trust', 'rights', 'snapshot', 'stop', 'streams', 'synod',
+  'old_copies', 'partition', 'pictures', 'readme', 'refusals', 'register_trust', 'remedies', 'rights', 'snapshot', 'stop', 'streams', 'synod',
   'takeover', 'tls', 'to_etcd', 'watch', 'watch_command']
 # These take long or need further packages, and `make test` has another test of the same part.
 e2e_thorough = ['auto_join', 'certificate_forms', 'checkpoint', 'client_access', 'demo', 'divergence', 'etcd_members',

@@ -129,6 +129,25 @@ static void test_a_lost_identity_or_journal_is_noticed(void **state)
 }
 
 /* A power failure at any point of making a new directory leaves one that opens. */
+static void test_remains_of_data_are_no_new_directory(void **state)
+{
+    static const char *const paths[] = {FIXTURE_DIRECTORY "/0000000007.checkpoint",
+                                        FIXTURE_DIRECTORY "/0000000001.journal.1.aside"};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        struct fake_disk *disk = fake_disk_new(1);
+        struct store_error error;
+        int file;
+
+        assert_int_equal(disk->fs.ops->open(&disk->fs, paths[i], FS_OPEN_CREATE, &file), 0);
+        assert_int_equal(try_open(disk, "token", "n1", 1, &error), DECREE_CORRUPT);
+        assert_non_null(strstr(error.text, strrchr(paths[i], '/') + 1));
+        assert_null(fake_disk_file(disk, FIXTURE_DIRECTORY "/identity"));
+        fake_disk_free(disk);
+    }
+}
+
 static void test_a_new_directory_is_whole_or_made_again(void **state)
 {
     (void)state;
@@ -214,6 +233,7 @@ int main(void)
         cmocka_unit_test(test_names_that_would_break_the_file_are_refused),
         cmocka_unit_test(test_a_damaged_identity_is_no_identity),
         cmocka_unit_test(test_a_lost_identity_or_journal_is_noticed),
+        cmocka_unit_test(test_remains_of_data_are_no_new_directory),
         cmocka_unit_test(test_a_new_directory_is_whole_or_made_again),
         cmocka_unit_test(test_a_directory_has_one_user_at_a_time),
         cmocka_unit_test(test_sizes_that_cannot_work_are_refused),

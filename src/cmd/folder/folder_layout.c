@@ -82,6 +82,24 @@ static bool has_state(const char *folder)
            folder_has_ending(folder, SEGMENT_ENDING);
 }
 
+static int stop_at_remains(void *context, const char *name)
+{
+    if (!directory_name_is_remains(name) && fs_slabs_number(name) == 0)
+        return 0;
+    (void)snprintf(context, FS_NAME_MAX, "%s", name);
+    return 1;
+}
+
+/* With any of the other files, the start itself finds what is missing. Slab files beside a base may be those of a first start
+ * that was killed. */
+static bool has_only_remains(const char *folder, char ret_name[static FS_NAME_MAX])
+{
+    return !folder_has(folder, IDENTITY_NAME) && !folder_has(folder, MEMBERS_NAME) &&
+           !folder_has(folder, ERASING_NAME) && !folder_has(folder, SNAPSHOT_BASE_NAME) &&
+           !folder_has_ending(folder, SEGMENT_ENDING) &&
+           fs_system()->ops->list(fs_system(), folder, stop_at_remains, ret_name) > 0;
+}
+
 /* An etcd whose first start has failed leaves a blank database. One that cannot be read may have data. */
 static bool has_etcd_database(const char *member)
 {
@@ -130,6 +148,19 @@ static void name_paths(struct folder_layout *layout)
     (void)snprintf(layout->journal, LAYOUT_PATH_BYTES, "%.*s/decree", most, layout->wal_dir);
 }
 
+/* A folder without a state keeps the layout of its remains, so that the start finds them. */
+static void follow_remains(struct folder_layout *layout)
+{
+    char name[FS_NAME_MAX];
+
+    if (has_only_remains(layout->given, name))
+        layout->kind = LAYOUT_FLAT;
+    else if (has_only_remains(layout->member, name))
+        layout->kind = LAYOUT_NESTED;
+    else if (has_only_remains(layout->taken, name))
+        layout->kind = LAYOUT_TAKEN_OVER;
+}
+
 void folder_layout_find(struct folder_layout *layout, const char *given, const char *wal_dir,
                         bool nests)
 {
@@ -154,6 +185,8 @@ void folder_layout_find(struct folder_layout *layout, const char *given, const c
     if ((is_taken || layout->has_etcd) &&
         note_state(layout, is_taken ? layout->taken : layout->etcd_state))
         layout->kind = LAYOUT_TAKEN_OVER;
+    if (layout->first == NULL)
+        follow_remains(layout);
     layout->awaits_takeover = layout->kind == LAYOUT_TAKEN_OVER && !has_started(layout->taken);
     (void)snprintf(layout->home, LAYOUT_PATH_BYTES, "%s",
                    layout->kind == LAYOUT_FLAT     ? given
@@ -186,14 +219,16 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
     const char *home = layout->home;
     const char *const folders[] = {layout->given, layout->member, layout->taken};
     bool is_taken = layout->kind == LAYOUT_TAKEN_OVER;
+    char remains[FS_NAME_MAX] = "";
     struct start_refusal refusal = {.folder = layout->given,
                                     .detail = layout->second != NULL ? layout->first : home,
-                                    .other = layout->second};
+                                    .other = layout->second != NULL ? layout->second : remains};
     struct start_place place = {
         .has_identity = folder_has(home, IDENTITY_NAME),
         .has_base = !is_taken && folder_has(home, SNAPSHOT_BASE_NAME),
         .has_partial_base = is_taken ? layout->awaits_takeover && !layout->has_etcd
                                      : folder_has(home, SNAPSHOT_BASE_NAME ".part"),
+        .has_only_remains = has_only_remains(home, remains),
         .has_two_states = layout->second != NULL,
         .is_half_removed = layout->kind == LAYOUT_NESTED && folder_has(home, MEMBERS_NAME) &&
                            !folder_has(home, "snap") && !folder_has(home, "wal"),

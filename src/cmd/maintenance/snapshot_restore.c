@@ -5,7 +5,8 @@
  *     DIR/identity, ...   an empty journal of the cluster that this sum makes
  *     DIR/founders        its members. Without a list of them, the first start makes the journal
  *
- * The base is named last of what it takes, so that a restore that was cut off is known as such. The
+ * An empty base.snapshot.part is made before the snapshot is read, and gets its name last. So a restore
+ * that was cut off at any moment is known as such. A refused snapshot takes that mark back. The
  * options are those of `decree serve`, for the directory is of the cluster that serve is told of.
  */
 #include <inttypes.h>
@@ -45,7 +46,8 @@ struct restoring {
     /* Both stay until the process ends, because freeing millions of keys takes seconds. */
     struct base_store store;
     struct kv *kv;
-    char spill_folder[FS_PATH_MAX];
+    char spill_folder[FS_PATH_MAX]; /* the data directory, or the nearest one above that existed */
+    bool may_unmark;    /* this run has marked the directory, and written nothing else */
     bool names_cluster; /* otherwise the first start does */
     struct serve_settings settings;
     struct fs *fs;
@@ -102,6 +104,12 @@ static int write_base(struct restoring *restoring, const struct kv *kv,
 }
 
 /* ---- the directory ---- */
+
+/* Each beginning of the result that ends before a slash is a path too. */
+static void anchor_path(const char *path, char ret_path[FS_PATH_MAX])
+{
+    (void)snprintf(ret_path, FS_PATH_MAX, "%s%s", path[0] == '/' ? "/" : "./", path);
+}
 
 static bool is_one_of(const char *name, const char *const *names)
 {
@@ -182,17 +190,45 @@ static int check_empty(struct restoring *restoring)
     return 0;
 }
 
-static int make_directory(struct restoring *restoring)
+static int make_mark(struct restoring *restoring)
+{
+    struct fs *fs = restoring->fs;
+    char path[FS_PATH_MAX];
+    int file, result = fs_make_directories(fs, data_dir(restoring));
+
+    fs_path(path, data_dir(restoring), BASE_PART_NAME);
+    if (result == 0 && (result = fs->ops->open(fs, path, FS_OPEN_CREATE, &file)) == 0)
+        fs->ops->close(fs, file);
+    return result != 0 ? result : fs->ops->sync_directory(fs, data_dir(restoring));
+}
+
+static int mark_directory(struct restoring *restoring)
 {
     int error = check_empty(restoring);
 
-    if (error != 0)
+    if (error != 0 || folder_has(data_dir(restoring), BASE_PART_NAME))
         return error;
-    error = fs_make_directories(restoring->fs, data_dir(restoring));
+    restoring->may_unmark = true;
+    error = make_mark(restoring);
     return error == 0 ? 0
                       : sentence_fail(restoring->sentence, DECREE_IO,
                                       "cannot make the directory '%.500s': %s", data_dir(restoring),
                                       strerror(-error));
+}
+
+/* Also removes the directories that were made for the mark. */
+static void unmark_directory(const struct restoring *restoring)
+{
+    char path[FS_PATH_MAX], *slash;
+
+    fs_path(path, data_dir(restoring), BASE_PART_NAME);
+    (void)unlink(path);
+    anchor_path(data_dir(restoring), path);
+    while (strlen(path) > strlen(restoring->spill_folder) && (slash = strrchr(path, '/')) != NULL) {
+        if (slash[1] != '\0')
+            (void)rmdir(path);
+        *slash = '\0';
+    }
 }
 
 /* An empty journal, of the member and the cluster that this base makes. */
@@ -226,8 +262,9 @@ static int make_journal(struct restoring *restoring)
 static int make_data(struct restoring *restoring, const struct kv *kv,
                      const struct snapshot_summary *summary)
 {
-    int error = make_directory(restoring);
+    int error = check_empty(restoring); /* a large snapshot takes minutes to read */
 
+    restoring->may_unmark &= error != 0;
     if (error == 0)
         error = write_base(restoring, kv, summary);
     if (error == 0 && restoring->is_of_etcd)
@@ -243,12 +280,11 @@ static int make_data(struct restoring *restoring, const struct kv *kv,
 
 /* ---- the whole ---- */
 
-/* The data directory is made only for a snapshot that is whole, so the store's files are beside it. */
 static void find_existing_folder(const char *path, char ret_folder[FS_PATH_MAX])
 {
     char *slash;
 
-    (void)snprintf(ret_folder, FS_PATH_MAX, "%s%s", path[0] == '/' ? "/" : "./", path);
+    anchor_path(path, ret_folder);
     while (access(ret_folder, F_OK) != 0 && (slash = strrchr(ret_folder, '/')) != NULL)
         *slash = '\0';
 }
@@ -390,7 +426,9 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     int error;
 
     find_existing_folder(data_dir(restoring), folder);
-    error = backup_replace_folder(&restoring->file, restoring->to, folder, restoring->sentence);
+    error = mark_directory(restoring);
+    if (error == 0)
+        error = backup_replace_folder(&restoring->file, restoring->to, folder, restoring->sentence);
     if (error != 0)
         return error;
     restoring->etcd.path = restoring->file;
@@ -436,6 +474,8 @@ int snapshot_restore(int argc, char **argv)
     error = restore_read_settings(&restoring, &arguments);
     if (error == 0)
         error = restore(&restoring, &revision);
+    if (restoring.may_unmark)
+        unmark_directory(&restoring);
     if (error != 0) {
         fprintf(stderr, "decree snapshot restore: %s\n",
                 restoring.sentence[0] != '\0' ? restoring.sentence : decree_error_text(error));

@@ -16,6 +16,7 @@
 #include "logger_stderr.h"
 #include "message_json.h"
 #include "output_finish.h"
+#include "recovery_trial.h"
 #include "sentence.h"
 
 #define COMMAND_BYTES 20480u /* for 31 members, or for a path in quotes */
@@ -53,7 +54,8 @@ static const char doc[] =
     "  decree status --endpoints 10.0.0.1:2379,10.0.0.2:2379\n"
     "  decree recover --data /var/lib/decree\n\n"
     "Exit status: 0 recovered; 64 wrong command line; 74 the folder is no data directory, or the disk failed; 75 the "
-    "member is running; 78 the folder has too little for a new cluster.";
+    "member is running; 78 the folder has too little for a new cluster, or the member would not start. A refusal "
+    "changes no file.";
 
 static error_t recover_parse_option(int key, char *argument, struct argp_state *state)
 {
@@ -237,6 +239,8 @@ static void recover_print_steps(const struct recover *recover)
 static int recover_folder(struct recover *recover, const struct logger *logger, char *error_text)
 {
     static struct folder_layout layout;
+    struct memory_limit limit = memory_limit_find("", 0);
+    int error;
 
     folder_layout_find(&layout, recover->data, NULL, false);
     if (layout.second != NULL)
@@ -247,6 +251,12 @@ static int recover_folder(struct recover *recover, const struct logger *logger, 
             "%.1000s %s; start the member once with its own flags and --force-new-cluster",
             recover->data,
             layout.awaits_takeover ? "has data of etcd" : "has its journal in --wal-dir");
+    member_memory_prepare_process(&limit);
+    error = recovery_trial_run(
+        &(struct recovery_trial_options){.data_dir = layout.home, .memory_limit = &limit},
+        error_text);
+    if (error != 0)
+        return error;
     return host_recover(layout.home, backend_member_id, logger, &recover->result, error_text);
 }
 

@@ -2,6 +2,7 @@
 /* serve_folder.c -- see serve_folder.h. */
 #include "serve_folder.h"
 
+#include "recovery_trial.h"
 #include "takeover.h"
 
 int serve_folder_take_over(struct serve_settings *settings, const struct serve_flags *flags,
@@ -40,6 +41,11 @@ int serve_folder_run(struct serve_settings *settings,
         log_info(
             options->logger, "flag_without_effect",
             "flag=--wal-dir reason=\"earlier releases can open this folder, so its journal stays in it\"");
+    if (error == 0 && options->settings.force_new_cluster)
+        error = recovery_trial_run(
+            &(struct recovery_trial_options){options->data_dir, options->fs, &options->memory_limit,
+                                             options->settings.accepts_damage},
+            sentence);
     if (error == 0)
         error = run(options, sentence);
     folder_layout_unmark(layout);

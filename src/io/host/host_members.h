@@ -72,12 +72,17 @@ struct host_recovery {
 
 /* Makes a new cluster of the stopped member with this data directory, whatever its state machine is. Uses no
  * network. public_id: returns that of a founder, for folders without a roster. Errors, each with a text of
- * SENTENCE_BYTES: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. */
+ * SENTENCE_BYTES: NOT_FOUND, LOCKED, CORRUPT, VERSION, IO, NOMEM. Only the last two can leave a file changed. */
 int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
                  const struct logger *logger, struct host_recovery *recovery, char *error_text);
 
 /* The same on other files, with no public ids and no log. */
 int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,
                     char *error_text);
+
+/* Goes through a recovery, but changes no file. The member's own machine, if it is given, gets the checkpoint and the
+ * commands; it must not be able to save. The base must then be there too, as at a start. Errors: as host_recover(), IDENTITY. */
+int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_machine *machine,
+                      char *error_text);
 
 #endif

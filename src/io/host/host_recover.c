@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "directory.h"
+#include "fs_trial.h"
 #include "host_inside.h"
 
 #define BASE_NAME "base.snapshot"
@@ -150,43 +151,79 @@ static int run_survivor(const struct host_options *options, struct host_recovery
     return error;
 }
 
-static int recover(struct fs *fs, const char *data_dir,
-                   uint64_t (*public_id)(const char *token, const char *name),
-                   const struct logger *logger, struct host_recovery *recovery, char *error_text)
+struct survivor { /* all borrowed */
+    struct fs *fs;
+    const char *data_dir;
+    uint64_t (*public_id)(const char *token, const char *name); /* may be NULL */
+    const struct logger *logger;                                /* may be NULL */
+    const struct decree_machine *machine; /* NULL: the member's machine is not known */
+};
+
+static int recover(const struct survivor *survivor, struct host_recovery *recovery,
+                   char *error_text)
 {
     struct host_options options = {
         .cluster = {.count = 1},
         .self = 1,
         .members = {.can_change = true, .force_new_cluster = true},
-        .data_dir = data_dir,
+        .data_dir = survivor->data_dir,
         .machine = {.context = recovery,
                     .apply = ignore_command,
                     .load_begin = ignore_load_begin,
                     .load_next = ignore_load_next,
                     .load_end = ignore_load_end},
         .is_offline = true,
-        .fs = fs,
-        .logger = logger,
+        .fs = survivor->fs,
+        .logger = survivor->logger,
     };
-    int error = read_former_roster(fs, data_dir, &recovery->before, error_text);
+    int error = read_former_roster(survivor->fs, survivor->data_dir, &recovery->before, error_text);
 
     if (error == 0)
-        error = describe_survivor(&options, public_id, error_text);
+        error = describe_survivor(&options, survivor->public_id, error_text);
     if (error != 0)
         return error;
-    if (recovery->before.count != 0)
+    if (survivor->machine != NULL)
+        options.machine = *survivor->machine;
+    else if (recovery->before.count != 0)
         options.members.has_base = (recovery->before.flags & ROSTER_HAS_BASE) != 0;
     return run_survivor(&options, recovery, error_text);
+}
+
+int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_machine *machine,
+                      char *error_text)
+{
+    const struct survivor survivor = {
+        .fs = fs_trial_new(fs), .data_dir = data_dir, .machine = machine};
+    struct host_recovery *recovery = calloc(1, sizeof(*recovery));
+    int error = survivor.fs != NULL && recovery != NULL
+                    ? recover(&survivor, recovery, error_text)
+                    : sentence_explain(error_text, DECREE_NOMEM);
+
+    if (survivor.fs != NULL)
+        fs_trial_free(survivor.fs);
+    free(recovery);
+    return error;
+}
+
+/* Only after the damaged files are set aside is it known whether enough is left. So a trial comes first. */
+static int try_and_recover(const struct survivor *survivor, struct host_recovery *recovery,
+                           char *error_text)
+{
+    int error = host_try_recovery(survivor->fs, survivor->data_dir, NULL, error_text);
+
+    return error != 0 ? error : recover(survivor, recovery, error_text);
 }
 
 int host_recover(const char *data_dir, uint64_t (*public_id)(const char *token, const char *name),
                  const struct logger *logger, struct host_recovery *recovery, char *error_text)
 {
-    return recover(fs_system(), data_dir, public_id, logger, recovery, error_text);
+    return try_and_recover(&(struct survivor){fs_system(), data_dir, public_id, logger, NULL},
+                           recovery, error_text);
 }
 
 int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *recovery,
                     char *error_text)
 {
-    return recover(fs, data_dir, NULL, NULL, recovery, error_text);
+    return try_and_recover(&(struct survivor){.fs = fs, .data_dir = data_dir}, recovery,
+                           error_text);
 }

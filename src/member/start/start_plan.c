@@ -25,6 +25,8 @@ int start_check_place(struct start_refusal *refusal, const struct start_place *p
 {
     if (place->has_two_states)
         return start_refuse(refusal, REFUSAL_TWO_STATES);
+    if (place->has_only_remains)
+        return start_refuse(refusal, REFUSAL_REMAINS);
     if (place->has_partial_base && !place->has_identity && !place->has_base)
         return start_refuse(refusal, REFUSAL_RESTORE_INCOMPLETE);
     if (place->is_half_removed)

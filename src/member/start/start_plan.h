@@ -102,6 +102,7 @@ const struct cluster_member *start_override(const struct cluster_spec *cluster,
 
 struct start_place { /* facts that the server checks before it opens any file or port */
     bool has_identity, has_base, has_partial_base;
+    bool has_only_remains; /* of a member's data: no identity, members, journal or base */
     bool has_two_states, is_half_removed, lacks_journal, has_stray_journal;
     bool is_dangling, is_file, is_forbidden;
     unsigned user, owner, mode;

@@ -271,6 +271,12 @@ static int restore_incomplete(void)
     return start_check_place(refusal, &(struct start_place){.has_partial_base = true});
 }
 
+static int remains(void)
+{
+    refusal->other = "5f3a9c0e12b47d68.slabs";
+    return start_check_place(refusal, &(struct start_place){.has_only_remains = true});
+}
+
 static int two_states(void)
 {
     refusal->detail = FOLDER;
@@ -746,6 +752,7 @@ static const struct row {
     {REFUSAL_NOT_LISTED, not_listed, NULL},
     {REFUSAL_UNSAFE_QUORUMS, unsafe_quorums, NULL},
     {REFUSAL_RESTORE_INCOMPLETE, restore_incomplete, NULL},
+    {REFUSAL_REMAINS, remains, NULL},
     {REFUSAL_TWO_STATES, two_states, NULL},
     {REFUSAL_HALF_REMOVED, half_removed, NULL},
     {REFUSAL_JOURNAL_ELSEWHERE, journal_elsewhere, NULL},

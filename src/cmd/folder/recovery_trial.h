@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* recovery_trial.h -- finds out, without changing a file, whether a server would start after the recovery of its folder.
+ *
+ * A recovery itself knows no state machine (host_recover()). The trial also loads the base, the checkpoint and the tables of the slab
+ * files, and applies the journal to that store.
+ */
+#ifndef DECREE_CMD_RECOVERY_TRIAL_H
+#define DECREE_CMD_RECOVERY_TRIAL_H
+
+#include "member_memory.h"
+
+struct fs;
+
+struct recovery_trial_options { /* all borrowed */
+    const char *data_dir;
+    struct fs *fs; /* of the journal; NULL: the usual one */
+    const struct memory_limit *memory_limit;
+    bool accepts_damage; /* the start will give up the damaged records of slab files */
+};
+
+/* A folder without a readable identity passes, because nothing recovers it. So does the state of a program that is no server.
+ * Errors, with a text of SENTENCE_BYTES: as host_recover(), and as snapshot_base_load(). */
+int recovery_trial_run(const struct recovery_trial_options *options, char *error_text);
+
+#endif

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+/* fs_trial.h -- a file system that shows the files of another one, but keeps all changes in memory.
+ *
+ * A remedy runs on it first. If the remedy refuses halfway, the real files are as they were. Only locks are real, so that no other
+ * process changes the files during the trial.
+ */
+#ifndef DECREE_STORE_FS_TRIAL_H
+#define DECREE_STORE_FS_TRIAL_H
+
+#include "fs.h"
+
+/* inner is borrowed. The trial makes no directories, so those that it uses must exist. Returns NULL when out of memory. */
+struct fs *fs_trial_new(struct fs *inner);
+
+/* Forgets all changes. No file may be open. */
+void fs_trial_free(struct fs *fs);
+
+#endif
