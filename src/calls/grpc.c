@@ -297,6 +297,14 @@ size_t grpc_call_token(const struct grpc_call *call, const uint8_t **ret_token)
     return call->has_token ? sizeof(NOT_KEPT) : 0;
 }
 
+/* Another thread may raise the number. */
+static uint64_t server_spoils(const struct grpc_server *server)
+{
+    const uint64_t *spoils = server->options.spoils;
+
+    return spoils != NULL ? __atomic_load_n(spoils, __ATOMIC_SEQ_CST) : 0;
+}
+
 /* ---- the life of a call ---- */
 
 void grpc_call_init(struct grpc_call *call, struct grpc_server *server,
@@ -305,7 +313,7 @@ void grpc_call_init(struct grpc_call *call, struct grpc_server *server,
     call->wire = wire;
     call->server = server;
     call->context = server->options.context;
-    call->spoils = server->options.spoils != NULL ? *server->options.spoils : 0;
+    call->spoils = server_spoils(server);
     call->in = in;
     call->out = out;
     list_init(&call->deadline.link);
@@ -548,9 +556,10 @@ void grpc_log_refused(const struct grpc_call *call, const char *reason)
 static inline bool grpc_may_send(struct grpc_call *call)
 {
     const struct grpc_options *options = &call->server->options;
+    uint64_t spoils = server_spoils(call->server);
 
-    if (options->spoils != NULL && *options->spoils != call->spoils && !call->is_over) {
-        call->spoils = *options->spoils;
+    if (spoils != call->spoils && !call->is_over) {
+        call->spoils = spoils;
         options->spoil(call);
     }
     return !call->is_over;

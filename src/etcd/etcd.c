@@ -9,6 +9,7 @@
 #include "auto_compactor.h"
 #include "grpc_counters.h"
 #include "insight.h"
+#include "kept_call.h"
 #include "kv_mend.h"
 #include "lessor.h"
 #include "lock_contender.h"
@@ -141,9 +142,11 @@ static void spoil(struct grpc_call *call)
         strstr(call_method(call)->path, ".Lock/") != NULL)
         return;
     if (call->is_once_only || call->has_proposed)
-        grpc_fail_unknown(call, "a file of this member is damaged");
+        grpc_fail_unknown(call, kv_is_unreadable(call_kv(call))
+                                    ? "the disk of this member has failed to read a file"
+                                    : "a file of this member is damaged");
     else
-        etcd_fail(call, ETCD_DAMAGED);
+        kept_call_fail(call, ETCD_DAMAGED);
 }
 
 /* Every call passes here before its handler. */
@@ -162,7 +165,7 @@ static bool admit(struct grpc_call *call)
         return false;
     }
     if (!kv_is_complete(call_kv(call)) && shows_keys(call)) {
-        etcd_fail(call, ETCD_DAMAGED);
+        kept_call_fail(call, ETCD_DAMAGED);
         return false;
     }
     if (relay->is_active && relay_takes(relay, call))

@@ -107,6 +107,8 @@
       "decree: the order does not fit the phase of the migration, or the store is not empty")    \
     X(DAMAGED, GRPC_UNAVAILABLE,                                                                 \
       "decree: a file of this member is damaged; ask another member, or see this one's log")     \
+    X(UNREADABLE, GRPC_UNAVAILABLE,                                                              \
+      "decree: the disk of this member has failed to read a file; try again, or see its log")    \
     X(TIMEOUT, GRPC_UNAVAILABLE, "etcdserver: request timed out")                                \
     X(NO_LEADER, GRPC_UNAVAILABLE, "etcdserver: no leader")                                      \
     X(STOPPED, GRPC_UNAVAILABLE, "etcdserver: server stopped")

@@ -259,8 +259,12 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
                     enum host_store_use use)
 {
     const struct kv_store_port port = {store, options_of_store, &store->folder};
-    const struct slab_files_options files = {data_dir, memory->logger, memory->budget.cached,
-                                             use == HOST_STORE_IS_SCRATCH, show_key};
+    const struct slab_files_options files = {data_dir,
+                                             memory->logger,
+                                             memory->budget.cached,
+                                             use == HOST_STORE_IS_SCRATCH,
+                                             show_key,
+                                             &store->folder.spoiled_reads};
     const struct slab_limits limits = store_limits(&memory->budget, use);
     struct slab_disk disk;
     int error;
@@ -364,6 +368,11 @@ int host_store_check(const struct host_store *store, char *error_text)
         !kv_damage_next(store->backend.stores.kv, 0, &damage))
         return 0;
     slab_files_path(store->files, damage.file, path);
+    if (damage.read_error != 0)
+        return sentence_fail(
+            error_text, DECREE_IO,
+            "the disk cannot read the slab file %.400s: %s; check the disk, and start again", path,
+            strerror(damage.read_error));
     return sentence_fail(
         error_text, DECREE_CORRUPT,
         "%.400s is damaged, missing or unreadable, and no other member has its keys; "

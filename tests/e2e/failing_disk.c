@@ -8,6 +8,7 @@
  *     DISK_DELAY      a path; fdatasync() only waits for the number of milliseconds in this file
  *     DISK_MAPS       "private": mmap() of a file fails with MAP_SHARED; "none": it always fails
  *     DISK_OPENS      the errno with which open() of a slab file fails
+ *     DISK_READS      a path; while a file there has an errno, reads of slab files fail with it, and their new mappings raise SIGBUS
  *
  * Asynchronous writes are refused, so the journal's thread makes all writes.
  */
@@ -27,6 +28,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#define BEHIND_ANY_END ((off_t)1 << 32)
 #define FIND_NEXT(pointer, name) (*(void **)&(pointer) = dlsym(RTLD_NEXT, name))
 
 static bool has_ending(int file, const char *ending)
@@ -113,6 +115,34 @@ ssize_t pwritev(int file, const struct iovec *pieces, int count, off_t offset)
                : next(file, pieces, count, offset);
 }
 
+/* Returns 0 or an errno. */
+static int read_error(int file)
+{
+    const char *path = getenv("DISK_READS");
+    int trigger = path != NULL && has_ending(file, ".slabs") ? open(path, O_RDONLY | O_CLOEXEC)
+                                                             : -1;
+    char text[16] = "";
+
+    if (trigger < 0)
+        return 0;
+    if (read(trigger, text, sizeof(text) - 1) < 0)
+        text[0] = '\0';
+    close(trigger);
+    return (int)strtol(text, NULL, 10);
+}
+
+ssize_t pread64(int file, void *bytes, size_t size, off_t offset)
+{
+    ssize_t (*next)(int, void *, size_t, off_t);
+    int error = read_error(file);
+
+    FIND_NEXT(next, "pread64");
+    if (error == 0)
+        return next(file, bytes, size, offset);
+    errno = error;
+    return -1;
+}
+
 void *mmap(void *at, size_t size, int protection, int flags, int file, off_t offset)
 {
     void *(*next)(void *, size_t, int, int, int, off_t);
@@ -123,7 +153,8 @@ void *mmap(void *at, size_t size, int protection, int flags, int file, off_t off
         return MAP_FAILED;
     }
     FIND_NEXT(next, "mmap64");
-    return next(at, size, protection, flags, file, offset);
+    return next(at, size, protection, flags, file,
+                file >= 0 && read_error(file) != 0 ? BEHIND_ANY_END : offset);
 }
 
 /* With _FORTIFY_SOURCE, the headers define open() themselves. */

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
 """test_failing_disk.py -- disks that fail their syncs or reads, and file systems that lack something; see failing_disk.c."""
+import contextlib
 import errno
 import os
+import re
 import subprocess
 
 import pytest
@@ -129,3 +131,43 @@ def test_a_slab_file_that_cannot_be_opened_is_no_damage(make_cluster):
         assert "damaged" not in node.text_of_log()
     cluster.started()
     assert values(node) == ALL
+
+
+def test_a_read_error_is_no_damage_and_ends_with_its_cause(make_cluster, tmp_path):
+    trigger = tmp_path / "fail"
+    cluster, node = serve(make_cluster, *SMALL_JOURNAL, DISK_READS=str(trigger))
+    path = slab_files(fill(cluster).data)[0]
+    whole = path.read_bytes()
+    trigger.write_text(str(errno.ESTALE))
+    os.truncate(path, 2 << 20)  # the only way to get SIGBUS from a mapping that exists
+    with pytest.raises(rpc.Failure, match="the disk of this member has failed to read a file"):
+        values(node)
+    assert re.search(f"slab_unreadable path={path} .* errno={errno.ESTALE} ", node.text_of_log())
+    path.write_bytes(whole)
+    trigger.unlink()
+    wait_until(lambda: "info checkpoint " in node.text_of_log().partition("slab_read_again")[2], 60, "the file is replaced")
+    assert values(node) == ALL
+
+    node.kill()
+    trigger.write_text(str(errno.EIO))
+    expect_row(start(cluster, DISK_READS=str(trigger)))
+    assert "damaged" not in node.text_of_log()
+    cluster.started()
+    assert values(node) == ALL
+
+
+def test_a_member_whose_start_could_not_read_its_keys_continues_without_its_peer(make_cluster, tmp_path):
+    trigger = tmp_path / "fail"
+    cluster = make_cluster(2, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    for each in cluster.nodes:
+        each.kill()
+    trigger.write_text(str(errno.EIO))
+    start(cluster, DISK_READS=str(trigger))
+    wait_until(lambda: "slab_unreadable" in node.text_of_log(), 60, "the start cannot read the keys")
+    trigger.unlink()
+
+    def reads():
+        with contextlib.suppress(rpc.Failure):
+            return node.client.range(b"k000", serializable=True).kvs
+    wait_until(reads, 60, "the member has its keys again")

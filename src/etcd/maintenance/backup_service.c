@@ -178,7 +178,9 @@ static void backup_work(struct task *task)
     if (stream->feed.kv == NULL)
         result = backup_open_feed(stream);
     if (spoiled != kv_spoiled_reads(call_kv(stream->call))) { /* so the proof says nothing */
-        backup_end(stream, GRPC_UNAVAILABLE, etcd_error_text(ETCD_DAMAGED));
+        backup_end(stream, GRPC_UNAVAILABLE,
+                   etcd_error_text(kv_is_unreadable(call_kv(stream->call)) ? ETCD_UNREADABLE
+                                                                           : ETCD_DAMAGED));
         return;
     }
     if (result == FEED_IDLE)

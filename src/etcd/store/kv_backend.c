@@ -159,7 +159,9 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
         node->describe(node->context, ret_status);
     if (ret_status->trouble == NULL && kv_damage_next(backend->stores.kv, 0, &damage))
         ret_status->trouble =
-            "a slab file has damage that no peer has mended yet; see slab_damaged in the log";
+            damage.read_error != 0
+                ? "the disk cannot read a slab file; see slab_unreadable in the log"
+                : "a slab file has damage that no peer has mended yet; see slab_damaged in the log";
 }
 
 static struct engine_progress get_progress(struct backend *backend, decree_node_id member)
@@ -271,7 +273,7 @@ static void stop_at_damage(const struct kv_backend *backend)
     (void)kv_damage_next(backend->stores.kv, 0, &damage);
     folder->disk.report(folder->disk.context, &(struct slab_event){SLAB_TABLE_NEEDED,
                                                                    damage.file,
-                                                                   0,
+                                                                   damage.read_error,
                                                                    damage.range.first.main,
                                                                    damage.range.last.main,
                                                                    {NULL, 0}});
@@ -295,6 +297,7 @@ static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_
         folder->disk.report(folder->disk.context,
                             &(struct slab_event){.kind = SLAB_VALUE_NEEDED,
                                                  .file = folder->spoiled.slab->file->number,
+                                                 .error = folder->spoiled.read_error,
                                                  .key = folder->spoiled.key});
     kv_apply_despite_damage(backend->stores.kv, data, size, &backend->result);
     log_warn(backend->stores.logger, "damage_accepted",
@@ -365,7 +368,7 @@ static uint64_t tend_folder(struct kv_backend *backend)
         return TASKS_NEVER;
     if (slab_folder_is_busy(folder))
         return JOBS_CHECK_MS;
-    if (!folder->is_resting)
+    if (!folder->is_resting && folder->unread_slabs == 0)
         return TASKS_NEVER;
     now_ms = tasks_now_ms(etcd_tasks(backend->etcd));
     if (now_ms - backend->retried_ms < RETRY_FILES_MS)

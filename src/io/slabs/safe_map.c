@@ -11,10 +11,15 @@
 #include <unistd.h>
 
 #define MAPPINGS_MAX 32768u /* half of what Linux allows by default */
+#define READ_BYTES 16384u
 
-static struct {
+static struct mapping {
     _Atomic uintptr_t begin; /* 0: free */
     _Atomic size_t size;
+    uint64_t *_Atomic owners_faults;
+    /* Rises before and after a page turns into zeros. So whoever sees the zeros finds it above `healed`. */
+    _Atomic uint32_t faults;
+    _Atomic uint32_t healed; /* the faults before the file was mapped last */
 } mappings[MAPPINGS_MAX];
 static _Atomic size_t mapping_count;
 static size_t next_to_trim, page_bytes;
@@ -27,20 +32,41 @@ static void *map_zeros(void *at, size_t size)
                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | (at != NULL ? MAP_FIXED : 0), -1, 0);
 }
 
+/* Returns NULL if no mapping has this address. */
+static struct mapping *find_mapping(uintptr_t at)
+{
+    for (size_t i = 0; i < mapping_count; i++) {
+        uintptr_t begin = mappings[i].begin;
+
+        if (begin != 0 && at - begin < mappings[i].size)
+            return &mappings[i];
+    }
+    return NULL;
+}
+
+static bool replace_page(struct mapping *mapping, uintptr_t page)
+{
+    uint64_t *owners_faults = mapping->owners_faults;
+    bool is_replaced;
+
+    if (owners_faults != NULL)
+        (void)__atomic_add_fetch(owners_faults, 1, __ATOMIC_SEQ_CST);
+    mapping->faults++;
+    is_replaced = map_zeros((void *)page, page_bytes) != MAP_FAILED;
+    mapping->faults++;
+    return is_replaced;
+}
+
 static void on_bus_error(int number, siginfo_t *info, void *context)
 {
     uintptr_t at = (uintptr_t)info->si_addr;
+    struct mapping *mapping = info->si_code > 0 ? find_mapping(at) : NULL;
     int saved_errno = errno;
 
     (void)context;
-    for (size_t i = 0; info->si_code > 0 && i < mapping_count; i++) {
-        uintptr_t begin = mappings[i].begin;
-
-        if (begin != 0 && at - begin < mappings[i].size &&
-            map_zeros((void *)(at - at % page_bytes), page_bytes) != MAP_FAILED) {
-            errno = saved_errno;
-            return;
-        }
+    if (mapping != NULL && replace_page(mapping, at - at % page_bytes)) {
+        errno = saved_errno;
+        return;
     }
     (void)sigaction(number, &earlier_action, NULL);
     (void)raise(number);
@@ -56,16 +82,16 @@ static void install_handler(void)
 
 /* A private mapping that nobody writes to shows the pages of the kernel's cache, as a shared one does. But FUSE with direct_io
  * and 9p refuse a shared one. */
-static void *map_pages(int file, size_t size, uint64_t offset)
+static void *map_pages(int file, size_t size)
 {
-    return mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, (off_t)offset);
+    return mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, 0);
 }
 
 /* The part behind the end of a short file is replaced at once, so that it takes one mapping, and no signals. */
 static void *map_file(int file, size_t size)
 {
     struct stat status;
-    uint8_t *mapped = file < 0 ? map_zeros(NULL, size) : map_pages(file, size, 0);
+    uint8_t *mapped = file < 0 ? map_zeros(NULL, size) : map_pages(file, size);
     size_t kept;
 
     if (mapped == MAP_FAILED || file < 0 || fstat(file, &status) != 0 ||
@@ -77,7 +103,7 @@ static void *map_file(int file, size_t size)
     return mapped;
 }
 
-int safe_map(int file, size_t size, const uint8_t **ret_mapped)
+int safe_map(int file, size_t size, uint64_t *faults, const uint8_t **ret_mapped)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     void *mapped;
@@ -94,6 +120,8 @@ int safe_map(int file, size_t size, const uint8_t **ret_mapped)
         error = errno;
     } else {
         mappings[at].size = size;
+        mappings[at].owners_faults = faults;
+        mappings[at].faults = mappings[at].healed = 0;
         mappings[at].begin = (uintptr_t)mapped;
         mapping_count += at == mapping_count;
         *ret_mapped = mapped;
@@ -110,6 +138,64 @@ void safe_unmap(const uint8_t *mapped, size_t size)
             mappings[i].begin = 0;
     pthread_mutex_unlock(&mutex);
     (void)munmap((void *)(uintptr_t)mapped, size);
+}
+
+bool safe_map_has_faults(const uint8_t *byte)
+{
+    const struct mapping *mapping = find_mapping((uintptr_t)byte);
+
+    return mapping != NULL && mapping->faults != mapping->healed;
+}
+
+/* SIGBUS does not tell the cause, but a read does. */
+static int try_reading(int file, size_t offset, size_t size)
+{
+    uint8_t ignored[READ_BYTES];
+
+    for (size_t end = offset + size; offset < end;) {
+        ssize_t got = pread(file, ignored, end - offset < READ_BYTES ? end - offset : READ_BYTES,
+                            (off_t)offset);
+
+        if (got == 0)
+            return SAFE_MAP_SHORT;
+        if (got < 0 && errno != EINTR)
+            return errno;
+        offset += got > 0 ? (size_t)got : 0;
+    }
+    return 0;
+}
+
+/* If mmap() failed at the old address, it might leave a hole there, in which other threads would crash. */
+static int map_again(const struct mapping *mapping, int file)
+{
+    size_t size = mapping->size;
+    void *fresh = map_pages(file, size);
+    int error;
+
+    if (fresh == MAP_FAILED)
+        return errno;
+    if (mremap(fresh, size, size, MREMAP_MAYMOVE | MREMAP_FIXED, (void *)mapping->begin) !=
+        MAP_FAILED)
+        return 0;
+    error = errno;
+    (void)munmap(fresh, size);
+    return error;
+}
+
+int safe_map_reread(int file, const uint8_t *bytes, size_t size)
+{
+    struct mapping *mapping = find_mapping((uintptr_t)bytes);
+    const volatile uint8_t *read = bytes;
+    uint32_t faults = mapping->faults;
+    int error = try_reading(file, (uintptr_t)bytes - mapping->begin, size);
+
+    if (error != 0 || (error = map_again(mapping, file)) != 0)
+        return error;
+    mapping->healed = faults;
+    for (size_t at = 0; at < size && mapping->faults == faults;
+         at += page_bytes - (uintptr_t)(bytes + at) % page_bytes)
+        (void)read[at];
+    return mapping->faults == faults ? 0 : EIO;
 }
 
 void safe_map_trim(size_t one_in)

@@ -253,7 +253,9 @@ static int files_list(void *context, void (*visit)(void *argument, uint64_t numb
 static int files_map(void *context, int file, uint64_t size, const uint8_t **ret_mapped)
 {
     struct slab_files *files = context;
-    int error = size == (size_t)size ? safe_map(file, (size_t)size, ret_mapped) : ENOMEM;
+    int error = size == (size_t)size
+                    ? safe_map(file, (size_t)size, files->options.spoiled_reads, ret_mapped)
+                    : ENOMEM;
 
     if (error == 0 && files->mapping_count++ == 0) {
         pthread_mutex_lock(&files->mutex);
@@ -269,6 +271,30 @@ static void files_unmap(void *context, const uint8_t *mapped, uint64_t size)
 
     files->mapping_count--;
     safe_unmap(mapped, (size_t)size);
+}
+
+/* What a short file lacks is lost, and so is damage. A file without a name cannot be read again. */
+static int files_reread(void *context, uint64_t number, const uint8_t *bytes, size_t size)
+{
+    const struct slab_files *files = context;
+    char path[SLAB_FILES_PATH_BYTES];
+    int file, error;
+
+    if (!safe_map_has_faults(bytes))
+        return 0;
+    file = open_numbered(files, number, O_RDONLY);
+    if (file < 0)
+        return file == -ENOENT ? EIO : -file;
+    error = safe_map_reread(file, bytes, size);
+    close(file);
+    if (error != 0)
+        return error == SAFE_MAP_SHORT ? 0 : error;
+    slab_files_path(files, number, path);
+    log_warn(
+        files->options.logger, "slab_read_again",
+        "path=%s reason=\"a read of this file has failed, and succeeds now\" hint=\"check the disk\"",
+        path);
+    return 0;
 }
 
 static void files_prefetch(void *context, const uint8_t *bytes, size_t size)
@@ -358,10 +384,19 @@ static void report_damage(const struct slab_files *files, const struct slab_even
 
     if (files->options.show_key != NULL)
         files->options.show_key(event->key, key);
+    if (event->error != 0) {
+        log_error(files->options.logger, "slab_unreadable",
+                  "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
+                  "%s%s%s errno=%d reason=\"%s\" effect=\"%s\""
+                  " hint=\"check the disk; the member tries again, and asks its peers\"",
+                  path, event->first, event->last, key[0] != '\0' ? " key=\"" : "", key,
+                  key[0] != '\0' ? "\"" : "", event->error, strerror(event->error), effect);
+        return;
+    }
     log_error(
         files->options.logger, "slab_damaged",
         "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
-        "%s%s%s reason=\"%s have a wrong checksum, or cannot be read\" effect=\"%s\""
+        "%s%s%s reason=\"%s have a wrong checksum\" effect=\"%s\""
         " hint=\"peers repair it; without one, %sput back a copy of this file, or restore a snapshot\"",
         path, event->first, event->last, key[0] != '\0' ? " key=\"" : "", key,
         key[0] != '\0' ? "\"" : "",
@@ -369,6 +404,17 @@ static void report_damage(const struct slab_files *files, const struct slab_even
         : event->kind == SLAB_TABLE_DAMAGED ? "keys"
                                             : "records",
         effect, key[0] != '\0' ? "put or delete the key and compact, or " : "");
+}
+
+static void end_if_unreadable(const struct slab_event *event, const char *path)
+{
+    if (event->error == 0)
+        return;
+    (void)fprintf(
+        stderr,
+        "decree: the disk cannot read the slab file %s: %s; check the disk, and start again\n",
+        path, strerror(event->error));
+    _exit(EX_IOERR);
 }
 
 static int errno_of(int error)
@@ -407,6 +453,7 @@ static void files_report(void *context, const struct slab_event *event)
         break;
     case SLAB_TABLE_NEEDED:
         report_damage(files, event, path, "the process ends");
+        end_if_unreadable(event, path);
         (void)fprintf(
             stderr,
             "decree: %s is damaged or missing; start the member again, so that other members repair it. "
@@ -414,6 +461,7 @@ static void files_report(void *context, const struct slab_event *event)
             path);
         _exit(EX_IOERR);
     case SLAB_VALUE_NEEDED:
+        end_if_unreadable(event, path);
         files->options.show_key(event->key, key);
         (void)fprintf(
             stderr,
@@ -553,7 +601,7 @@ int slab_files_try_mapping(const char *directory)
 
     if (file < 0)
         return 0;
-    error = safe_map(file, 1, &mapped);
+    error = safe_map(file, 1, NULL, &mapped);
     if (error == 0)
         safe_unmap(mapped, 1);
     close(file);
@@ -594,6 +642,7 @@ int slab_files_open(struct slab_files **ret_files, const struct slab_files_optio
                                      .list = files_list,
                                      .map = files_map,
                                      .unmap = files_unmap,
+                                     .reread = files_reread,
                                      .prefetch = files_prefetch};
     pthread_mutex_init(&files->mutex, NULL);
     thread_condition_init(&files->done);

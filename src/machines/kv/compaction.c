@@ -131,6 +131,7 @@ void kv_retry_files(struct kv *kv)
 {
     kv->store.folder->is_resting = false;
     kv->store.has_changed_files = true;
+    store_check_unread(&kv->store);
 }
 
 /* Removes obsolete records of a key, at most count_max. Returns their number. */

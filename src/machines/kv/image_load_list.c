@@ -117,12 +117,15 @@ static void check_table(struct store *store, struct slab *slab, struct key_merge
     struct revision last = {filed->first.main, filed->first.sub - 1};
     uint64_t sum = 0, file_bytes = 0;
     uint32_t bytes = 0, end = 0, at;
+    struct slab_origin origin = slab_folder_origin(store->folder, filed);
+    int result = slab_check_order(origin, &filed->table);
     struct slab_item item;
 
-    for (at = 0; at < filed->table.count; at++) {
+    for (at = 0; result == 0 && at < filed->table.count; at++) {
         if (slab_bit(filed->dead, at))
             continue;
-        if (!slab_table_read(&filed->table, at, &item) || item.name < end ||
+        result = slab_read_item(origin, &filed->table, at, &item);
+        if (result != 0 || item.name < end ||
             revision_compare(last, item.record.revision) >= (item.record.tombstone ? 1 : 0))
             break;
         __builtin_prefetch((const void *)((uintptr_t)item.head.data + BYTES_AHEAD));
@@ -134,9 +137,8 @@ static void check_table(struct store *store, struct slab *slab, struct key_merge
         if (store->damaged_slabs == 0)
             key_merge_add(merge, &item.record, (uint64_t)filed->number << 32 | item.name);
     }
-    if (at < filed->table.count || sum != slab->sum || revision_compare(last, filed->last) > 0 ||
-        !slab_table_is_sorted(&filed->table)) {
-        store_note_damage(store, slab, SLAB_BAD_TABLE);
+    if (at < filed->table.count || sum != slab->sum || revision_compare(last, filed->last) > 0) {
+        store_note_fault(store, slab, SLAB_BAD_TABLE, slab_errno(result));
         return;
     }
     slab->waste -= bytes;
@@ -149,8 +151,10 @@ static void check_table(struct store *store, struct slab *slab, struct key_merge
 /* A crash may have come before the holes were made. */
 static void check_file(struct slab_folder *folder, struct slab_file *file)
 {
-    if (memcmp(file->mapped, SLAB_FILE_HEADER, SLAB_FILE_HEADER_BYTES) != 0)
-        slab_folder_note_flaw(folder, file, 0);
+    int error = slab_check_header((struct slab_origin){&folder->disk, file->number}, file->mapped);
+
+    if (error != 0)
+        slab_folder_note_flaw(folder, file, slab_errno(error));
     if (file->disk_bytes > file->values_at + file->live_bytes + file->live_bytes / 2)
         file->unpunched_bytes = file->disk_bytes - file->values_at - file->live_bytes;
 }

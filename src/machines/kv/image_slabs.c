@@ -34,7 +34,9 @@ bool image_slabs_init(struct image_slabs *slabs, const struct store *store)
 {
     const struct slab *last = store->slab_count > 0 ? &store->slabs[store->slab_count - 1] : NULL;
 
-    *slabs = (struct image_slabs){.store = store, .count = store->slab_count};
+    *slabs = (struct image_slabs){.store = store,
+                                  .count = store->slab_count,
+                                  .spoiled_reads = slab_folder_spoiled_reads(store->folder)};
     if (last != NULL) {
         slabs->has_open = store->slab_count > store->gap_end;
         slabs->last_used = last->used;
@@ -314,6 +316,7 @@ static void begin_next_slab(struct image_slabs *slabs)
     slabs->is_planned = false;
 }
 
+/* A page may turn into zeros after the check of its value, and be whole again at the next one. */
 static void write_records(struct image_slabs *slabs, struct image_out *out)
 {
     uint32_t room = IMAGE_RECORDS_BYTES, run;
@@ -327,7 +330,8 @@ static void write_records(struct image_slabs *slabs, struct image_out *out)
             return;
         if (source->filed == NULL)
             memcpy(data, source->bytes + slabs->from, part);
-        else if (!store_filed_copy(slabs->store, source, slabs->from, data, part))
+        else if (!store_filed_copy(slabs->store, source, slabs->from, data, part) ||
+                 slab_folder_spoiled_reads(slabs->store->folder) != slabs->spoiled_reads)
             out->failed = true;
         slabs->from += part;
         room -= part;

@@ -37,6 +37,7 @@ struct image_slabs {
     uint32_t from, gap; /* in `first`: the next byte to copy, and the next gap */
     bool is_planned;
     uint64_t records_written;
+    uint64_t spoiled_reads; /* when the image began */
 };
 
 /* The store must be pinned until image_slabs_release(). Returns false when out of memory. */

@@ -20,7 +20,19 @@
 
 uint64_t kv_spoiled_reads(const struct kv *kv)
 {
-    return kv->store.folder != NULL ? kv->store.folder->spoiled_reads : 0;
+    return slab_folder_spoiled_reads(kv->store.folder);
+}
+
+/* If the number has risen without a failed check, a page has turned into zeros. */
+bool kv_is_unreadable(const struct kv *kv)
+{
+    const struct slab_folder *folder = kv->store.folder;
+    struct kv_damage damage;
+
+    if (kv->is_incomplete && kv_damage_next(kv, 0, &damage))
+        return damage.read_error != 0;
+    return folder != NULL &&
+           (folder->spoiled.number != kv_spoiled_reads(kv) || folder->spoiled.read_error != 0);
 }
 
 bool kv_is_complete(const struct kv *kv)
@@ -43,7 +55,8 @@ bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_da
         const struct filed_slab *filed = kv->store.slabs[i].filed;
 
         if (filed != NULL && filed->damage != SLAB_UNDAMAGED) {
-            *ret_damage = (struct kv_damage){i, filed->file->number, {filed->first, filed->last}};
+            *ret_damage = (struct kv_damage){
+                i, filed->file->number, {filed->first, filed->last}, filed->read_error};
             return true;
         }
     }
@@ -77,8 +90,13 @@ static bool next_whole(const struct slab *slab, uint32_t *at, struct slab_item *
 static void give_item(const struct store *store, const struct slab *slab,
                       const struct slab_item *item, struct byte_buffer *out)
 {
-    if (slab->filed != NULL && !slab_item_is_whole(item)) {
-        store_note_damage(store, slab, SLAB_BAD_VALUE);
+    int result = slab->filed == NULL || slab_item_is_whole(item) ? 0
+                 : slab->filed->read_error != 0
+                     ? slab->filed->read_error
+                     : slab_check_value(slab_folder_origin(store->folder, slab->filed), item);
+
+    if (result != 0) {
+        store_note_fault(store, slab, SLAB_BAD_VALUE, slab_errno(result));
         return;
     }
     byte_buffer_append(out, item->head.data, item->head.size);

@@ -14,6 +14,9 @@
  *     a table    At a start, the store stays incomplete: its index lacks keys, so nobody may read it, and each command
  *                returns KV_DAMAGED. Later the scrub reports rot, and any other reader calls slab_disk.halt.
  *
+ * Bytes that the disk cannot read have the same effects, but keep their errno (slab_read.h). kv_retry_files() has them read again,
+ * and the damage ends when that succeeds.
+ *
  * KV_DAMAGED changes nothing. The command and all later ones must wait, and be applied in order after the repair.
  *
  * The other stores need not be trusted, equal or whole, because the slab's own sum decides.
@@ -33,10 +36,14 @@ struct kv_damage {
     uint32_t slab;
     uint64_t file; /* its number */
     struct revision_range range;
+    int read_error; /* an errno; 0: a checksum is wrong */
 };
 
-/* How often a reader has got a damaged value, of this store or of another one in its folder. */
+/* How often a reader may have got a damaged value, of this store or of another one in its folder. */
 uint64_t kv_spoiled_reads(const struct kv *kv);
+
+/* Returns true if the cause of the last spoiled read, or of an incomplete store, is a read error and not a wrong checksum. */
+bool kv_is_unreadable(const struct kv *kv);
 
 /* Returns false until all tables are whole, and kv_tidy() has put their keys into the index. */
 bool kv_is_complete(const struct kv *kv);

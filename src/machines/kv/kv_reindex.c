@@ -69,10 +69,14 @@ static bool add_slab(struct kv *kv, uint32_t number)
         at = (uint32_t)(next - slab->bytes);
     }
     for (uint32_t at = 0; slab->filed != NULL && at < slab->filed->table.count; at++) {
+        int result;
+
         if (slab_bit(slab->filed->dead, at))
             continue;
-        if (!slab_table_read(&slab->filed->table, at, &item)) {
-            store_note_damage(&kv->store, slab, SLAB_BAD_TABLE);
+        result = slab_read_item(slab_folder_origin(kv->store.folder, slab->filed),
+                                &slab->filed->table, at, &item);
+        if (result != 0) {
+            store_note_fault(&kv->store, slab, SLAB_BAD_TABLE, slab_errno(result));
             return false;
         }
         key_merge_add(kv->reindex->merge, &item.record, first + item.name);

@@ -44,7 +44,7 @@ enum slab_event_kind {
 struct slab_event {
     enum slab_event_kind kind;
     uint64_t file;
-    int error;
+    int error; /* of a value or a table: the errno if the disk cannot read it; 0 if its checksum is wrong */
     int64_t first, last; /* revisions of the slab */
     struct kv_bytes key; /* of a damaged value; empty if it is not known */
 };
@@ -93,6 +93,9 @@ struct slab_disk {
      * mapping outlasts the file's name and its descriptor. */
     int (*map)(void *context, int file, uint64_t size, const uint8_t **ret_mapped);
     void (*unmap)(void *context, const uint8_t *mapped, uint64_t size);
+    /* Reads these mapped bytes of a file again, if the disk has failed to read some of the file. Returns 0, or the errno with
+     * which it still fails. May be NULL. */
+    int (*reread)(void *context, uint64_t number, const uint8_t *bytes, size_t size);
     /* These mapped bytes will be read soon. Does not wait for them. May be NULL. */
     void (*prefetch)(void *context, const uint8_t *bytes, size_t size);
 };

@@ -146,6 +146,7 @@ void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind k
 {
     const struct slab_event event = {.kind = kind,
                                      .file = slab->file->number,
+                                     .error = slab->read_error,
                                      .first = slab->first.main,
                                      .last = slab->last.main};
 

@@ -21,6 +21,7 @@
 
 #include "linked_list.h"
 #include "slab_job.h"
+#include "slab_read.h"
 
 struct store;
 
@@ -41,6 +42,7 @@ struct filed_slab { /* a slab in a file */
     struct list_link link; /* of the file's slabs */
     uint32_t number;       /* in the store */
     enum slab_damage damage;
+    int read_error; /* the errno, if the cause of the damage is that the disk cannot read */
     struct revision first, last; /* of the table's records */
     uint64_t live_bytes;         /* in the file */
     uint64_t dead[];             /* a bit for each record */
@@ -66,6 +68,8 @@ struct slab_file {
 struct spoiled_read { /* borrowed until the next kv_tidy() or command */
     struct kv_bytes key;
     const struct filed_slab *slab;
+    int read_error;  /* 0: its checksum is wrong */
+    uint64_t number; /* of the spoiled reads */
 };
 
 struct unclaimed_file { /* that a start has failed to open or to map; this is no damage */
@@ -96,9 +100,11 @@ struct slab_folder {
     uint32_t chore_count;
     uint64_t
         owed_bytes; /* new files have taken so much more space than the chores beside them have freed */
-    uint32_t jobs;               /* under way, beside those of scrubs */
-    uint64_t spoiled_reads;      /* see kv_mend.h */
-    struct spoiled_read spoiled; /* the last of them */
+    uint32_t jobs;         /* under way, beside those of scrubs */
+    uint32_t unread_slabs; /* that have a read error */
+    /* See kv_mend.h. The owner's disk adds 1 whenever a page turns into zeros, on any thread, so each access is atomic. */
+    uint64_t spoiled_reads;
+    struct spoiled_read spoiled; /* the last one that a check has found */
     struct unclaimed_file unclaimed;
 };
 
@@ -131,6 +137,17 @@ static inline bool slab_folder_is_busy(const struct slab_folder *folder)
 }
 
 /* ---- for stores ---- */
+
+static inline uint64_t slab_folder_spoiled_reads(const struct slab_folder *folder)
+{
+    return folder != NULL ? __atomic_load_n(&folder->spoiled_reads, __ATOMIC_SEQ_CST) : 0;
+}
+
+static inline struct slab_origin slab_folder_origin(const struct slab_folder *folder,
+                                                    const struct filed_slab *slab)
+{
+    return (struct slab_origin){&folder->disk, slab->file->number};
+}
 
 /* Takes the result of its jobs, and begins the next. Bytes borrowed from files without slabs are invalid afterwards. */
 void slab_folder_turn(struct slab_folder *folder);

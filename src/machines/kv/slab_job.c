@@ -8,6 +8,7 @@
 
 #include "arithmetic.h"
 #include "array.h"
+#include "slab_read.h"
 #include "slab_sums.h"
 
 #define PREFETCHED_RECORDS 8u
@@ -18,16 +19,33 @@
 /* ---- the live records of a source ---- */
 
 struct source_walk {
+    const struct slab_disk *disk;
     struct slab_source *source;
     bool sums;   /* records in memory get their sums */
     uint32_t at; /* in memory an offset, else a number */
     uint64_t sum;
 };
 
+static struct slab_origin walk_origin(const struct source_walk *walk)
+{
+    return (struct slab_origin){walk->disk, walk->source->file_number};
+}
+
+/* Takes the result of a check (slab_read.h). Returns true if the bytes are whole. */
+static bool source_passes(struct slab_source *source, enum slab_damage damage, int result)
+{
+    if (result != 0 && damage > source->damage) {
+        source->damage = damage;
+        source->read_error = 0;
+    }
+    if (result > 0 && damage == source->damage)
+        source->read_error = result;
+    return result == 0;
+}
+
 static bool walk_fail(struct source_walk *walk)
 {
-    walk->source->damage = SLAB_BAD_TABLE;
-    return false;
+    return source_passes(walk->source, SLAB_BAD_TABLE, SLAB_BAD_SOURCE);
 }
 
 static bool walk_memory(struct source_walk *walk, struct slab_item *ret_item)
@@ -69,19 +87,20 @@ static bool walk_next(struct source_walk *walk, struct slab_item *ret_item)
         walk->at++;
     if (walk->at == source->table.count)
         return false;
-    return slab_table_read(&source->table, walk->at++, ret_item) || walk_fail(walk);
+    return source_passes(walk->source, SLAB_BAD_TABLE,
+                         slab_read_item(walk_origin(walk), &source->table, walk->at++, ret_item));
 }
 
-static void source_check(struct slab_source *source)
+/* One value that the disk cannot read is enough, because each attempt may take long. */
+static void source_check(struct slab_source *source, const struct slab_disk *disk)
 {
-    struct source_walk walk = {.source = source};
+    struct source_walk walk = {.disk = disk, .source = source};
     struct slab_item item;
 
-    while (walk_next(&walk, &item))
-        if (!slab_item_is_whole(&item))
-            source->damage = SLAB_BAD_VALUE;
-    if (!slab_table_is_sorted(&source->table))
-        source->damage = SLAB_BAD_TABLE;
+    while (source->read_error == 0 && walk_next(&walk, &item))
+        (void)source_passes(source, SLAB_BAD_VALUE, slab_check_value(walk_origin(&walk), &item));
+    (void)source_passes(source, SLAB_BAD_TABLE,
+                        slab_check_order(walk_origin(&walk), &source->table));
 }
 
 /* ---- writing ---- */
@@ -90,7 +109,8 @@ struct file_out {
     const struct slab_disk *disk;
     struct slab_job *job;
     int file;
-    uint8_t *buffer, *table;
+    uint8_t *buffer;
+    uint8_t *copy; /* of a table, or of a value from a file */
     size_t filled;
     uint64_t written;
 };
@@ -127,10 +147,10 @@ static void out_add(struct file_out *out, const uint8_t *data, size_t size)
     }
 }
 
-static void source_measure(struct slab_source *source)
+static void source_measure(struct slab_source *source, const struct slab_disk *disk)
 {
     struct slab_layout *layout = &source->layout;
-    struct source_walk walk = {.source = source};
+    struct source_walk walk = {.disk = disk, .source = source};
     struct slab_item item;
 
     while (walk_next(&walk, &item)) {
@@ -144,8 +164,8 @@ static void source_measure(struct slab_source *source)
     layout->end = source->table.end;
 }
 
-/* Gives each source its place. Returns the size of the largest table. */
-static size_t plan_file(struct slab_job *job)
+/* Gives each source its place. Returns the size of the largest copy. */
+static size_t plan_file(struct slab_job *job, const struct slab_disk *disk)
 {
     uint64_t at = SLAB_FILE_HEADER_BYTES;
     size_t largest = 1;
@@ -154,13 +174,15 @@ static size_t plan_file(struct slab_job *job)
         struct slab_source *source = &job->sources[i];
 
         if (source->file != NULL)
-            source_check(source);
-        source_measure(source);
+            source_check(source, disk);
+        source_measure(source, disk);
         if (source->damage != SLAB_UNDAMAGED)
             job->error = SLAB_BAD_SOURCE;
         source->layout.table_at = at;
         at += source->layout.table_bytes;
         largest = (size_t)max_u64(largest, source->layout.table_bytes);
+        if (source->file != NULL)
+            largest = (size_t)max_u64(largest, source->layout.value_bytes);
     }
     at = job->values_at = (at + job->block_bytes - 1) / job->block_bytes * job->block_bytes;
     for (size_t i = 0; i < job->source_count; i++) {
@@ -171,11 +193,30 @@ static size_t plan_file(struct slab_job *job)
     return largest;
 }
 
+/* A page of a file may be dropped after its check, and then be read wrongly, or not at all. So what counts is the check of the
+ * copy. */
+static bool table_copy_is_right(const struct file_out *out, struct slab_source *source)
+{
+    const struct slab_layout *layout = &source->layout;
+    const struct slab_table copy = {out->copy,           source->table.values, layout->table_bytes,
+                                    layout->value_bytes, layout->count,        layout->end};
+    struct source_walk walk = {.disk = out->disk, .source = source};
+    struct slab_item item, copied;
+
+    for (uint32_t at = 0; at < copy.count; at++)
+        if (!walk_next(&walk, &item) || !slab_table_read(&copy, at, &copied) ||
+            copied.name != item.name || copied.sum != item.sum ||
+            copied.head.size != item.head.size ||
+            memcmp(copied.head.data, item.head.data, item.head.size) != 0)
+            return false;
+    return true;
+}
+
 /* Bytes may rot between two walks, so this one trusts no size of the one before. */
 static void write_table(struct file_out *out, struct slab_source *source)
 {
-    struct slab_table_writer writer = {.bytes = out->table, .count = source->layout.count};
-    struct source_walk walk = {.source = source, .sums = true};
+    struct slab_table_writer writer = {.bytes = out->copy, .count = source->layout.count};
+    struct source_walk walk = {.disk = out->disk, .source = source, .sums = true};
     uint64_t item_bytes = source->layout.table_bytes - writer.count * SLAB_ENTRY_BYTES;
     struct slab_item item;
 
@@ -185,19 +226,42 @@ static void write_table(struct file_out *out, struct slab_source *source)
         source->live_sum += item.sum;
     }
     if (writer.written < writer.count)
-        source->damage = SLAB_BAD_TABLE;
-    if (source->damage == SLAB_UNDAMAGED)
-        out_add(out, out->table, source->layout.table_bytes);
+        (void)walk_fail(&walk);
+    if (source->damage != SLAB_UNDAMAGED ||
+        (source->file != NULL && !table_copy_is_right(out, source)))
+        out->job->error = SLAB_BAD_SOURCE;
+    out_add(out, out->copy, source->layout.table_bytes);
+}
+
+/* If only the copy is wrong, the source has no damage, and a later job succeeds. */
+static void write_filed_value(struct file_out *out, struct source_walk *walk,
+                              const struct slab_item *item)
+{
+    struct slab_item copied = *item;
+
+    if (item->record.value.size <= walk->source->layout.value_bytes) {
+        copied.record.value.data = memcpy(out->copy, item->record.value.data,
+                                          item->record.value.size);
+        if (slab_item_is_whole(&copied)) {
+            out_add(out, out->copy, item->record.value.size);
+            return;
+        }
+    }
+    (void)source_passes(walk->source, SLAB_BAD_VALUE, slab_check_value(walk_origin(walk), item));
+    out->job->error = SLAB_BAD_SOURCE;
 }
 
 static void write_values(struct file_out *out, struct slab_source *source)
 {
-    struct source_walk walk = {.source = source};
+    struct source_walk walk = {.disk = out->disk, .source = source};
     struct slab_item item;
 
-    while (source->layout.value_bytes > 0 && walk_next(&walk, &item))
-        if (slab_item_is_apart(&item))
+    while (source->layout.value_bytes > 0 && out->job->error == 0 && walk_next(&walk, &item)) {
+        if (slab_item_is_apart(&item) && source->file != NULL)
+            write_filed_value(out, &walk, &item);
+        else if (slab_item_is_apart(&item))
             out_add(out, item.record.value.data, item.record.value.size);
+    }
 }
 
 static void write_each(struct file_out *out,
@@ -237,13 +301,13 @@ static void fill_file(struct file_out *out)
 static void run_write(struct slab_job *job, const struct slab_disk *disk)
 {
     struct file_out out = {.disk = disk, .job = job};
-    size_t table_bytes = plan_file(job);
+    size_t copy_bytes = plan_file(job, disk);
 
     if (job->error != 0)
         return;
     out.buffer = malloc((size_t)min_u64(job->size, OUT_BYTES));
-    out.table = malloc(table_bytes);
-    job->error = out.buffer == NULL || out.table == NULL
+    out.copy = malloc(copy_bytes);
+    job->error = out.buffer == NULL || out.copy == NULL
                      ? SLAB_NO_MEMORY
                      : disk->create(disk->context, job->number, job->size, job->frees_space,
                                     &out.file);
@@ -254,7 +318,7 @@ static void run_write(struct slab_job *job, const struct slab_disk *disk)
             disk->remove(disk->context, job->number);
     }
     free(out.buffer);
-    free(out.table);
+    free(out.copy);
 }
 
 /* ---- reading ---- */
@@ -285,7 +349,7 @@ static void run_check(struct slab_job *job, const struct slab_disk *disk)
 
         if (i == 0 || source->file != source[-1].file)
             source->file_error = look_for_file(source, disk);
-        source_check(source);
+        source_check(source, disk);
     }
 }
 
@@ -328,7 +392,7 @@ static void punch_file(struct slab_job *job, const struct slab_disk *disk, int f
     struct slab_item item;
 
     for (size_t i = 0; i < job->source_count && job->error == 0; i++) {
-        struct source_walk walk = {.source = &job->sources[i]};
+        struct source_walk walk = {.disk = disk, .source = &job->sources[i]};
 
         while (walk_next(&walk, &item)) {
             if (!slab_item_is_apart(&item))

@@ -39,6 +39,7 @@ struct slab_source {
     uint64_t sum; /* in memory: of all records */
     /* Results: */
     enum slab_damage damage;
+    int read_error; /* the errno, if the disk cannot read what is damaged */
     int file_error;
     struct slab_layout layout;
     uint64_t live_sum;
@@ -86,7 +87,8 @@ static inline size_t slab_bits_size(size_t count)
     return (count / 64 + 1) * sizeof(uint64_t);
 }
 
-/* Does all of it. A job that fails leaves no file behind. A damaged source makes a write fail with SLAB_BAD_SOURCE. */
+/* Does all of it. A job that fails leaves no file behind. A write fails with SLAB_BAD_SOURCE if a source is damaged, or
+ * if its copy is wrong. */
 void slab_job_run(struct slab_job *job, const struct slab_disk *disk);
 
 #endif

@@ -130,6 +130,7 @@ static void report_values(const struct slab_folder *folder, const struct filed_s
 {
     struct slab_event event = {.kind = SLAB_VALUE_DAMAGED,
                                .file = filed->file->number,
+                               .error = filed->read_error,
                                .first = filed->first.main,
                                .last = filed->last.main};
     uint32_t count = 0;
@@ -143,18 +144,31 @@ static void report_values(const struct slab_folder *folder, const struct filed_s
         folder->disk.report(folder->disk.context, &event);
 }
 
-void store_note_damage(const struct store *store, const struct slab *slab, enum slab_damage damage)
+static void set_read_error(struct slab_folder *folder, struct filed_slab *filed, int read_error)
+{
+    folder->unread_slabs -= filed->read_error != 0;
+    filed->read_error = read_error;
+    folder->unread_slabs += filed->read_error != 0;
+}
+
+/* A slab with a wrong checksum may get a read error too, and keeps its damage when that has passed. */
+void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
+                      int read_error)
 {
     struct store *changed = (struct store *)(uintptr_t)store;
     struct filed_slab *filed = slab->filed;
     bool was_damaged = filed->damage != SLAB_UNDAMAGED, is_damaged = damage != SLAB_UNDAMAGED;
+    bool is_news = damage > filed->damage ||
+                   (damage == filed->damage && read_error != 0 && filed->read_error == 0);
 
-    if (damage > filed->damage && damage == SLAB_BAD_TABLE)
-        slab_folder_report(store->folder, SLAB_TABLE_DAMAGED, filed);
-    else if (damage > filed->damage)
-        report_values(store->folder, filed);
-    if (damage > filed->damage || !is_damaged)
+    if (is_news || !is_damaged) {
         filed->damage = damage;
+        set_read_error(store->folder, filed, read_error);
+    }
+    if (is_news && damage == SLAB_BAD_TABLE)
+        slab_folder_report(store->folder, SLAB_TABLE_DAMAGED, filed);
+    else if (is_news)
+        report_values(store->folder, filed);
     if (was_damaged == is_damaged)
         return;
     filed->file->damaged_slabs += is_damaged ? 1 : UINT32_MAX;
@@ -163,20 +177,44 @@ void store_note_damage(const struct store *store, const struct slab *slab, enum 
     changed->has_changed_files = true;
 }
 
-static _Noreturn void store_halt(const struct store *store, const struct slab *slab)
+void store_note_damage(const struct store *store, const struct slab *slab, enum slab_damage damage)
 {
-    slab_folder_report(store->folder, SLAB_TABLE_NEEDED, slab->filed);
+    store_note_fault(store, slab, damage, 0);
+}
+
+/* A check of the table has failed. Returns only if the caller should repeat it, which it may do once. */
+static void store_reread_or_halt(const struct store *store, const struct slab *slab,
+                                 bool *has_reread)
+{
+    struct filed_slab *filed = slab->filed;
+    int error = slab_reread_table(slab_folder_origin(store->folder, filed), &filed->table);
+
+    if (error == 0 && !*has_reread) {
+        *has_reread = true;
+        return;
+    }
+    set_read_error(store->folder, filed, error);
+    slab_folder_report(store->folder, SLAB_TABLE_NEEDED, filed);
     abort();
 }
 
+/* A disk may take seconds to fail. So after one failure, only a job tries again; see store_check_unread(). */
 bool store_check_value(const struct store *store, const struct slab *slab,
                        const struct slab_item *item)
 {
+    struct slab_folder *folder = store->folder;
+    int result = slab->filed->read_error;
+
     if (slab_item_is_whole(item))
         return true;
-    store->folder->spoiled_reads++;
-    store->folder->spoiled = (struct spoiled_read){item->record.key, slab->filed};
-    store_note_damage(store, slab, SLAB_BAD_VALUE);
+    if (result == 0)
+        result = slab_check_value(slab_folder_origin(folder, slab->filed), item);
+    if (result == 0)
+        return true;
+    store_note_fault(store, slab, SLAB_BAD_VALUE, slab_errno(result));
+    folder->spoiled = (struct spoiled_read){
+        item->record.key, slab->filed, slab_errno(result),
+        __atomic_add_fetch(&folder->spoiled_reads, 1, __ATOMIC_SEQ_CST)};
     return false;
 }
 
@@ -184,10 +222,11 @@ bool store_check_value(const struct store *store, const struct slab *slab,
 
 const uint8_t *store_filed_head(const struct store *store, const struct slab *slab, uint32_t name)
 {
-    const uint8_t *head = slab_table_head(&slab->filed->table, name);
+    const uint8_t *head;
+    bool has_reread = false;
 
-    if (head == NULL)
-        store_halt(store, slab);
+    while ((head = slab_table_head(&slab->filed->table, name)) == NULL)
+        store_reread_or_halt(store, slab, &has_reread);
     return head;
 }
 
@@ -195,10 +234,12 @@ uint32_t store_filed_item(const struct store *store, const struct slab *slab, ui
                           struct slab_item *ret_item)
 {
     const struct slab_table *table = &slab->filed->table;
-    uint32_t at = slab_table_search(table, name);
+    bool has_reread = false;
+    uint32_t at;
 
-    if (at == table->count || !slab_table_read(table, at, ret_item) || ret_item->name != name)
-        store_halt(store, slab);
+    while ((at = slab_table_search(table, name)) == table->count ||
+           !slab_table_read(table, at, ret_item) || ret_item->name != name)
+        store_reread_or_halt(store, slab, &has_reread);
     return at;
 }
 
@@ -223,27 +264,35 @@ void store_filed_expect(const struct store *store, const struct slab *slab, uint
 }
 
 /* A damaged name may lead the search past a record. So unless the name itself is found, the live record before the result
- * must be checked too. */
-bool store_filed_next(const struct store *store, const struct slab *slab, uint32_t name,
-                      struct slab_item *ret_item)
+ * must be checked too. Returns false if a check fails. */
+static bool filed_find_next(const struct filed_slab *filed, uint32_t name,
+                            struct slab_item *ret_item, bool *ret_is_found)
 {
-    const struct filed_slab *filed = slab->filed;
     uint32_t at = slab_table_search(&filed->table, name), before = at;
     struct slab_item item;
 
     while (at < filed->table.count && slab_bit(filed->dead, at))
         at++;
-    if (at < filed->table.count) {
+    *ret_is_found = at < filed->table.count;
+    if (*ret_is_found) {
         if (!slab_table_read(&filed->table, at, ret_item) || ret_item->name < name)
-            store_halt(store, slab);
+            return false;
         if (ret_item->name == name)
             return true;
     }
     while (before > 0 && slab_bit(filed->dead, before - 1))
         before--;
-    if (before > 0 && (!slab_table_read(&filed->table, before - 1, &item) || item.name >= name))
-        store_halt(store, slab);
-    return at < filed->table.count;
+    return before == 0 || (slab_table_read(&filed->table, before - 1, &item) && item.name < name);
+}
+
+bool store_filed_next(const struct store *store, const struct slab *slab, uint32_t name,
+                      struct slab_item *ret_item)
+{
+    bool has_reread = false, is_found;
+
+    while (!filed_find_next(slab->filed, name, ret_item, &is_found))
+        store_reread_or_halt(store, slab, &has_reread);
+    return is_found;
 }
 
 /* Copies what the bytes, which begin at `begin`, have from *offset on. */
@@ -267,13 +316,20 @@ bool store_filed_copy(const struct store *store, const struct slab *slab, uint32
 
     writer_init(&out, data, size);
     for (uint32_t at = slab_table_search(table, offset + 1) - 1; out.at < out.end; at++) {
-        if (at >= table->count || !slab_table_read(table, at, &item) || item.name > offset ||
-            offset - item.name >= item.size)
-            store_halt(store, slab);
+        bool has_reread = false, is_begun;
+
+        while (at >= table->count || !slab_table_read(table, at, &item) || item.name > offset ||
+               offset - item.name >= item.size) {
+            store_reread_or_halt(store, slab, &has_reread);
+            at = slab_table_search(table, offset + 1) - 1;
+        }
+        is_begun = offset > item.name;
+        if (!is_begun && !store_check_value(store, slab, &item))
+            return false;
         copy_part(item.head, item.name, &offset, &out);
         if (slab_item_is_apart(&item))
             copy_part(item.record.value, item.name + (uint32_t)item.head.size, &offset, &out);
-        if (offset == item.name + item.size && !store_check_value(store, slab, &item))
+        if (is_begun && offset == item.name + item.size && !store_check_value(store, slab, &item))
             return false;
     }
     return true;

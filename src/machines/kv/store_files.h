@@ -31,6 +31,9 @@ bool store_end_warming(struct store *store, bool wait);
 uint32_t store_begin_check(struct store *store, uint32_t first, uint64_t bytes);
 bool store_end_check(struct store *store);
 
+/* Begins to check the slabs that the disk has failed to read, unless a check is under way. */
+void store_check_unread(struct store *store);
+
 /* Returns true if no job is under way any more. With wait set, always. */
 bool store_end_jobs(struct store *store, bool wait);
 
@@ -50,6 +53,10 @@ void store_kill(struct store *store, struct slab *slab, uint32_t at, const struc
 /* A reader may note damage of a const store. SLAB_UNDAMAGED takes it back. */
 void store_note_damage(const struct store *store, const struct slab *slab, enum slab_damage damage);
 
+/* The same with its cause: the errno if the disk cannot read the bytes, or 0 if their checksum is wrong. */
+void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
+                      int read_error);
+
 /* These end the process at a damaged table. The first two read the record with this name, which must exist. The third reads
  * the first live one from this name on, and returns false if there is none. */
 const uint8_t *store_filed_head(const struct store *store, const struct slab *slab, uint32_t name);
@@ -66,7 +73,7 @@ bool store_check_value(const struct store *store, const struct slab *slab,
                        const struct slab_item *item);
 
 /* Copies bytes of successive live records, as they were in memory; the offset may be inside a record. A value is checked
- * when its end is copied. Returns false if one is damaged. */
+ * before it is copied, and again at its end if it takes several calls. Returns false if one is damaged. */
 bool store_filed_copy(const struct store *store, const struct slab *slab, uint32_t offset,
                       uint8_t *data, uint32_t size);
 

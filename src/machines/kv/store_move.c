@@ -84,9 +84,11 @@ static void store_note_source(struct store *store, const struct slab_source *sou
     if (slab == NULL || source->damage == SLAB_UNDAMAGED)
         return;
     if (source->file != NULL)
-        store_note_damage(store, slab, source->damage);
+        store_note_fault(store, slab, source->damage, source->read_error);
     if (source->damage == SLAB_BAD_TABLE)
-        store->rot = source->file != NULL ? STORE_ROT_IN_FILE : STORE_ROT_IN_MEMORY;
+        store->rot = source->file == NULL      ? STORE_ROT_IN_MEMORY
+                     : source->read_error != 0 ? STORE_ROT_UNREAD
+                                               : STORE_ROT_IN_FILE;
 }
 
 static void store_note_outcome(struct store *store, const struct slab_job *job, int error)
@@ -362,6 +364,8 @@ static bool store_end_rewrite(struct store *store, bool wait)
 
 void store_tend_files(struct store *store, bool may_begin)
 {
+    if (store->folder->unread_slabs > 0)
+        (void)store_end_check(store);
     if (!store_end_rewrite(store, false) || !store->has_changed_files || !may_begin)
         return;
     store->has_changed_files = false;
@@ -429,7 +433,41 @@ uint32_t store_begin_check(struct store *store, uint32_t first, uint64_t bytes)
     return end;
 }
 
-/* A damaged value that has died since is no damage any more. */
+void store_check_unread(struct store *store)
+{
+    struct slab_job *job = store->folder->unread_slabs > 0 && store->check == NULL
+                               ? slab_folder_new_job(store->folder, SLAB_JOB_CHECK)
+                               : NULL;
+
+    if (job == NULL)
+        return;
+    for (uint32_t i = 0; i < store->slab_count; i++) {
+        const struct filed_slab *filed = store->slabs[i].filed;
+
+        if (filed != NULL && filed->read_error != 0 && slab_job_add_filed(job, filed) == NULL)
+            break;
+    }
+    store->check = job;
+    slab_folder_start_job(store->folder, job);
+}
+
+/* A damaged value that has died since is no damage any more, and neither is one that the disk reads again. But the keys of a
+ * table get into the index only at a start. */
+static void store_note_check(struct store *store, const struct slab *slab,
+                             const struct slab_source *source)
+{
+    bool is_read_again = slab->filed->read_error != 0 && source->read_error == 0;
+
+    if (slab->filed->damage == SLAB_BAD_TABLE) {
+        if (is_read_again)
+            store->rot = STORE_ROT_UNREAD;
+        return;
+    }
+    if (source->damage == SLAB_UNDAMAGED || is_read_again)
+        store_note_damage(store, slab, SLAB_UNDAMAGED);
+    store_note_source(store, source);
+}
+
 static bool store_take_check(struct store *store, bool wait)
 {
     struct slab_job *job = store->check;
@@ -446,9 +484,8 @@ static bool store_take_check(struct store *store, bool wait)
             slab_folder_note_flaw(store->folder, source->file, source->file_error);
             store->has_changed_files = true;
         }
-        if (slab != NULL && source->damage == SLAB_UNDAMAGED)
-            store_note_damage(store, slab, SLAB_UNDAMAGED);
-        store_note_source(store, source);
+        if (slab != NULL)
+            store_note_check(store, slab, source);
     }
     slab_folder_free_job(store->folder, job);
     store->check = NULL;

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT */
+/* slab_read.h -- checked reads of a mapped slab file, which tell a wrong checksum from an error of the disk.
+ *
+ * A page that the disk fails to read shows zeros (slab_disk.h), and so fails its check. These functions then have it read
+ * again, and repeat the check. They return 0 if the bytes are whole, SLAB_BAD_SOURCE if the disk delivers bytes with a wrong
+ * checksum, or the errno with which it delivers none. Any thread may call them.
+ */
+#ifndef DECREE_KV_SLAB_READ_H
+#define DECREE_KV_SLAB_READ_H
+
+#include "slab_disk.h"
+#include "slab_file.h"
+
+struct slab_origin {
+    const struct slab_disk *disk;
+    uint64_t file; /* its number */
+};
+
+int slab_read_item(struct slab_origin origin, const struct slab_table *table, uint32_t at,
+                   struct slab_item *ret_item);
+int slab_check_value(struct slab_origin origin, const struct slab_item *item);
+int slab_check_order(struct slab_origin origin, const struct slab_table *table);
+int slab_check_header(struct slab_origin origin, const uint8_t *mapped);
+
+/* For a caller that repeats its own check. Returns 0 or an errno. */
+int slab_reread_table(struct slab_origin origin, const struct slab_table *table);
+
+/* Returns the errno of such a result, or 0 if it has none. */
+static inline int slab_errno(int result)
+{
+    return result > 0 ? result : 0;
+}
+
+#endif

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_slab_faults_test.c -- slab files on a disk that fails to read them. */
+#include <errno.h>
+
+#include "slab_member.h"
+
+static struct {
+    uint8_t *bytes; /* of a mapping, which show zeros; NULL: none */
+    uint8_t lost[16];
+    int error; /* with which the disk fails to read them again */
+    unsigned rereads;
+    struct slab_event event; /* the last one */
+} unread;
+
+static void fail_to_read(const uint8_t *bytes, int error)
+{
+    unread.bytes = (uint8_t *)(uintptr_t)bytes;
+    unread.error = error;
+    memcpy(unread.lost, bytes, sizeof(unread.lost));
+    memset(unread.bytes, 0, sizeof(unread.lost));
+}
+
+static int read_again(void *context, uint64_t number, const uint8_t *bytes, size_t size)
+{
+    (void)context, (void)number;
+    if (unread.bytes == NULL || unread.bytes >= bytes + size ||
+        unread.bytes + sizeof(unread.lost) <= bytes)
+        return 0;
+    unread.rereads++;
+    if (unread.error != 0)
+        return unread.error;
+    memcpy(unread.bytes, unread.lost, sizeof(unread.lost));
+    unread.bytes = NULL;
+    return 0;
+}
+
+static void keep_event(void *context, const struct slab_event *event)
+{
+    (void)context;
+    unread.event = *event;
+}
+
+static struct slab_file *use_failing_reads(struct member *member)
+{
+    memset(&unread, 0, sizeof(unread));
+    member->bed.folder.disk.reread = member->bed.slabs.disk.reread = read_again;
+    member->bed.folder.disk.report = keep_event;
+    return slab_folder_next(&member->bed.folder, NULL);
+}
+
+static void a_read_that_fails_once_is_repeated_wherever_it_is(void **state)
+{
+    struct member *member = member_with_a_file();
+    const struct slab_file *file = use_failing_reads(member);
+
+    (void)state;
+    for (uint64_t at = 0; at + sizeof(unread.lost) <= file->size; at += 3) {
+        for (int is_scrubbed = 0; is_scrubbed <= 1; is_scrubbed++) {
+            fail_to_read(file->mapped + at, 0);
+            (is_scrubbed ? assert_same_at_rest : assert_same)(member);
+            (void)read_again(NULL, 0, file->mapped, (size_t)file->size);
+        }
+        fail_to_read(file->mapped + at, 0);
+        copy_by_image(member);
+        (void)read_again(NULL, 0, file->mapped, (size_t)file->size);
+    }
+    assert_int_equal(unread.event.kind, 0);
+    member_free(member);
+}
+
+static void a_read_error_keeps_its_errno_and_ends_with_its_cause(void **state)
+{
+    (void)state;
+    for (int is_rotten = 0; is_rotten <= 1; is_rotten++) {
+        struct member *member = member_with_a_file();
+        const struct slab_file *file = use_failing_reads(member);
+        struct kv_damage damage;
+
+        fail_to_read(file->mapped + file->size - sizeof(unread.lost), ESTALE);
+        for (unsigned round = 1; round <= 3; round++) {
+            assert_true(hash_of(member->kv) != hash_of(member->plain));
+            assert_true(kv_is_unreadable(member->kv));
+            assert_int_equal(unread.rereads, round); /* readers leave that to the job */
+            kv_retry_files(member->kv);
+            rest(member);
+        }
+        assert_true(unread.event.kind == SLAB_VALUE_DAMAGED && unread.event.error == ESTALE);
+        unread.error = 0;
+        unread.lost[0] ^= (uint8_t)is_rotten;
+        kv_retry_files(member->kv);
+        rest(member);
+        assert_int_equal(kv_damage_next(member->kv, 0, &damage), is_rotten);
+        assert_int_equal(unread.event.error, is_rotten ? 0 : ESTALE);
+        assert_int_equal(member->bed.folder.unread_slabs, 0);
+        if (!is_rotten)
+            assert_same_at_rest(member);
+        member_free(member);
+    }
+}
+
+static int (*create_plainly)(void *context, uint64_t number, uint64_t size, bool frees_space,
+                             int *ret_file);
+static uint8_t *byte_to_rot; /* NULL: none */
+
+/* A rewrite has checked its sources by now, and copies them next. */
+static int create_and_rot(void *context, uint64_t number, uint64_t size, bool frees_space,
+                          int *ret_file)
+{
+    if (byte_to_rot != NULL)
+        *byte_to_rot ^= 1;
+    return create_plainly(context, number, size, frees_space, ret_file);
+}
+
+static void a_rewrite_checks_what_it_copies(void **state)
+{
+    struct member *member = member_with_a_file();
+    struct slab_file *file = use_failing_reads(member);
+    uint8_t *last = (uint8_t *)(uintptr_t)file->mapped + file->size - 1;
+
+    (void)state;
+    create_plainly = member->bed.slabs.disk.create;
+    member->bed.slabs.disk.create = create_and_rot;
+    byte_to_rot = last;
+    file->is_flawed = true;
+    kv_retry_files(member->kv);
+    rest(member);
+    assert_ptr_equal(file->store, &member->kv->store);
+    assert_int_equal(unread.event.kind, SLAB_VALUE_DAMAGED);
+    *last ^= 1;
+    byte_to_rot = NULL;
+    assert_same_at_rest(member);
+    kv_retry_files(member->kv);
+    assert_same_at_rest(member);
+    assert_null(file->store);
+    member_free(member);
+}
+
+/* Its checksums would make the zeros look right to the peer. */
+static void an_image_fails_if_a_page_has_turned_into_zeros_meanwhile(void **state)
+{
+    struct member *member = member_with_a_file();
+    struct image_writer *writer = image_writer_new(member->kv);
+    uint8_t data[4096];
+    size_t size;
+
+    (void)state;
+    member->bed.folder.spoiled_reads++;
+    assert_true(kv_is_unreadable(member->kv));
+    while (image_writer_read(writer, data, sizeof(data), &size))
+        assert_false(image_writer_is_done(writer));
+    image_writer_free(writer);
+    copy_by_image(member);
+    member_free(member);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_read_that_fails_once_is_repeated_wherever_it_is),
+        cmocka_unit_test(a_read_error_keeps_its_errno_and_ends_with_its_cause),
+        cmocka_unit_test(a_rewrite_checks_what_it_copies),
+        cmocka_unit_test(an_image_fails_if_a_page_has_turned_into_zeros_meanwhile),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
