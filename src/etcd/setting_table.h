@@ -72,8 +72,8 @@
       .help = "On the folder of a stopped etcd: take it over although its log has writes that no database has, as after a " \
               "crash. These writes are lost") \
     X(accepts_damage, SWITCH, false, .own = "accept-damaged-values", .group = GROUP_MEMBER, \
-      .help = "For the only member, when its start stops at a damaged value: repeat the writes of the journal with the " \
-              "damaged bytes, and log each such key") \
+      .help = "For the only member, when its start stops at a damaged slab file: give up what is damaged, keep the " \
+              "rest, and log each write that is lost or in doubt") \
     X(config_file, TEXT, NULL, .etcd = "config-file", .word = "FILE", \
       .help = "Read etcd's flags from this YAML file. etcd's flags on the command line, and the variables, then have no effect") \
     X(transport, TEXT, "tcp", .own = "transport", .word = "tcp|http|grpc", .choices = "tcp, http or grpc", \

@@ -376,6 +376,7 @@ int host_store_check(const struct host_store *store, char *error_text)
     return sentence_fail(
         error_text, DECREE_CORRUPT,
         "%.400s is damaged, missing or unreadable, and no other member has its keys; "
-        "put back a copy of this file, or restore a snapshot",
+        "put back a copy of this file, or restore a snapshot. To give up the damaged records, and get a "
+        "list of them, start once with --accept-damaged-values",
         path);
 }

@@ -52,6 +52,7 @@
 
 #define GRACE_MS 2000u
 #define START_REPORT_MS 5000u
+#define ACCEPTING_NS_MAX UINT64_C(60000000000)
 #define REQUEST_TIMEOUT_BASE_MS 5000u /* as etcd: 5 s and two election timeouts */
 #define VALUE_BYTES_DEFAULT ((size_t)2 << 20)
 #define VALUE_OVERHEAD_BYTES ((size_t)512 << 10)
@@ -467,6 +468,18 @@ static int member_listen_when_checked(struct member *member, char *error_text)
     return member_listen(member, error_text);
 }
 
+/* The flag is given only once, so the member is ready when the next start does without it. On a full disk that takes too long. */
+static void member_await_accepted_damage(struct member *member)
+{
+    uint64_t end_ns = uv_hrtime() + ACCEPTING_NS_MAX;
+
+    while (!member->stopping && uv_hrtime() < end_ns &&
+           kv_backend_is_accepting_damage(&member->store.backend)) {
+        uv_run(&member->loop, UV_RUN_NOWAIT);
+        uv_sleep(1);
+    }
+}
+
 static int open_front(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -595,6 +608,8 @@ static int open_all(struct member *member, char *error_text)
         error = member_open_node(member, error_text);
     if (error == 0)
         error = sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
+    if (error == 0)
+        member_await_accepted_damage(member);
     if (error == 0 && member->options->settings.check_at_start)
         error = member_listen_when_checked(member, error_text);
     if (error != 0)

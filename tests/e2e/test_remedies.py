@@ -4,6 +4,7 @@ import contextlib
 import fcntl
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import zlib
@@ -12,6 +13,7 @@ import pytest
 
 from etcd_files import database, put
 from nodes import DECREE
+from rpc import messages
 from test_checkpoint import value_of, values
 from test_slab_files import ALL, SMALL_JOURNAL, fill, flip, slab_files
 from wait import wait_until
@@ -115,3 +117,62 @@ def test_a_restore_marks_its_folder_first_and_a_refusal_takes_the_mark_back(make
     subprocess.run([DECREE, *restore], check=True, capture_output=True, timeout=120)
     cluster.started()
     assert node.client.range(b"k").kvs[0].value == b"saved"
+
+
+def start_with_losses(cluster, *more):
+    """Starts once with the flag, and again without it. Returns the keys that each event has named."""
+    node = cluster.nodes[0]
+    os.unlink(node.log)
+    node.start(cluster.spec, [*cluster.arguments, "--accept-damaged-values", *more])
+    wait_until(lambda: "ready name=" in node.text_of_log(), 60, "the member is ready")
+    node.kill()
+    named = {event: set(re.findall(event + ' key="(.*?)"', node.text_of_log())) for event in ("write_lost", "write_in_doubt")}
+    cluster.started()
+    return named
+
+
+def put_if(node, key, new, **compare):
+    request = messages.TxnRequest(compare=[messages.Compare(key=compare.pop("compared", key), **compare)],
+                                  success=[messages.RequestOp(request_put=messages.PutRequest(key=key, value=new))])
+    assert node.client.call("/etcdserverpb.KV/Txn", request, messages.TxnResponse, 20).succeeded
+
+
+@pytest.mark.parametrize("damage", [b"9", b"99"])
+def test_writes_behind_a_compare_of_a_damaged_value_survive_or_are_named(make_cluster, damage):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    put_if(node, b"first", b"1", compared=b"k007", target="VALUE", result="LESS", value=b"8")
+    put_if(node, b"account", b"1", target="MOD", mod_revision=node.client.put(b"account", b"0").header.revision)
+    put_if(node, b"apart", b"1", target="VERSION", version=0)
+    node.kill()
+    with open(slab_files(node.data)[0], "r+b") as file:
+        file.seek(file.read().index(value_of(7)))
+        file.write(damage)
+    named = start_with_losses(cluster)
+    wrong = {key for key in ("first", "account", "apart") if [kv.value for kv in node.client.range(key.encode()).kvs] != [b"1"]}
+    assert wrong == named["write_in_doubt"] == (set() if len(damage) == 1 else {"first", "account"})
+
+
+def test_a_survivor_gives_up_a_small_value_and_keeps_the_rest(make_cluster):
+    cluster = make_cluster(2, SMALL_JOURNAL).started()
+    cluster.nodes[0].client.put(b"small", b"a small value")
+    node = fill(cluster)
+    for each in cluster.nodes:
+        each.kill()
+    cluster.nodes.pop()
+    flip(node.data, b"a small value")
+    assert start_with_losses(cluster, "--force-new-cluster") == {"write_lost": {"small"}, "write_in_doubt": set()}
+    assert values(node) == ALL and not node.client.range(b"small").kvs
+
+
+def test_the_only_member_gives_up_a_missing_file(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.client.put(b"later", b"kept")
+    node.kill()
+    slab_files(node.data)[0].unlink()
+    cluster.start()
+    assert node.wait() == 78 and "--accept-damaged-values" in node.text_of_log().splitlines()[-1]
+    start_with_losses(cluster)
+    lost = sum(int(count) for count in re.findall(r"write_lost count=(\d+)", node.text_of_log()))
+    assert len(values(node)) == len(ALL) - lost < len(ALL) and node.client.range(b"later").kvs[0].value == b"kept"

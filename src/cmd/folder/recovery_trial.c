@@ -3,6 +3,7 @@
 #include "recovery_trial.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base_annex.h"
 #include "fs_util.h"
@@ -23,27 +24,30 @@ struct recovery_trial {
     bool has_checkpoint, has_slab_files;
     int base_error, load_error;
     char base_text[SENTENCE_BYTES];
-    uint64_t damaged_file; /* the first that a start would need; 0: none */
+    struct kv_damage damage; /* the first that would stop a start; file 0: none */
 };
 
 /* ---- the server's machine; its failures are judged afterwards ---- */
 
+/* A read error comes first, because no flag gives it up. */
 static void note_damaged_table(struct recovery_trial *trial)
 {
     const struct kv *kv = trial->store.backend.stores.kv;
-    struct kv_damage damage;
 
-    if (!kv_is_complete(kv) && kv_damage_next(kv, 0, &damage))
-        trial->damaged_file = damage.file;
+    for (uint32_t from = 0; !kv_is_complete(kv) && trial->damage.read_error == 0 &&
+                            kv_damage_next(kv, from, &trial->damage);)
+        from = trial->damage.slab + 1;
 }
 
 static void *trial_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct recovery_trial *trial = context;
+    const struct spoiled_read *spoiled = &trial->store.folder.spoiled;
 
-    if (trial->damaged_file == 0 && trial->load_error == 0 &&
+    if (trial->damage.file == 0 && trial->load_error == 0 &&
         trial->server.apply(trial->server.context, slot, data, size) == EXCHANGE_HELD)
-        trial->damaged_file = trial->store.folder.spoiled.slab->file->number;
+        trial->damage = (struct kv_damage){.file = spoiled->slab->file->number,
+                                           .read_error = spoiled->read_error};
     return NULL;
 }
 
@@ -129,9 +133,15 @@ static int judge(const struct recovery_trial *trial, char *error_text)
                                                 "the store in %.500s cannot be loaded: %s",
                                                 data_dir, decree_error_text(trial->load_error)),
                                   error_text);
-    if (trial->damaged_file == 0 || trial->options->accepts_damage)
+    if (trial->damage.file == 0 ||
+        (trial->options->accepts_damage && trial->damage.read_error == 0))
         return 0;
-    slab_files_path(trial->store.files, trial->damaged_file, path);
+    slab_files_path(trial->store.files, trial->damage.file, path);
+    if (trial->damage.read_error != 0)
+        return sentence_fail(
+            error_text, DECREE_IO,
+            "the disk cannot read the slab file %.400s: %s; check the disk, and try again", path,
+            strerror(trial->damage.read_error));
     return sentence_fail(
         error_text, DECREE_CORRUPT,
         "%.400s is damaged or missing, so the new cluster would not start; put back a copy of this "

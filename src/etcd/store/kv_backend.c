@@ -20,7 +20,6 @@
 #include "kv_mend.h"
 #include "memory_budget.h"
 #include "migration.h"
-#include "shown.h"
 #include "slab_folder.h"
 
 #define JOBS_CHECK_MS 2u
@@ -287,25 +286,18 @@ static bool lacks_value_alone(struct kv_backend *backend)
     return roster != NULL && roster->count == 1 && kv_is_complete(backend->stores.kv);
 }
 
-/* No new command gets here (kv_files_spoil()). A checkpoint follows, so the next start does not meet this one again. */
+/* No new command gets here (kv_files_spoil()). */
 static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     struct slab_folder *folder = backend->stores.port.folder;
-    struct shown key = shown_bytes(folder->spoiled.key.data, folder->spoiled.key.size);
 
-    if (!backend->rules.accepts_damage)
+    if (backend->losses.stores == NULL || folder->spoiled.read_error != 0)
         folder->disk.report(folder->disk.context,
                             &(struct slab_event){.kind = SLAB_VALUE_NEEDED,
                                                  .file = folder->spoiled.slab->file->number,
                                                  .error = folder->spoiled.read_error,
                                                  .key = folder->spoiled.key});
-    kv_apply_despite_damage(backend->stores.kv, data, size, &backend->result);
-    log_warn(backend->stores.logger, "damage_accepted",
-             "key=\"%s\" revision=%" PRId64
-             " reason=\"a write has used the damaged value of this key\""
-             " hint=\"put the key again, and check what else this revision has changed\"",
-             key.text, backend->result.revision);
-    folder->wants_list = true;
+    kv_losses_accept(&backend->losses, data, size, &backend->result);
 }
 
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
@@ -314,7 +306,9 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
 
     assert(slot > 0);
     backend->stores.applied_bytes += size;
-    if (backend->apply == NULL)
+    if (kv_losses_cover(&backend->losses, slot))
+        kv_losses_apply(&backend->losses, data, size, &backend->result);
+    else if (backend->apply == NULL)
         kv_apply(backend->stores.kv, data, size, &backend->result);
     else
         backend->apply(backend, data, size);
@@ -450,9 +444,23 @@ void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *no
     backend->base.member_id = public_id(&backend->base, node->self);
     if (backend->stores.port.folder != NULL)
         slab_folder_start(backend->stores.port.folder);
+    if (rules.accepts_damage && get_roster(&backend->base)->count == 1 &&
+        kv_losses_begin(&backend->losses, &backend->stores,
+                        max_u64(node->status->accepted, node->status->decided)))
+        backend->base.store_changes++;
     task_init(&backend->tidying, tidy_between_turns, NULL);
     backend->tidying.outlasts_stop = true; /* the node of a removed member goes on */
     kv_backend_follow_roster(backend);
+}
+
+bool kv_backend_is_accepting_damage(struct kv_backend *backend)
+{
+    const struct slab_folder *folder = backend->stores.port.folder;
+    const struct engine *engine = backend->losses.stores != NULL ? backend_engine(&backend->base)
+                                                                 : NULL;
+
+    return engine != NULL && (engine_machine_slot(engine) < backend->losses.last_slot ||
+                              folder->wants_list || folder->wanted_in_list);
 }
 
 void kv_backend_follow_roster(struct kv_backend *backend)
@@ -620,5 +628,6 @@ int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls)
 void kv_backend_release(struct kv_backend *backend)
 {
     kv_mending_release(&backend->mending);
+    kv_losses_release(&backend->losses);
     kv_stores_release(&backend->stores);
 }

@@ -10,6 +10,7 @@
 
 #include "compaction_pace.h"
 #include "etcd.h"
+#include "kv_losses.h"
 #include "kv_mending.h"
 #include "kv_quota.h"
 #include "kv_stores.h"
@@ -18,7 +19,7 @@
 #define KV_BACKEND_URLS_BYTES 4096u
 
 struct kv_backend_rules {
-    bool accepts_damage; /* of values that a command of the only member needs */
+    bool accepts_damage; /* if the member is the only one; see kv_losses.h */
     /* For changes of members: */
     bool strict;
     uint32_t learners_max;
@@ -54,6 +55,7 @@ struct kv_backend {
     bool has_skipped;    /* a command that this release does not know */
     struct kv_stores stores;
     struct kv_mending mending;
+    struct kv_losses losses;
     bool can_hold;           /* the engine has kv_exchange.h, so commands can wait for a repair */
     bool has_held;           /* commands wait for a repair, or did lately */
     struct kv_result result; /* of the last command applied */
@@ -89,6 +91,9 @@ static inline void kv_backend_detach(struct kv_backend *backend)
 {
     backend->node.context = NULL;
 }
+
+/* Returns true while a start that accepts damage has not repeated its journal, or has not saved the result. */
+bool kv_backend_is_accepting_damage(struct kv_backend *backend);
 
 /* To be called for each new roster: updates this member's role. */
 void kv_backend_follow_roster(struct kv_backend *backend);

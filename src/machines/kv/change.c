@@ -60,7 +60,8 @@ static enum kv_error read_present(const struct kv *kv, struct index_cursor *curs
     if (key_index == NULL || !key_index_alive(*key_index))
         return KV_KEY_NOT_FOUND;
     if (needs_value)
-        return store_read(&kv->store, key_index_last(*key_index), ret_record) || kv->accepts_damage
+        return store_read(&kv->store, key_index_last(*key_index), ret_record) ||
+                       kv->damage_use == DAMAGE_COUNTS
                    ? KV_OK
                    : KV_DAMAGED;
     store_read_head(&kv->store, key_index_last(*key_index), ret_record);

@@ -45,6 +45,12 @@ struct kv_shown { /* what readers see while the store takes a delta (delta.h); a
     uint64_t keys, changes, record_bytes;
 };
 
+enum damage_use { /* of a value that a command needs */
+                  DAMAGE_IS_SEARCHED =
+                      1, /* for the true bytes; without them the command returns KV_DAMAGED */
+                  DAMAGE_COUNTS /* as the bytes are now, if that search fails */
+};
+
 struct kv {
     struct allocator allocator;
     struct store store;
@@ -65,9 +71,9 @@ struct kv {
     int64_t expects_previous_until; /* a revision */
     size_t leases_freed;            /* by kv_free_some(): places */
     bool is_being_freed;
-    bool accepts_damage;     /* during kv_apply_despite_damage() */
-    bool is_incomplete;      /* see kv_mend.h */
-    struct reindex *reindex; /* then: the index is being built; NULL: it is still empty */
+    enum damage_use damage_use; /* during kv_doubts_apply_despite_damage(); otherwise 0 */
+    bool is_incomplete;         /* see kv_mend.h */
+    struct reindex *reindex;    /* then: the index is being built; NULL: it is still empty */
     struct deletion *deletions, **deletions_end; /* those not written yet, the oldest first */
     uint32_t keys_per_step, deletes_at_once;
     struct kv_alarm *alarms;

@@ -40,15 +40,6 @@ bool kv_is_complete(const struct kv *kv)
     return !kv->is_incomplete;
 }
 
-void kv_apply_despite_damage(struct kv *kv, const uint8_t *data, size_t size,
-                             struct kv_result *ret_result)
-{
-    assert(!kv->is_incomplete);
-    kv->accepts_damage = true;
-    kv_apply(kv, data, size, ret_result);
-    kv->accepts_damage = false;
-}
-
 bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_damage)
 {
     for (uint32_t i = from; kv->store.damaged_slabs > 0 && i < kv->store.slab_count; i++) {
@@ -342,7 +333,6 @@ static void install(struct kv *kv, uint32_t number, const struct choices *chosen
     }
     store->memory_bytes += slab->size;
     store->record_bytes += (uint64_t)slab->size - (old->used - old->waste);
-    slab_folder_report(store->folder, SLAB_MENDED, old->filed);
     store_rewrite_end(store, &rewrite);
     store->folder->wants_list = true;
     kv->trim_begun = false;
@@ -366,6 +356,7 @@ static enum kv_mend_result mend_with(struct kv *kv, uint32_t number, struct choi
         marks = allocator_new(&kv->allocator, chosen->count * sizeof(*marks));
         find_marks(kv, number, chosen, marks);
     }
+    slab_folder_report(kv->store.folder, SLAB_MENDED, kv->store.slabs[number].filed);
     install(kv, number, chosen, marks);
     allocator_free(&kv->allocator, marks, chosen->count * sizeof(*marks));
     return KV_MENDED;
@@ -392,4 +383,135 @@ enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv)
     free(chooser.offers.all);
     free(chooser.chosen.all);
     return result;
+}
+
+/* ---- giving up ---- */
+
+struct sifting { /* of one slab's records, in their order */
+    const struct filed_slab *filed;
+    struct choice *kept;
+    size_t kept_count;
+    uint64_t kept_sum;
+    struct revision last; /* of the kept records */
+    struct kv_loss run;   /* of records without a key, not reported yet */
+    void (*report)(void *context, const struct kv_loss *loss);
+    void *context;
+};
+
+/* Tombstones may share a revision, as in image_load_list.c. */
+static bool sifting_expects(const struct sifting *sifting, const struct record *record)
+{
+    return revision_compare(sifting->last, record->revision) < (record->tombstone ? 1 : 0) &&
+           revision_compare(record->revision, sifting->filed->last) <= 0;
+}
+
+static void sifting_end_run(struct sifting *sifting, int64_t next_revision)
+{
+    sifting->run.last = next_revision;
+    if (sifting->run.count > 0)
+        sifting->report(sifting->context, &sifting->run);
+    sifting->run.count = 0;
+}
+
+static void sift_record(struct sifting *sifting, uint32_t at)
+{
+    const struct slab_table *table = &sifting->filed->table;
+    struct slab_item item;
+
+    if (slab_table_read(table, at, &item) && sifting_expects(sifting, &item.record) &&
+        slab_item_is_whole(&item)) {
+        sifting_end_run(sifting, item.record.revision.main);
+        sifting->kept[sifting->kept_count++] = (struct choice){
+            .head = item.head,
+            .value = slab_item_is_apart(&item) ? item.record.value : (struct kv_bytes){NULL, 0}};
+        sifting->kept_sum += item.sum;
+        sifting->last = item.record.revision;
+        sifting->run.first = sifting->last.main;
+    } else if (slab_table_peek(table, at, &item.record) && sifting_expects(sifting, &item.record)) {
+        sifting->report(sifting->context,
+                        &(struct kv_loss){sifting->run.file, 1, item.record.revision.main,
+                                          item.record.revision.main, item.record.key});
+    } else {
+        sifting->run.count++;
+    }
+}
+
+/* Returns the number of lost records. If all records look whole but have another sum, they are those of some other file. */
+static size_t give_up_slab(struct kv *kv, uint32_t number, struct sifting *sifting)
+{
+    struct slab *slab = &kv->store.slabs[number];
+    const struct filed_slab *filed = sifting->filed = slab->filed;
+    size_t live = slab->record_count - slab->wasted_count;
+
+    sifting->kept = allocator_new(&kv->allocator, live * sizeof(*sifting->kept));
+    sifting->last = (struct revision){filed->first.main, filed->first.sub - 1};
+    sifting->run = (struct kv_loss){.file = filed->file->number, .first = filed->first.main};
+    for (uint32_t at = 0; at < filed->table.count; at++)
+        if (!slab_bit(filed->dead, at))
+            sift_record(sifting, at);
+    if (sifting->kept_count == live && sifting->kept_sum != slab->sum) {
+        sifting->kept_count = 0;
+        sifting->run.count = (uint32_t)live;
+        sifting->run.first = filed->first.main;
+    }
+    sifting_end_run(sifting, filed->last.main);
+    slab->sum = sifting->kept_sum;
+    if (sifting->kept_count > 0)
+        install(kv, number, &(struct choices){.all = sifting->kept, .count = sifting->kept_count},
+                NULL);
+    else
+        store_empty_slab(&kv->store, slab);
+    allocator_free(&kv->allocator, sifting->kept, live * sizeof(*sifting->kept));
+    kv->store.record_count -= live - sifting->kept_count;
+    return live - sifting->kept_count;
+}
+
+/* The check of a start ends at a table's first fault, and reads no value. */
+static bool note_read_error(const struct store *store, const struct slab *slab)
+{
+    const struct filed_slab *filed = slab->filed;
+    struct slab_origin origin = slab_folder_origin(store->folder, filed);
+    int error = filed->read_error;
+    struct slab_item item;
+
+    for (uint32_t at = 0; error == 0 && at < filed->table.count; at++) {
+        int result;
+
+        if (slab_bit(filed->dead, at))
+            continue;
+        result = slab_read_item(origin, &filed->table, at, &item);
+        error = slab_errno(result != 0 ? result : slab_check_value(origin, &item));
+    }
+    if (error != 0)
+        store_note_fault(store, slab, SLAB_BAD_TABLE, error);
+    return error != 0;
+}
+
+static bool has_bad_table(const struct slab *slab)
+{
+    return slab->filed != NULL && slab->filed->damage == SLAB_BAD_TABLE;
+}
+
+/* A table may also become damaged while the index is built. */
+uint64_t kv_give_up_damage(struct kv *kv, void (*report)(void *context, const struct kv_loss *loss),
+                           void *context)
+{
+    struct store *store = &kv->store;
+    uint64_t lost = 0;
+
+    while (kv->is_incomplete) {
+        if (kv_reindex_some(kv))
+            continue;
+        for (uint32_t i = 0; i < store->slab_count; i++)
+            if (has_bad_table(&store->slabs[i]) && note_read_error(store, &store->slabs[i]))
+                return 0;
+        for (uint32_t i = 0; i < store->slab_count; i++)
+            if (has_bad_table(&store->slabs[i]))
+                lost += give_up_slab(kv, i,
+                                     &(struct sifting){.report = report, .context = context});
+        store->folder->wants_list = true;
+    }
+    if (lost > 0)
+        (void)kv_compact(kv, kv->revision);
+    return lost;
 }

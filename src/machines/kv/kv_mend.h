@@ -19,7 +19,8 @@
  *
  * KV_DAMAGED changes nothing. The command and all later ones must wait, and be applied in order after the repair.
  *
- * The other stores need not be trusted, equal or whole, because the slab's own sum decides.
+ * The other stores need not be trusted, equal or whole, because the slab's own sum decides. A store without replicas can only give
+ * the damaged records up, and continue with kv_doubts.h.
  */
 #ifndef DECREE_KV_KV_MEND_H
 #define DECREE_KV_KV_MEND_H
@@ -48,11 +49,6 @@ bool kv_is_unreadable(const struct kv *kv);
 /* Returns false until all tables are whole, and kv_tidy() has put their keys into the index. */
 bool kv_is_complete(const struct kv *kv);
 
-/* As kv_apply() on a complete store, but a damaged value counts with the bytes that it has now. Only for a store without
- * replicas, because these would get another result. */
-void kv_apply_despite_damage(struct kv *kv, const uint8_t *data, size_t size,
-                             struct kv_result *ret_result);
-
 /* Finds the first damaged slab whose number is at least `from`. Is quick if there is none. */
 bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_damage);
 
@@ -80,5 +76,19 @@ bool kv_mender_add(struct kv_mender *mender, const uint8_t *data, size_t size);
 
 /* Between commands. After KV_MENDED, bytes borrowed from the store are invalid. */
 enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv);
+
+struct kv_loss { /* successive records of a slab */
+    uint64_t file;
+    uint32_t count;
+    int64_t first, last; /* their revisions lie between these */
+    struct kv_bytes key; /* of a single record, as it reads now; empty if it cannot be read */
+};
+
+/* Completes an incomplete store without the records that are damaged in the slabs with damaged tables, and returns their number. An
+ * earlier record of such a key counts again. A history with gaps would mislead watches and fail in snapshots, so it is compacted.
+ *
+ * A read error is no damage. If the disk cannot read a part of these slabs, the store stays incomplete. */
+uint64_t kv_give_up_damage(struct kv *kv, void (*report)(void *context, const struct kv_loss *loss),
+                           void *context);
 
 #endif

@@ -110,12 +110,17 @@ static struct kv_bytes leaf_key_at(const struct kv *kv, unsigned at)
     return key_copy_whole(copy, &kv->store, key_index_last(kv->reindex->key_indexes[at]));
 }
 
-/* Only the latest record of a key must have a lease that still exists. */
+/* Only the latest record of a key must have a lease that still exists. It lacks one only if the key's deletion was given up as
+ * damaged. The key then gets a lease that ends soon, and so is deleted again. */
 static void end_key(struct kv *kv, struct kv_bytes key)
 {
     int64_t id = kv->reindex->lease;
     struct lease *lease = id != 0 ? leases_find(&kv->leases, id) : NULL;
 
+    if (lease == NULL && id != 0) {
+        lease = leases_add(&kv->leases, id, 1);
+        lease->stamp = kv->lease_stamp;
+    }
     if (lease != NULL)
         (void)lease_keys_append(&lease->keys, &kv->allocator, key);
 }

@@ -10,6 +10,6 @@ kv_lib = static_library('kv',
   'kv_usage.c',
   'delta_sum.c', 'delta_switch.c', 'delta_take.c', 'delta_write.c',
   'image_list.c', 'image_load_list.c', 'key_slice.c', 'kv_mend.c', 'kv_reindex.c', 'slab_file.c', 'slab_folder.c', 'slab_job.c', 'store_filed.c',
-  'kv_files.c', 'slab_read.c', 'store_move.c', 'store_gap.c', 'txn.c', 'watch.c',
+  'kv_doubts.c', 'kv_files.c', 'slab_read.c', 'store_move.c', 'store_gap.c', 'txn.c', 'watch.c',
   include_directories: include_directories('.'), dependencies: base_dep, pic: true)
 kv_dep = declare_dependency(link_with: kv_lib, include_directories: include_directories('.'), dependencies: base_dep)

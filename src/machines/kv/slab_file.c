@@ -10,6 +10,7 @@
 
 #define CHECK_BYTES 4u
 #define APART_BYTES 12u
+#define SEARCHED_BYTES_MAX (UINT64_C(1) << 29) /* that the search for a value sums in all */
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 
 uint32_t slab_item_table_bytes(const struct slab_item *item)
@@ -153,6 +154,35 @@ bool slab_table_read(const struct slab_table *table, uint32_t at, struct slab_it
 bool slab_item_is_whole(const struct slab_item *item)
 {
     return !slab_item_is_apart(item) || slab_apart_sum(item->head, item->record.value) == item->sum;
+}
+
+/* ---- reading damaged records ---- */
+
+bool slab_item_find_value(const struct slab_item *item, uint8_t *ret_value)
+{
+    const struct kv_bytes value = {ret_value, item->record.value.size};
+
+    assert(slab_item_is_apart(item));
+    memcpy(ret_value, item->record.value.data, value.size);
+    for (size_t at = 0; at < value.size && at <= SEARCHED_BYTES_MAX / 256 / value.size; at++) {
+        for (unsigned i = 0; i < 256; i++) { /* the last step brings the byte back */
+            ret_value[at]++;
+            if (slab_apart_sum(item->head, value) == item->sum)
+                return true;
+        }
+    }
+    return false;
+}
+
+bool slab_table_peek(const struct slab_table *table, uint32_t at, struct record *ret_record)
+{
+    uint64_t begin = image_get_u32(table->bytes + (size_t)at * SLAB_ENTRY_BYTES + 4);
+
+    assert(at < table->count);
+    return begin >= (uint64_t)table->count * SLAB_ENTRY_BYTES &&
+           begin + CHECK_BYTES < table->size &&
+           kv_record_check_head(table->bytes + begin + CHECK_BYTES, table->bytes + table->size,
+                                ret_record) != NULL;
 }
 
 /* ---- writing ---- */

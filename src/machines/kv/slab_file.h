@@ -87,6 +87,13 @@ void slab_table_prefetch_item(const struct slab_table *table, uint32_t name);
 /* Checks the value of an item that was read. */
 bool slab_item_is_whole(const struct slab_item *item);
 
+/* For a damaged value that is apart: tries all changes of one byte, from the first byte on and for a bounded time, because the
+ * first bytes decide its order. Returns true if one has the record's sum. ret_value has room for the value. */
+bool slab_item_find_value(const struct slab_item *item, uint8_t *ret_value);
+
+/* Reads the head of a damaged record without its check, so any field may be wrong. Returns false if it makes no sense. */
+bool slab_table_peek(const struct slab_table *table, uint32_t at, struct record *ret_record);
+
 struct slab_table_writer { /* count is that of all records; the rest is 0 at first */
     uint8_t *bytes;
     uint32_t count;

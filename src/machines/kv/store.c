@@ -258,6 +258,14 @@ bool store_had_value(const struct store *store, uint64_t position, struct kv_byt
     return value.size == item.record.value.size && slab_apart_sum(item.head, value) == item.sum;
 }
 
+bool store_find_value(const struct store *store, uint64_t position, uint8_t *ret_value)
+{
+    struct slab_item item;
+
+    (void)store_filed_item(store, slab_at(store, position), (uint32_t)position, &item);
+    return slab_item_find_value(&item, ret_value);
+}
+
 uint64_t store_record_sum(const struct store *store, uint64_t position)
 {
     const struct slab *slab = slab_at(store, position);

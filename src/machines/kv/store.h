@@ -155,6 +155,9 @@ static inline bool store_read_value_on(const struct store *store, uint64_t posit
 /* For a record whose value is damaged: whether it had this value, by its size and sum. */
 bool store_had_value(const struct store *store, uint64_t position, struct kv_bytes value);
 
+/* Searches for the value that such a record had; see slab_item_find_value(). */
+bool store_find_value(const struct store *store, uint64_t position, uint8_t *ret_value);
+
 /* Its sum (slab_sums.h), for which no value in a file is read. */
 uint64_t store_record_sum(const struct store *store, uint64_t position);
 

@@ -55,15 +55,31 @@ static bool pair_holds(const struct kv_pair *pair, const struct command_compare 
     }
 }
 
+/* Returns false if the true bytes of the damaged value are not found. */
+static bool compare_found_value(const struct kv *kv, uint64_t position, struct kv_pair pair,
+                                const struct command_compare *compare, bool *ret_holds)
+{
+    uint8_t *value = allocator_new(kv->store.allocator, pair.value.size);
+    bool is_found = store_find_value(&kv->store, position, value);
+
+    pair.value.data = value;
+    if (is_found)
+        *ret_holds = pair_holds(&pair, compare);
+    allocator_free(kv->store.allocator, value, pair.value.size);
+    return is_found;
+}
+
 /* The table still knows the size and the sum of a damaged value, but not its order. */
 static bool damaged_value_holds(const struct kv *kv, uint64_t position, const struct kv_pair *pair,
                                 const struct command_compare *compare, enum kv_error *error)
 {
-    bool is_equal = store_had_value(&kv->store, position, compare->value);
+    bool is_equal = store_had_value(&kv->store, position, compare->value), holds;
 
     if (compare->result == COMPARE_EQUAL || compare->result == COMPARE_NOT_EQUAL)
         return is_equal == (compare->result == COMPARE_EQUAL);
-    if (!kv->accepts_damage)
+    if (kv->damage_use != 0 && compare_found_value(kv, position, *pair, compare, &holds))
+        return holds;
+    if (kv->damage_use != DAMAGE_COUNTS)
         *error = KV_DAMAGED;
     return !is_equal && pair_holds(pair, compare);
 }

@@ -98,6 +98,28 @@ static void a_read_error_keeps_its_errno_and_ends_with_its_cause(void **state)
     }
 }
 
+static void fail_at_loss(void *context, const struct kv_loss *loss)
+{
+    (void)context, (void)loss;
+    fail();
+}
+
+static void what_the_disk_cannot_read_is_not_given_up(void **state)
+{
+    struct member *member = member_with_a_file();
+    const struct slab_file *file;
+
+    (void)state;
+    cut_power(member);
+    only_file(member)->cache[SLAB_FILE_HEADER_BYTES + 3] ^= 1;
+    start(member);
+    file = use_failing_reads(member);
+    fail_to_read(file->mapped + file->size - sizeof(unread.lost), EIO);
+    assert_int_equal(kv_give_up_damage(member->kv, fail_at_loss, NULL), 0);
+    assert_true(!kv_is_complete(member->kv) && kv_is_unreadable(member->kv));
+    member_free(member);
+}
+
 static int (*create_plainly)(void *context, uint64_t number, uint64_t size, bool frees_space,
                              int *ret_file);
 static uint8_t *byte_to_rot; /* NULL: none */
@@ -158,6 +180,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_read_that_fails_once_is_repeated_wherever_it_is),
         cmocka_unit_test(a_read_error_keeps_its_errno_and_ends_with_its_cause),
+        cmocka_unit_test(what_the_disk_cannot_read_is_not_given_up),
         cmocka_unit_test(a_rewrite_checks_what_it_copies),
         cmocka_unit_test(an_image_fails_if_a_page_has_turned_into_zeros_meanwhile),
     };

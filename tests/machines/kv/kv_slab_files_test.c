@@ -436,14 +436,6 @@ static void a_failed_list_is_not_repeated_before_its_file_is_written(void **stat
 
 /* ---- damage ---- */
 
-static struct disk_file *only_file(struct member *member)
-{
-    const struct disk_names *names = disk_flush(member->bed.disk);
-
-    assert_int_equal(names->count, 2);
-    return names->names[names->names[0].file->is_directory].file;
-}
-
 static enum kv_mend_result mend(struct kv *kv, const struct kv *giver)
 {
     struct byte_buffer bytes = {0};

@@ -282,4 +282,12 @@ static inline struct member *member_with_a_file(void)
     return member;
 }
 
+static inline struct disk_file *only_file(struct member *member)
+{
+    const struct disk_names *names = disk_flush(member->bed.disk);
+
+    assert_int_equal(names->count, 2);
+    return names->names[names->names[0].file->is_directory].file;
+}
+
 #endif

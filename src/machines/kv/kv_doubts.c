@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_doubts.c -- see kv_doubts.h. */
+#include "kv_doubts.h"
+
+#include <string.h>
+
+#include "kv_inside.h"
+
+/* ---- what a command depends on ---- */
+
+static bool doubts_have_key(const struct kv_doubts *doubts, struct kv_bytes key,
+                            struct kv_bytes range_end)
+{
+    if (doubts->has_unknown_keys)
+        return true;
+    return range_end.size > 0 ? doubts->keys.count > 0 : name_table_has(&doubts->keys, key);
+}
+
+static bool doubts_have_revision(const struct kv_doubts *doubts, int64_t revision)
+{
+    return doubts->sure_revision != 0 && revision > doubts->sure_revision;
+}
+
+static bool compare_is_doubtful(const struct kv_doubts *doubts,
+                                const struct command_compare *compare)
+{
+    bool is_of_revision = compare->target == COMPARE_MOD || compare->target == COMPARE_CREATE;
+
+    return doubts_have_key(doubts, compare->key, compare->range_end) ||
+           (is_of_revision && doubts_have_revision(doubts, compare->number));
+}
+
+/* A read of the past fails its txn if that revision is compacted, and a shift can move a compaction. */
+static bool op_is_doubtful(const struct kv_doubts *doubts, const struct command *op)
+{
+    const struct command_txn_body *body = &op->u.txn_body;
+    bool is_doubtful = false;
+    struct reader reader;
+
+    if (op->op == COMMAND_PUT)
+        return (op->u.put.ignore_value || op->u.put.ignore_lease) &&
+               doubts_have_key(doubts, op->u.put.key, (struct kv_bytes){NULL, 0});
+    if (op->op == COMMAND_RANGE)
+        return op->u.range.revision != 0 && doubts->sure_revision != 0;
+    if (op->op != COMMAND_TXN)
+        return false;
+    reader_init(&reader, body->items.data, body->items.size);
+    for (size_t i = 0; i < body->compare_count; i++) {
+        struct command_compare compare = command_read_compare(&reader);
+
+        is_doubtful |= compare_is_doubtful(doubts, &compare);
+    }
+    for (size_t i = 0; i < body->success_count + body->failure_count && !is_doubtful; i++) {
+        struct command inner = command_read_op(&reader);
+
+        is_doubtful = op_is_doubtful(doubts, &inner);
+    }
+    return is_doubtful;
+}
+
+/* ---- what it can write ---- */
+
+static void doubts_add_key(struct kv_doubts *doubts, struct kv_bytes key, struct kv_bytes range_end)
+{
+    uint8_t *copy;
+
+    if (range_end.size > 0) {
+        doubts->has_unknown_keys = true;
+    } else if (name_table_has(&doubts->keys, key)) {
+        return;
+    } else {
+        copy = memcpy(allocator_new(&doubts->allocator, key.size), key.data, key.size);
+        name_table_add(&doubts->keys, &doubts->allocator, (struct kv_bytes){copy, key.size}, copy);
+    }
+    doubts->name(doubts->context, key, range_end);
+}
+
+/* Returns true if the op can write. */
+static bool doubts_add_writes(struct kv_doubts *doubts, const struct command *op)
+{
+    const struct command_txn_body *body = &op->u.txn_body;
+    struct reader reader;
+    bool writes = false;
+
+    if (op->op == COMMAND_PUT)
+        doubts_add_key(doubts, op->u.put.key, (struct kv_bytes){NULL, 0});
+    if (op->op == COMMAND_DELETE_RANGE)
+        doubts_add_key(doubts, op->u.delete_range.key, op->u.delete_range.range_end);
+    if (op->op != COMMAND_TXN)
+        return op->op != COMMAND_RANGE;
+    reader_init(&reader, body->items.data, body->items.size);
+    for (size_t i = 0; i < body->compare_count; i++)
+        (void)command_read_compare(&reader);
+    for (size_t i = 0; i < body->success_count + body->failure_count; i++) {
+        struct command inner = command_read_op(&reader);
+
+        writes |= doubts_add_writes(doubts, &inner);
+    }
+    return writes;
+}
+
+static void doubts_note_shift(struct kv_doubts *doubts, const struct kv *kv)
+{
+    if (doubts->sure_revision == 0)
+        doubts->sure_revision = kv->revision;
+}
+
+/* A put on its own takes a revision whatever value it keeps. */
+static void doubts_add_command(struct kv_doubts *doubts, const struct kv *kv,
+                               const struct command *command)
+{
+    if (doubts->allocator.resize == NULL) {
+        doubts->allocator = kv->allocator;
+        doubts->allocator.bytes = 0;
+    }
+    if (doubts_add_writes(doubts, command) && command->op == COMMAND_TXN)
+        doubts_note_shift(doubts, kv);
+}
+
+/* ---- for the owner ---- */
+
+void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv)
+{
+    doubts->has_unknown_keys = true;
+    doubts_note_shift(doubts, kv);
+}
+
+void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data, size_t size,
+                     struct kv_result *ret_result)
+{
+    struct command command;
+
+    assert(!kv->is_incomplete);
+    if (command_decode(data, size, &command) && op_is_doubtful(doubts, &command))
+        doubts_add_command(doubts, kv, &command);
+    kv_apply(kv, data, size, ret_result);
+}
+
+void kv_doubts_apply_despite_damage(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data,
+                                    size_t size, struct kv_result *ret_result)
+{
+    struct command command;
+
+    assert(!kv->is_incomplete);
+    kv->damage_use = DAMAGE_IS_SEARCHED;
+    kv_apply(kv, data, size, ret_result);
+    if (ret_result->error == KV_DAMAGED && command_decode(data, size, &command)) {
+        doubts_add_command(doubts, kv, &command);
+        kv->damage_use = DAMAGE_COUNTS;
+        kv_apply(kv, data, size, ret_result);
+    }
+    kv->damage_use = 0;
+}
+
+void kv_doubts_release(struct kv_doubts *doubts)
+{
+    for (size_t i = 0; i < doubts->keys.count; i++)
+        allocator_free(&doubts->allocator, doubts->keys.values[i], doubts->keys.names[i].size);
+    name_table_release(&doubts->keys, &doubts->allocator);
+    *doubts = (struct kv_doubts){.name = doubts->name, .context = doubts->context};
+}

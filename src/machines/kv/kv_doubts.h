@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_doubts.h -- repeats the journal of a store that has lost data and has no replica, and names each key that may end differently.
+ *
+ * The journal has the commands, but not their results. So if a command depends on something that is lost, nobody knows what it did
+ * the first time. The doubt then spreads to later commands in two ways:
+ *
+ *     by keys        a later command depends on a key that a doubtful one may have written
+ *     by revisions   a doubtful command may have written or not, so later writes may get other revisions than clients have seen
+ *
+ * A command depends on the keys and revisions that it compares, on the revision at which it reads, and on a key whose value or lease
+ * it keeps. All keys that a doubtful command can write, in any branch, are named. Every other key gets the same values as the first
+ * time, except for those of lost records (kv_give_up_damage()).
+ */
+#ifndef DECREE_KV_KV_DOUBTS_H
+#define DECREE_KV_KV_DOUBTS_H
+
+#include "kv.h"
+#include "name_table.h"
+
+struct kv_doubts { /* the owner sets the first two, and zeroes the rest */
+    /* Is called once for each key, before the command is applied. range_end is empty, or that of a deletion. */
+    void (*name)(void *context, struct kv_bytes key, struct kv_bytes range_end);
+    void *context;
+
+    struct allocator allocator;
+    struct name_table keys; /* those that were named; it owns their bytes */
+    bool has_unknown_keys;  /* any other key may be wrong too */
+    int64_t sure_revision;  /* later ones may have shifted; 0: none has */
+};
+
+/* Records of unknown keys are lost. Call it before the first command. */
+void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
+
+/* As kv_apply() on a complete store. A command that needs a damaged value returns KV_DAMAGED, as there. */
+void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data, size_t size,
+                     struct kv_result *ret_result);
+
+/* Applies such a command anyway. Where the value's checksum does not reveal the result, the damaged bytes count, and the command
+ * is doubtful. */
+void kv_doubts_apply_despite_damage(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data,
+                                    size_t size, struct kv_result *ret_result);
+
+/* Ends all doubt. All zero is fine. */
+void kv_doubts_release(struct kv_doubts *doubts);
+
+#endif
