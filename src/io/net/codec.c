@@ -11,6 +11,7 @@
 
 #define HELLO_URGENT 1u
 #define HELLO_TAKES_VOTES 2u
+#define HELLO_HAS_RECEIPTS 4u
 
 void frame_header_write(uint8_t *data, uint8_t type, uint32_t payload_size)
 {
@@ -79,8 +80,9 @@ void hello_write(const struct hello *hello, uint8_t *data)
     write_u64(&writer, hello->cluster_id);
     write_u32(&writer, hello->from);
     write_u32(&writer, hello->to);
-    write_u64(&writer,
-              (hello->urgent ? HELLO_URGENT : 0) | (hello->takes_votes ? HELLO_TAKES_VOTES : 0));
+    write_u64(&writer, (hello->urgent ? HELLO_URGENT : 0) |
+                           (hello->takes_votes ? HELLO_TAKES_VOTES : 0) |
+                           (hello->has_receipts ? HELLO_HAS_RECEIPTS : 0));
     assert(!writer.failed);
     frame_checksum_write(
         data, checksum(data + FRAME_HEADER_BYTES, HELLO_PAYLOAD_BYTES, frame_seed(data)));
@@ -101,6 +103,7 @@ int hello_read(struct hello *ret_hello, const struct frame_header *header, const
     flags = read_u64(&reader);
     hello.urgent = (flags & HELLO_URGENT) != 0;
     hello.takes_votes = (flags & HELLO_TAKES_VOTES) != 0;
+    hello.has_receipts = (flags & HELLO_HAS_RECEIPTS) != 0;
     assert(reader_done(&reader));
     *ret_hello = hello;
     return 0;

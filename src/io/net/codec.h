@@ -19,10 +19,15 @@
  *   12  4    receiver
  *   16  1    bit 0: the connection carries urgent messages only, see peer_message_is_urgent(); else it is the other one
  *            bit 1: the connecting side takes p2b on it. Releases before 0.3.0 neither set nor read this bit
+ *            bit 2: the connecting side takes receipts; in the answer: the accepting side sends them. Releases before 0.4.0
+ *            neither set nor read this bit
  *   17  7    0, reserved
  *
  * Sender and receiver of a message are those of the hello, so that a frame is the same for every peer. A ballot is
  * two varints, round and node.
+ *
+ * PROBE      and RECEIPT, see peer_links.h: a p2b with slot 1 and no other field. It is a vote in no ballot, which every release
+ *            ignores. Release 0.4.0 is the first that sends it
  *
  * PAXOS MESSAGE
  *    1       the fields that are not zero, from bit 0: ballot, slot, last, decided, round, age_ns, count, pvalues
@@ -93,7 +98,7 @@ struct frame_header {
 struct hello {
     uint64_t cluster_id;
     decree_node_id from, to;
-    bool urgent, takes_votes;
+    bool urgent, takes_votes, has_receipts;
 };
 
 /* An encoded message: bytes of its own, and references on the larger values, which are not copied. */

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arithmetic.h"
 #include "peer_links_parts.h"
 #include "socket_progress.h"
 
@@ -19,7 +20,6 @@
 #define BACKOFF_LAST_MS 500u
 #define STABLE_MS 500u          /* a connection that was UP for so long is made again at once */
 #define SILENCES_MAX 3u         /* in a row, before they are logged */
-#define CHECKS 4u               /* within each timeout */
 #define READ_BYTES_PER_MS 1024u /* a slow peer parses so much */
 #define BACKLOG_BYTES 4096u     /* see has_answers in struct peer_wire */
 
@@ -27,6 +27,7 @@ static void on_link_timer(uv_timer_t *timer);
 
 static void set_link_timer(struct peer_link *link, uint64_t delay_ms)
 {
+    link->timer_due_ms = uv_now(link->links->loop) + delay_ms;
     (void)uv_timer_start(&link->timer, on_link_timer, delay_ms, 0);
 }
 
@@ -140,7 +141,7 @@ static void give_up_connecting(struct peer_link *link, bool is_refused)
 
 static uint64_t next_check_ms(uint32_t timeout_ms)
 {
-    return timeout_ms / CHECKS + 1;
+    return timeout_ms / LINK_CHECKS + 1;
 }
 
 static void connect_link(struct peer_link *link)
@@ -153,6 +154,8 @@ static void connect_link(struct peer_link *link)
     link->was_up = false;
     link->has_answered = false;
     link->is_unwelcome = false;
+    link->has_receipts = false;
+    link->quiet = (struct link_silence){0};
     link->acked_bytes = 0;
     link->progress_ms = uv_now(links->loop);
     link->has_connection = peer_link_choose_tls(link) && links->wire->connect(link);
@@ -186,12 +189,19 @@ static void remember_address(struct peer_link *link)
 
 void peer_link_ready(struct peer_link *link)
 {
+    const struct peer_links *links = link->links;
+
     if (link->state != PEER_LINK_CONNECTING)
         return;
-    (void)uv_timer_stop(&link->timer);
     link->state = PEER_LINK_UP;
-    link->up_since_ms = uv_now(link->links->loop);
+    link->is_renewing = false;
+    link->up_since_ms = link->progress_ms = uv_now(links->loop);
+    set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
     remember_address(link);
+    if (!links->wire->has_answers && !link->has_receipts)
+        link->is_doubted = false; /* the hello is all the proof that this peer gives */
+    if (link->is_doubted)
+        links->wire->probe(link);
     peer_link_send(link);
 }
 
@@ -207,11 +217,12 @@ void peer_link_fail(struct peer_link *link, const char *reason)
     link->links->wire->disconnect(link, reason);
 }
 
-static void log_end(const struct peer_link *link, const char *reason)
+/* The urgent link stands for both in the log. A renewal counts as the end of a link only if it fails. */
+static void log_end(const struct peer_link *link, bool was_up, const char *reason)
 {
     const struct logger *logger = link->links->config.logger;
 
-    if (link->has_answered && link->is_urgent)
+    if (link->is_urgent && (link->is_renewing ? !was_up : link->has_answered))
         log_info(logger, "link_down", "peer=%u transport=%s reason=\"%s\"", link->peer,
                  link->links->wire->name, reason);
     else
@@ -241,7 +252,8 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
         free_when_closed(link);
         return;
     }
-    log_end(link, reason);
+    log_end(link, was_up, reason);
+    link->is_renewing = link->is_renewing && was_up;
     peer_link_note_dropped(link, send_queue_drop_begun(&link->queue));
     if (is_refused)
         link->silences = 0; /* the peer is gone, or was not there yet */
@@ -294,21 +306,87 @@ static bool is_looking_up(const struct peer_link *link)
     return wire->is_looking_up != NULL && wire->is_looking_up(link);
 }
 
+static void check_connecting(struct peer_link *link)
+{
+    uint32_t timeout_ms = link->links->config.connect_timeout_ms;
+
+    if (is_looking_up(link))
+        peer_link_note_progress(link);
+    if (uv_now(link->links->loop) - link->progress_ms < timeout_ms)
+        set_link_timer(link, next_check_ms(timeout_ms));
+    else
+        peer_link_fail(link, "no connection in time");
+}
+
+/* Whether the bytes or calls that are under way have made no progress within the timeout. The time by which this
+ * check is late does not count, because the answer may wait unread after a stall of this process. */
+static bool is_stuck(struct peer_link *link)
+{
+    const struct peer_links *links = link->links;
+    uint64_t now_ms = uv_now(links->loop);
+
+    link->progress_ms = min_u64(link->progress_ms + (now_ms - link->timer_due_ms), now_ms);
+    if (links->wire->pending_bytes(link) == 0 || is_arriving(link))
+        peer_link_note_progress(link);
+    return now_ms - link->progress_ms >= links->config.delivery_timeout_ms + reading_ms(link);
+}
+
+static enum link_verdict judge_silence(struct peer_link *link)
+{
+    const struct peer_link *urgent = link->is_urgent ? link : peer_link_other(link);
+    struct link_facts facts = {
+        .is_urgent = link->is_urgent,
+        .has_receipts = link->has_receipts,
+        .has_backlog = link->links->wire->pending_bytes(link) >= BACKLOG_BYTES,
+        .is_peer_answering = urgent->state == PEER_LINK_UP
+                                 ? !urgent->has_receipts || link_silence_is_short(&urgent->quiet)
+                                 : urgent->is_renewing};
+
+    return link_silence_check(&link->quiet, facts);
+}
+
+static enum link_verdict judge_connection(struct peer_link *link)
+{
+    if (is_stuck(link))
+        return LINK_IS_DEAD;
+    return link->links->wire->has_answers ? LINK_STAYS : judge_silence(link);
+}
+
+/* No other line shows the loss of an ordinary link while the urgent one works. */
+static void log_replacement(struct peer_link *link)
+{
+    const struct peer_link *urgent = peer_link_other(link);
+    uint32_t suppressed;
+
+    if (link->is_urgent || link->is_doubted || urgent->state != PEER_LINK_UP ||
+        urgent->is_doubted || !peer_links_may_log(link->links, &suppressed))
+        return;
+    log_info(link->links->config.logger, "link_replaced",
+             "peer=%u transport=%s suppressed=%u reason=\"no answer in time on the connection for "
+             "commands\" hint=\"if this repeats, check the proxies and firewalls between the two\"",
+             link->peer, link->links->wire->name, suppressed);
+}
+
 static void check_connection(struct peer_link *link)
 {
     const struct peer_links *links = link->links;
-    bool is_up = link->state == PEER_LINK_UP;
-    uint32_t timeout_ms = is_up ? links->config.delivery_timeout_ms
-                                : links->config.connect_timeout_ms;
 
-    if (is_up && links->wire->pending_bytes(link) == 0)
-        return; /* until peer_link_note_sent() */
-    if (is_up ? is_arriving(link) : is_looking_up(link))
-        peer_link_note_progress(link);
-    if (uv_now(links->loop) - link->progress_ms < timeout_ms + (is_up ? reading_ms(link) : 0))
-        set_link_timer(link, next_check_ms(timeout_ms));
-    else
-        peer_link_fail(link, is_up ? "no answer in time" : "no connection in time");
+    switch (judge_connection(link)) {
+    case LINK_STAYS:
+        set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
+        links->wire->probe(link);
+        break;
+    case LINK_IS_DEAD:
+        log_replacement(link);
+        link->is_doubted = true;
+        peer_link_fail(link, "no answer in time");
+        break;
+    case LINK_IS_UNPROVED:
+        link->is_renewing = true;
+        link->falls_back = link->endpoint.tls == NULL; /* a plain connection stays plain */
+        peer_link_fail(link, "the peer sends no receipts, so the connection is renewed");
+        break;
+    }
 }
 
 /* A server that refuses calls keeps the connection, though the peer's name may have another address by now. */
@@ -327,6 +405,8 @@ static void on_link_timer(uv_timer_t *timer)
 
     if (link->state == PEER_LINK_WAITING)
         connect_link(link);
+    else if (link->state == PEER_LINK_CONNECTING)
+        check_connecting(link);
     else if (is_due_for_lookup(link))
         peer_link_fail(link, "calls are refused, so the name is looked up again");
     else
@@ -342,10 +422,13 @@ void peer_link_note_sent(struct peer_link *link, uint64_t bytes)
 {
     assert(link->state == PEER_LINK_UP);
     link->traffic.bytes_sent += bytes;
-    if (uv_is_active((const uv_handle_t *)&link->timer))
-        return;
-    peer_link_note_progress(link);
-    set_link_timer(link, next_check_ms(link->links->config.delivery_timeout_ms));
+    link->quiet.sent_bytes += bytes;
+}
+
+void peer_link_note_proof(struct peer_link *link)
+{
+    link->quiet = (struct link_silence){0};
+    link->is_doubted = false;
 }
 
 /* ---- messages ---- */
@@ -378,11 +461,11 @@ bool peer_link_note_answer(struct peer_link *link)
 {
     bool is_first = !link->has_answered;
 
-    if (is_first)
+    if (is_first && !link->is_renewing)
         peer_link_note_tls_outcome(link);
     link->has_answered = link->has_proved_url = true;
     link->silences = 0;
-    return is_first && link->is_urgent;
+    return is_first && link->is_urgent && !link->is_renewing;
 }
 
 bool peer_link_note_silence(struct peer_link *link)

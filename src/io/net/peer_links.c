@@ -35,6 +35,25 @@ bool peer_links_may_log(struct peer_links *links, uint32_t *ret_suppressed)
     return log_bound_allows(&links->log_bound, uv_now(links->loop), ret_suppressed);
 }
 
+/* ---- probes ---- */
+
+struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer)
+{
+    struct decree_message probe = {
+        .type = DECREE_P2B, .from = links->config.self, .to = peer, .slot = 1};
+    struct peer_message message = {PEER_PAXOS, {.paxos = &probe}};
+    struct frame *frame;
+
+    return links->wire->encode(links, &message, &frame) == 0 ? frame : NULL;
+}
+
+bool peer_links_is_probe(const struct peer_message *message)
+{
+    return message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_P2B &&
+           message->u.paxos->ballot.round == 0 && message->u.paxos->ballot.node == 0 &&
+           message->u.paxos->slot == 1 && message->u.paxos->count == 0;
+}
+
 /* ---- receiving ---- */
 
 bool peer_links_admits(struct peer_links *links, decree_node_id sender)
@@ -56,6 +75,8 @@ void peer_links_deliver(struct peer_links *links, const struct peer_message *mes
                                           ? peer_links_find(links, peer_message_from(message))
                                           : NULL;
 
+    if (peer_links_is_probe(message))
+        return;
     if (greeter != NULL) { /* it may have just started, and waits for the answer */
         peer_link_hurry(greeter->ordinary);
         peer_link_hurry(greeter->urgent);
@@ -77,10 +98,16 @@ static void drop_unsendable(struct peer_links *links, const struct peer_message 
                  peer_protocol_name(message->protocol), decree_error_name(error), suppressed);
 }
 
+static bool link_is_connected(const struct peer_link *link)
+{
+    return link->state == PEER_LINK_UP || link->is_renewing;
+}
+
 static struct peer_link *choose_link(const struct peer_pair *pair,
                                      const struct peer_message *message)
 {
-    bool is_whole = pair->urgent->state == PEER_LINK_UP && pair->ordinary->state == PEER_LINK_UP;
+    bool is_whole = pair->urgent->state == PEER_LINK_UP && link_is_connected(pair->ordinary) &&
+                    !pair->ordinary->is_doubted;
 
     return is_whole && peer_message_is_urgent(message) ? pair->urgent : pair->ordinary;
 }
@@ -247,7 +274,7 @@ void peer_links_traffic(const struct transport *transport, decree_node_id peer,
             *ret_traffic = (struct peer_traffic){
                 .bytes_sent = urgent->bytes_sent + ordinary->bytes_sent,
                 .bytes_received = pair->bytes_received,
-                .connected = pair->urgent->state == PEER_LINK_UP,
+                .connected = link_is_connected(pair->urgent),
                 .is_plain = link_is_plain(pair->urgent) || link_is_plain(pair->ordinary),
                 .dropped = urgent->dropped + ordinary->dropped};
     }

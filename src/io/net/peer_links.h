@@ -29,6 +29,11 @@
  * is used at once; the kernel would wait for minutes. A peer that acknowledges a little at a time is slow, and its
  * connection stays. A peer that has all bytes of its calls gets another second for each MiB to answer them.
  *
+ * The acknowledgements of TCP may come from a proxy, so each connection must also prove that the peer itself answers. A link with
+ * nothing under way sends a probe four times within the timeout. Over http and grpc the probe is a call like any other. Over tcp
+ * the peer sends a receipt back for each probe, and from time to time while it reads; link_silence.h judges the silence. After an
+ * ordinary link has timed out, urgent messages take that link until it is proved, so heartbeats pass only where commands do.
+ *
  * With a TLS context, all connections have TLS, and the peer's certificate must be for its host. With allows_plain,
  * a failed handshake is followed at once by one connection without TLS, unless the peer's address is https.
  *

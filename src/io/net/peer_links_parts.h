@@ -29,6 +29,7 @@
 
 #include "drop_log.h"
 #include "endpoints.h"
+#include "link_silence.h"
 #include "log_bound.h"
 #include "loop_part.h"
 #include "peer_links.h"
@@ -64,6 +65,8 @@ struct peer_wire {
     bool (*send_back)(struct peer_links *links, decree_node_id peer, struct frame *frame);
     /* Writes at the end of a turn what send() began; NULL: send() writes. */
     void (*flush)(struct peer_link *link);
+    /* At each check of a link that is UP: sends a probe at once, unless something is under way. A probe counts as no message. */
+    void (*probe)(struct peer_link *link);
     /* Bytes that were sent and that the peer has not acknowledged, or not answered. */
     uint64_t (*pending_bytes)(const struct peer_link *link);
     const uv_tcp_t *(*socket)(const struct peer_link *link); /* of a link that is UP */
@@ -98,14 +101,19 @@ struct peer_link {
         [PEER_LINK_TLS_REASONS_MAX]; /* checksums of those logged since the last answer */
     struct endpoint endpoint; /* with the last connection's address as host, if there was one */
     enum peer_link_state state;
-    uv_timer_t timer;    /* the next time to connect, or to check the connection */
+    uv_timer_t timer; /* the next time to connect, or to check the connection */
+    uint64_t timer_due_ms;
     bool has_timer;      /* the handle is not closed yet */
     bool has_connection; /* or an attempt at one: peer_link_closed() follows */
     bool was_up;         /* the connection that is closing */
     bool has_answered;   /* the peer, on this connection */
     bool is_unwelcome;   /* the last call was refused: the address may belong to another node now */
-    uint32_t silences;   /* in a row; see peer_link_note_silence() */
-    uint64_t silence_ms; /* the time of the last one */
+    bool has_receipts;   /* tcp: the peer sends them on this connection */
+    bool is_doubted;     /* a connection has timed out, and the peer has proved no later one */
+    bool is_renewing;    /* an unproved connection is being replaced, which is no outage */
+    struct link_silence quiet; /* tcp: since the peer last proved this connection */
+    uint32_t silences;         /* in a row; see peer_link_note_silence() */
+    uint64_t silence_ms;       /* the time of the last one */
     uint32_t backoff_ms;
     uint64_t up_since_ms;
     uint64_t acked_bytes; /* of the connection, at the last check */
@@ -167,7 +175,11 @@ bool peer_links_admits(struct peer_links *links, decree_node_id sender);
 /* Whether the message of an admitted sender is for the sink. */
 bool peer_links_wants(struct peer_links *links, const struct peer_message *message);
 
-/* Hands a message to the sink, which may change the peers or close the transport. */
+/* Encodes a probe or a receipt for the peer. NULL when out of memory. */
+struct frame *peer_links_encode_probe(struct peer_links *links, decree_node_id peer);
+bool peer_links_is_probe(const struct peer_message *message);
+
+/* Hands a message other than a probe to the sink, which may change the peers or close the transport. */
 void peer_links_deliver(struct peer_links *links, const struct peer_message *message);
 
 /* Whether one more line about the faults of others may be logged now; ret_suppressed: lines left out before. */
@@ -211,11 +223,13 @@ void peer_link_fail(struct peer_link *link, const char *reason);
  * which may close the transport. */
 void peer_link_closed(struct peer_link *link, bool is_refused, const char *reason);
 
-/* Bytes were sent: the link now checks that they arrive. */
 void peer_link_note_sent(struct peer_link *link, uint64_t bytes);
 
 /* Something has arrived. */
 void peer_link_note_progress(struct peer_link *link);
+
+/* Something has come from the peer itself on this connection, other than its hello. */
+void peer_link_note_proof(struct peer_link *link);
 
 void peer_link_note_dropped(struct peer_link *link, uint64_t messages);
 

@@ -44,7 +44,8 @@ static void on_message(void *context, const struct peer_message *message)
 
     assert_non_null(node->transport);
     assert_true(message->u.paxos->type == DECREE_HEARTBEAT ||
-                message->u.paxos->type == DECREE_P2B || peer_message_is_greeting(message));
+                message->u.paxos->type == DECREE_P2A || message->u.paxos->type == DECREE_P2B ||
+                peer_message_is_greeting(message));
     assert_int_equal(message->u.paxos->to, node->id);
     node->messages++;
     if (node->close_when_called)

@@ -3,8 +3,8 @@ net_bed = static_library('net_bed', 'bed.c', 'bed_links.c', 'bed_user.c', 'loop_
   dependencies: [net_dep, tls_fixture_dep, cmocka_dep], build_by_default: false)
 net_test_deps = [net_dep, tls_fixture_dep, cmocka_dep]
 with_threads = ['call', 'memory_threads', 'tcp', 'user_transport']
-with_fake_hosts = ['call', 'peer_links', 'peer_tls']
-foreach name : ['call', 'codec', 'golden_frames', 'http_abuse', 'inbox', 'memory_threads', 'peer_links', 'peer_proto', 'peer_tls', 'send_queue', 'tcp', 'tcp_abuse', 'user_transport']
+with_fake_hosts = ['call', 'link_proof', 'peer_links', 'peer_tls']
+foreach name : ['call', 'codec', 'golden_frames', 'http_abuse', 'inbox', 'link_proof', 'memory_threads', 'peer_links', 'peer_proto', 'peer_tls', 'send_queue', 'tcp', 'tcp_abuse', 'user_transport']
   test(name, executable('test_net_' + name, 'test_' + name + '.c', link_with: net_bed, include_directories: '../..',
     c_args: name == 'tcp' ? '-DOS_FORM="@0@"'.format(os_form) : [], dependencies: net_test_deps + (name in with_fake_hosts ? [fake_host_dep] : [])),
     suite: name in with_threads ? ['net', 'threads'] : 'net', timeout: 60)

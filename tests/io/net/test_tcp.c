@@ -193,7 +193,7 @@ static bool answer_hello(struct fake_peer *peer, int connection)
     assert_int_equal(hello_read(&hello, &header, data + FRAME_HEADER_BYTES), 0);
     assert_int_equal(hello.takes_votes, !hello.urgent);
     *(hello.urgent ? &peer->urgent : &peer->ordinary) = connection;
-    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, hello.urgent, false}, data);
+    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, hello.urgent, false, false}, data);
     assert_int_equal(send(connection, data, sizeof(data), 0), sizeof(data));
     return true;
 }
@@ -301,6 +301,8 @@ static void a_connection_begins_with_a_whole_frame(void **state)
 
 /* ---- votes ---- */
 
+#define NO_PROBE_MS 600000u /* a timeout with which no probe comes between the votes */
+
 struct voting { /* node 1, and a fake peer that has both its links, and has connected to it too */
     uv_loop_t loop;
     struct loop_node node;
@@ -362,7 +364,8 @@ static void voting_open(struct voting *voting, bool takes_votes)
     voting->vote_size = encode(&a_vote, voting->vote);
     fake_peer_open(&voting->peer, 0);
     assert_int_equal(uv_loop_init(&voting->loop), 0);
-    loop_node_open(&voting->node, tcp_open, &voting->loop, &(struct peer_links_config){.self = 1});
+    loop_node_open(&voting->node, tcp_open, &voting->loop,
+                   &(struct peer_links_config){.self = 1, .delivery_timeout_ms = NO_PROBE_MS});
     loop_node_connect(&voting->node, 2, "127.0.0.1", voting->peer.port);
     while (voting->peer.greeted < 2 || !has_bytes(voting->peer.urgent, 1)) {
         loop_node_beat(&voting->node, 2);
@@ -371,7 +374,7 @@ static void voting_open(struct voting *voting, bool takes_votes)
     address.sin_port = htons(voting->node.port);
     voting->dialled = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(connect(voting->dialled, (struct sockaddr *)&address, sizeof(address)), 0);
-    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, false, takes_votes}, data);
+    hello_write(&(struct hello){LOOP_NODE_CLUSTER, 2, 1, false, takes_votes, false}, data);
     assert_int_equal(send(voting->dialled, data, HELLO_FRAME_BYTES, 0), HELLO_FRAME_BYTES);
     while (!has_bytes(voting->dialled, HELLO_FRAME_BYTES))
         voting_turn(voting);

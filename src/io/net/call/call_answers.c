@@ -18,13 +18,19 @@ bool call_may_begin(const struct call_link *link)
            link->pending_bytes < PENDING_BYTES_MAX && link->pending_calls < PENDING_CALLS_MAX;
 }
 
-void call_note_begun(struct call_link *link, uint64_t bytes)
+struct frame *call_new_probe(struct call_link *link)
+{
+    return link->pending_calls == 0 ? peer_links_encode_probe(link->base.links, link->base.peer)
+                                    : NULL;
+}
+
+void call_note_begun(struct call_link *link, uint64_t bytes, uint32_t messages)
 {
     if (link->pending_calls == 0)
         peer_link_note_progress(&link->base);
     link->pending_calls++;
     link->pending_bytes += bytes;
-    link->base.links->counters.writes++;
+    link->base.links->counters.writes += messages > 0;
     peer_link_note_sent(&link->base, bytes);
 }
 
@@ -64,6 +70,7 @@ static void note_answer(struct call_link *link, const char *fault)
 {
     const struct peer_link *base = &link->base;
 
+    peer_link_note_proof(&link->base);
     if (peer_link_note_answer(&link->base))
         log_info(base->links->config.logger, "link_up", "peer=%u transport=%s address=%s",
                  base->peer, base->links->wire->name, base->endpoint.name);

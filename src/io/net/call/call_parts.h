@@ -81,7 +81,10 @@ void call_server_close(struct peer_links *links);
 
 /* Whether one more call may begin, and there is a message for it. */
 bool call_may_begin(const struct call_link *link);
-void call_note_begun(struct call_link *link, uint64_t bytes);
+void call_note_begun(struct call_link *link, uint64_t bytes, uint32_t messages);
+
+/* Returns a probe if no call is under way, else NULL. Its call has no messages. */
+struct frame *call_new_probe(struct call_link *link);
 
 /* A call has ended, with so many messages. fault: NULL, or why they were not taken. is_answer: the peer has answered,
  * not another program, and the connection did not end. */

@@ -16,6 +16,7 @@ struct grpc_post { /* a call under way */
     struct grpc_client_call call;
     struct call_link *link;
     struct frame *frame;
+    uint32_t messages; /* 0: a probe */
 };
 
 /* ---- encoding ---- */
@@ -92,6 +93,7 @@ static void on_grpc_answer(struct grpc_client_call *call)
     struct reply reply = call->reply;
     char reason[PEER_LINKS_ERROR_BYTES];
     uint64_t bytes = post->frame->size;
+    uint32_t messages = post->messages;
 
     if (link->sending == post)
         link->sending = NULL;
@@ -103,7 +105,8 @@ static void on_grpc_answer(struct grpc_client_call *call)
                        reply.text);
     for (char *at = reason; *at != '\0'; at++)
         *at = *at == '"' || (unsigned char)*at < 0x20 ? ' ' : *at;
-    call_note_ended(link, bytes, 1, reply.code == GRPC_OK ? NULL : reason, reply.http_status != 0);
+    call_note_ended(link, bytes, messages, reply.code == GRPC_OK ? NULL : reason,
+                    reply.http_status != 0);
     reply_release(&reply);
 }
 
@@ -116,15 +119,12 @@ static bool is_sending_large(const struct call_link *link)
     return post != NULL && post->call.body_sent < post->call.body_size;
 }
 
-static bool grpc_post_oldest(struct call_link *link)
+/* Takes ownership of post and frame, and frees them when the call ends. */
+static void grpc_post_start(struct grpc_post *post, struct call_link *link, struct frame *frame,
+                            uint32_t messages)
 {
-    struct grpc_post *post = is_sending_large(link) ? NULL : calloc(1, sizeof(*post));
-    struct frame *frame;
-
-    if (post == NULL)
-        return false;
-    frame = send_queue_pop(&link->base.queue);
     post->link = link;
+    post->messages = messages;
     post->frame = frame;
     post->call = (struct grpc_client_call){.path = "/decree.v1.Peer/Handle",
                                            .body = frame->pieces[0].iov_base,
@@ -132,8 +132,17 @@ static bool grpc_post_oldest(struct call_link *link)
                                            .done = on_grpc_answer,
                                            .context = post};
     link->sending = frame->size > SMALL_BYTES_MAX ? post : NULL;
-    call_note_begun(link, frame->size);
+    call_note_begun(link, frame->size, messages);
     grpc_client_start(link->connection, &post->call);
+}
+
+static bool grpc_post_oldest(struct call_link *link)
+{
+    struct grpc_post *post = is_sending_large(link) ? NULL : calloc(1, sizeof(*post));
+
+    if (post == NULL)
+        return false;
+    grpc_post_start(post, link, send_queue_pop(&link->base.queue), 1);
     return true;
 }
 
@@ -148,6 +157,17 @@ static void grpc_wire_send(struct peer_link *base)
 static void grpc_wire_flush(struct peer_link *link)
 {
     grpc_client_flush(call_link_of(link)->connection);
+}
+
+static void grpc_wire_probe(struct peer_link *base)
+{
+    struct frame *probe = call_new_probe(call_link_of(base));
+    struct grpc_post *post = probe == NULL ? NULL : calloc(1, sizeof(*post));
+
+    if (post == NULL)
+        frame_free(probe);
+    else
+        grpc_post_start(post, call_link_of(base), probe, 0);
 }
 
 /* ---- life ---- */
@@ -169,6 +189,7 @@ static const struct peer_wire grpc_wire = {.name = "grpc",
                                            .disconnect = grpc_wire_disconnect,
                                            .send = grpc_wire_send,
                                            .flush = grpc_wire_flush,
+                                           .probe = grpc_wire_probe,
                                            .pending_bytes = call_pending_bytes,
                                            .socket = grpc_wire_socket,
                                            .stop_listening = call_server_close,

@@ -171,7 +171,7 @@ static bool http_post_text(struct call_link *link, const void *body, size_t size
         free(post);
         return false;
     }
-    call_note_begun(link, size);
+    call_note_begun(link, size, messages);
     return true;
 }
 
@@ -202,6 +202,15 @@ static void http_wire_send(struct peer_link *base)
         ;
 }
 
+static void http_wire_probe(struct peer_link *base)
+{
+    struct frame *probe = call_new_probe(call_link_of(base));
+
+    if (probe != NULL)
+        (void)http_post_text(call_link_of(base), probe->pieces[0].iov_base, probe->size, 0);
+    frame_free(probe);
+}
+
 /* ---- life ---- */
 
 static void http_wire_release(struct peer_links *links)
@@ -221,6 +230,7 @@ static const struct peer_wire http_wire = {.name = "http",
                                            .connect = http_wire_connect,
                                            .disconnect = http_wire_disconnect,
                                            .send = http_wire_send,
+                                           .probe = http_wire_probe,
                                            .pending_bytes = call_pending_bytes,
                                            .socket = http_wire_socket,
                                            .stop_listening = call_server_close,

@@ -110,7 +110,9 @@ static const char *take_hello(struct inbound *inbound, const struct frame_header
         return fault;
     tcp_listener_admit(inbound, hello.from, hello.urgent);
     inbound->takes_votes = hello.takes_votes;
-    hello = (struct hello){hello.cluster_id, hello.to, hello.from, hello.urgent, false};
+    inbound->takes_receipts = hello.has_receipts;
+    hello = (struct hello){hello.cluster_id, hello.to, hello.from,
+                           hello.urgent,     false,    hello.has_receipts};
     hello_write(&hello, data);
     /* A new connection has room for so few bytes. */
     if (channel_try_write(&inbound->channel, &buffer, 1) != (int)sizeof(data))
@@ -135,7 +137,9 @@ static const char *take_message(struct inbound *inbound, const struct frame_head
     if (error != 0) /* no memory: the message is lost */
         return NULL;
     message = peer_letter_message(&decoded);
-    if (peer_links_wants(&tcp->links, &message))
+    if (peer_links_is_probe(&message))
+        inbound->receipt_due_ms = 0;
+    else if (peer_links_wants(&tcp->links, &message))
         peer_links_deliver(&tcp->links, &message);
     decoder_drop(&tcp->decoder, &decoded);
     return NULL;
@@ -218,6 +222,7 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
 {
     struct inbound *inbound = stream->data;
     struct peer_pair *pair = peer_links_find(&inbound->tcp->links, inbound->peer);
+    bool takes_receipts = inbound->takes_receipts; /* the hello itself gets none */
 
     (void)buffer;
     if (inbound->is_closing || count == 0)
@@ -236,6 +241,9 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
     inbox_filled(&inbound->inbox, (size_t)count);
     while (take_frame(inbound))
         ;
+    if (takes_receipts && !inbound->is_closing &&
+        uv_now(inbound->tcp->links.loop) >= inbound->receipt_due_ms)
+        votes_send_receipt(inbound);
 }
 
 int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_listener *listener)

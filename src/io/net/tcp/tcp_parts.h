@@ -5,7 +5,7 @@
  *     tcp_wire.c       connections to peers: hello, encoding, writing
  *     tcp_listener.c   accepts connections, and bounds the number of strangers
  *     tcp_inbound.c    an accepted connection: hello, frames, decoding
- *     tcp_votes.c      votes, which travel back on an accepted connection
+ *     tcp_votes.c      votes and receipts, which travel back on an accepted connection
  *     tcp_question.c   the one request that a stranger may make
  */
 #ifndef DECREE_NET_TCP_PARTS_H
@@ -33,8 +33,9 @@ struct inbound { /* an accepted connection */
     struct channel channel;
     struct inbox inbox;
     struct send_queue votes;
-    bool takes_votes;
-    bool has_backlog; /* the last flush has left some of the votes */
+    bool takes_votes, takes_receipts;
+    uint64_t receipt_due_ms; /* bytes that are read from then on get a receipt */
+    bool has_backlog;        /* the last flush has left some of the votes */
 };
 
 struct inbounds {
@@ -91,6 +92,10 @@ void inbound_reject(struct inbound *inbound, const char *reason); /* logs, count
 
 bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame *frame);
 void votes_flush(struct tcp *tcp);
+void votes_send_receipt(struct inbound *inbound);
+
+/* Release 0.3.0 sends no probes. A receipt keeps a firewall from forgetting the idle connection of such a peer. */
+void votes_keep_alive(struct tcp *tcp, decree_node_id peer);
 void votes_drop(struct inbound *inbound); /* it is closing */
 
 /* So many more bytes have come on a link that is UP. Delivers the whole votes, and returns false if anything else has

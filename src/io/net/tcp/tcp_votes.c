@@ -7,6 +7,8 @@
  *
  * A vote goes back only if the peer's hello has asked for that, and while both own links to the peer are up. Otherwise,
  * and while the kernel has not taken the votes before it, it takes the urgent link. Votes need no order.
+ *
+ * Receipts (peer_links.h) have the form of votes, and take the same way back.
  */
 #include <string.h>
 
@@ -46,15 +48,17 @@ static bool votes_write_some(struct inbound *inbound)
     return (size_t)written == offered;
 }
 
-void votes_flush(struct tcp *tcp)
+static void votes_write_all(struct inbound *inbound)
 {
-    struct inbound *inbound = tcp->voted_on;
-
-    if (inbound == NULL)
-        return;
     while (!send_queue_is_empty(&inbound->votes) && votes_write_some(inbound))
         continue;
     inbound->has_backlog = !send_queue_is_empty(&inbound->votes);
+}
+
+void votes_flush(struct tcp *tcp)
+{
+    if (tcp->voted_on != NULL)
+        votes_write_all(tcp->voted_on);
 }
 
 bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame *frame)
@@ -71,6 +75,41 @@ bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame
         return false;
     send_queue_push(&inbound->votes, frame);
     return true;
+}
+
+/* Votes that wait prove the connection as well as a receipt does. */
+void votes_send_receipt(struct inbound *inbound)
+{
+    struct peer_links *links = &inbound->tcp->links;
+    struct frame *frame;
+    size_t offered;
+    ssize_t written;
+
+    inbound->receipt_due_ms = uv_now(links->loop) +
+                              links->config.delivery_timeout_ms / LINK_CHECKS / 2;
+    if (!send_queue_is_empty(&inbound->votes)) {
+        if (inbound->has_backlog)
+            votes_write_all(inbound);
+        return;
+    }
+    frame = peer_links_encode_probe(links, inbound->peer);
+    if (frame == NULL)
+        return;
+    send_queue_push(&inbound->votes, frame);
+    written = tcp_write_queue(&inbound->channel, &inbound->votes, &offered);
+    if (written > 0)
+        (void)send_queue_written(&inbound->votes, (size_t)written);
+    else if (written < 0 && written != UV_EAGAIN)
+        (void)send_queue_clear(&inbound->votes);
+    inbound->has_backlog = !send_queue_is_empty(&inbound->votes);
+}
+
+void votes_keep_alive(struct tcp *tcp, decree_node_id peer)
+{
+    struct inbound *inbound = votes_find_inbound(tcp, peer);
+
+    if (inbound != NULL && !inbound->takes_receipts)
+        votes_send_receipt(inbound);
 }
 
 void votes_drop(struct inbound *inbound)
@@ -110,6 +149,7 @@ bool votes_take(struct peer_link *link, struct votes_buffer *buffer, size_t coun
     struct peer_pair *pair = peer_links_find(link->links, link->peer);
     size_t taken = 0;
 
+    peer_link_note_proof(link);
     pair->bytes_received += count;
     buffer->size += count;
     while (link->state == PEER_LINK_UP && buffer->size - taken >= FRAME_HEADER_BYTES) {

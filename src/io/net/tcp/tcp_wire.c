@@ -21,7 +21,6 @@
 
 #define PIECES_MAX 256u /* in one system call */
 #define FLIGHT_BYTES_MAX (256u << 10)
-#define KEEPALIVE_S 1u /* so that a connection without traffic ends when the network does */
 
 struct tcp_link {
     struct peer_link base;         /* first: the two addresses are one */
@@ -116,28 +115,29 @@ static void log_wrong_answer(const struct peer_link *link)
             link->peer, link->host, link->port, suppressed);
 }
 
-static bool is_peers_answer(const struct tcp_link *link)
+static bool is_peers_answer(const struct tcp_link *link, struct hello *hello)
 {
     const struct peer_links_config *config = &link->base.links->config;
     const uint8_t *payload = link->received.bytes + FRAME_HEADER_BYTES;
     struct frame_header header;
-    struct hello hello;
 
     return frame_header_read(&header, link->received.bytes, HELLO_FRAME_BYTES) == 0 &&
-           frame_is_sound(&header, payload) && hello_read(&hello, &header, payload) == 0 &&
-           hello.cluster_id == config->cluster_id && hello.from == link->base.peer &&
-           hello.to == config->self;
+           frame_is_sound(&header, payload) && hello_read(hello, &header, payload) == 0 &&
+           hello->cluster_id == config->cluster_id && hello->from == link->base.peer &&
+           hello->to == config->self;
 }
 
 static void take_answer(struct tcp_link *link)
 {
     struct peer_link *base = &link->base;
+    struct hello hello;
 
-    if (!is_peers_answer(link)) {
+    if (!is_peers_answer(link, &hello)) {
         log_wrong_answer(base);
         peer_link_fail(base, uv_strerror(UV_EPROTO));
         return;
     }
+    base->has_receipts = hello.has_receipts;
     link->received.size = 0;
     link->addresses.count = 0; /* the next connection goes to endpoint.host */
     if (peer_link_note_answer(base))
@@ -189,7 +189,7 @@ static int say_hello(struct tcp_link *link)
     int written;
 
     hello_write(&(struct hello){config->cluster_id, config->self, link->base.peer,
-                                link->base.is_urgent, !link->base.is_urgent},
+                                link->base.is_urgent, !link->base.is_urgent, true},
                 data);
     written = channel_try_write(&link->channel, &buffer, 1);
     if (written < 0)
@@ -210,10 +210,7 @@ static int open_socket(struct tcp_link *link, uv_os_sock_t descriptor)
         (void)close(descriptor);
         return error;
     }
-    error = uv_tcp_nodelay(&link->channel.tcp, 1);
-    if (error == 0)
-        error = uv_tcp_keepalive(&link->channel.tcp, 1, KEEPALIVE_S);
-    return error;
+    return uv_tcp_nodelay(&link->channel.tcp, 1);
 }
 
 static void tcp_link_on_open(struct channel *channel, int error)
@@ -383,6 +380,34 @@ static uint64_t tcp_wire_pending_bytes(const struct peer_link *base)
     return link->flight.bytes + socket_waiting(&link->channel.tcp);
 }
 
+static void tcp_wire_probe(struct peer_link *base)
+{
+    struct tcp_link *link = tcp_link_of(base);
+    struct frame *frame;
+    size_t offered;
+    ssize_t written;
+
+    if (!base->is_urgent)
+        votes_keep_alive(tcp_of(base->links), base->peer);
+    if (tcp_wire_pending_bytes(base) > 0)
+        return;
+    frame = peer_links_encode_probe(base->links, base->peer);
+    if (frame == NULL)
+        return;
+    send_queue_push(&link->flight, frame);
+    written = tcp_write_queue(&link->channel, &link->flight, &offered);
+    if (written > 0) {
+        (void)send_queue_written(&link->flight, (size_t)written);
+        peer_link_note_sent(base, (uint64_t)written);
+    }
+    if (written < 0 && written != UV_EAGAIN) {
+        (void)send_queue_clear(&link->flight);
+        peer_link_fail(base, uv_strerror((int)written));
+    } else if (!send_queue_is_empty(&link->flight)) {
+        write_flight(link);
+    }
+}
+
 /* ---- the table ---- */
 
 static int tcp_wire_encode(struct peer_links *links, const struct peer_message *message,
@@ -410,6 +435,7 @@ const struct peer_wire tcp_wire = {.name = "tcp",
                                    .send = tcp_wire_send,
                                    .send_back = votes_send_back,
                                    .flush = tcp_wire_flush,
+                                   .probe = tcp_wire_probe,
                                    .pending_bytes = tcp_wire_pending_bytes,
                                    .socket = tcp_wire_socket,
                                    .stop_listening = tcp_listener_close,

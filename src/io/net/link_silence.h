@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: MIT */
+/* link_silence.h -- decides when a connection of the tcp transport is replaced because nothing comes back on it. It is pure.
+ *
+ * An acknowledgement of TCP may come from a proxy, behind which a firewall drops everything. So only bytes from the peer itself
+ * prove a connection. A link is checked LINK_CHECKS times within the timeout, and sends a probe at each check (peer_links.h).
+ *
+ *     - Silence is counted in checks and not in time, so a stall of this process counts only once.
+ *     - A busy peer is silent on both links. The urgent link is replaced then, which loses little. The ordinary link, which may
+ *       have a transfer under way, is replaced only while the peer answers on the urgent one.
+ *     - Release 0.3.0 sends no receipts, so only its hello and its votes prove a connection. Without votes the connection is
+ *       renewed after twice the timeout. It stays longer while a proxy on a slow line may still hold what was sent.
+ */
+#ifndef DECREE_NET_LINK_SILENCE_H
+#define DECREE_NET_LINK_SILENCE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define LINK_CHECKS 4u
+
+struct link_silence {    /* all zero when something has just come back */
+    uint32_t checks;     /* since then */
+    uint32_t witnessed;  /* the last so many of these have found the peer responsive */
+    uint64_t sent_bytes; /* since then */
+};
+
+struct link_facts { /* at a check */
+    bool is_urgent;
+    bool has_receipts;      /* the peer has promised them in its hello */
+    bool has_backlog;       /* the kernel holds bytes that have not been acknowledged */
+    bool is_peer_answering; /* on the urgent link; see link_silence_is_short() */
+};
+
+enum link_verdict {
+    LINK_STAYS = 1,
+    LINK_IS_DEAD,
+    LINK_IS_UNPROVED /* the connection is probably sound, and is renewed without a log line */
+};
+
+enum link_verdict link_silence_check(struct link_silence *silence, struct link_facts facts);
+
+/* Returns true if the peer answers as promptly as the probes allow. */
+bool link_silence_is_short(const struct link_silence *silence);
+
+#endif
