@@ -120,6 +120,8 @@ static void hand_over_ask(struct node_watch *watch, struct engine *engine)
     watch->hand_over.again_ms = watch_now_ms() + HAND_OVER_AGAIN_MS;
     if (to == self)
         engine_campaign(engine);
+    else if (to != 0 && watch->leader == self && watch->hand_over.to == 0)
+        engine_resign(engine, to);
     else if (to != 0 && watch->leader == self)
         engine_hand_over(engine, to);
     else if (is_first && to != 0)

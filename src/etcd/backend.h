@@ -89,6 +89,8 @@ struct backend_status {
         *catching_up; /* how far a checkpoint of another member has come, for people; NULL: this
                               * member needs none */
     const char
+        *stall; /* a leader is known, but commands are not decided; for people. NULL: they are */
+    const char
         *trouble; /* a problem, for people; borrowed until the next turn; NULL: all is well */
 };
 

@@ -103,8 +103,10 @@ struct engine_numbers {
 struct engine_progress { /* of a member, as this node sees it */
     bool heard;          /* within an election timeout */
     bool caught_up;
-    bool in_doubt; /* it has lost records, and is a learner until it is repaired */
-    bool emptied;  /* it has come with another folder, and must be replaced */
+    bool in_doubt;         /* it has lost records, and is a learner until it is repaired */
+    bool emptied;          /* it has come with another folder, and must be replaced */
+    bool is_stalled;       /* of this node: commands cannot be decided; see stall.h */
+    enum engine_rank rank; /* as it has last named it */
     decree_slot applied;
     uint64_t registers_behind; /* versions that it has not confirmed; see register/catch_up.h */
     uint64_t registers_lost;   /* of this node: versions that this run has learned to be lost */

@@ -19,6 +19,7 @@
     X(is_volatile, 128u)  \
     X(leads_first, 4096u) \
     X(leads_last, 8192u)  \
+    X(is_stalled, 16384u) \
     X(recognises, 1024u)  \
     X(can_exchange, 2048u)
 

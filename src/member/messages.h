@@ -8,6 +8,7 @@
  *     a note            HEARTBEAT_ACK                     0                           its bytes
  *     heartbeat_extra   HEARTBEAT                greets              0, 1 or 2
  *     stamp             P2A, P2B, DECISION       lsn                                  age_ns: run
+ *     a hand-over       HAND_OVER                                    is_requested     see preference.h; from 0.4.0
  *     slots_ask         CATCH_UP         first   2^63-1              is_repeated      decided: first - 1
  *     journal_piece     CHECKPOINT       bytes   offset   digest                      its bytes
  *     stream_message    CHECKPOINT       0       index                                its bytes
@@ -25,7 +26,8 @@
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
  *                   is behind, the sender's roster (roster.h). Flags: 1 asks, 2 can_load, 4 has_registers, 8 is_fresh,
  *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises, 2048 can_exchange,
- *                   4096 leads_first, 8192 leads_last; and 64, 256 and 512 for the levels from FEATURES_USERS up to the sender's
+ *                   4096 leads_first, 8192 leads_last, 16384 is_stalled (from 0.4.0); and 64, 256 and 512 for the levels
+ *                   from FEATURES_USERS up to the sender's
  *     3 samples     run, epoch, base, kind, the number of samples. Then, for each sample in the order of slots: slot,
  *                   backed, and 8 bytes, little-endian, for each of its digests. Later releases may add bytes at the
  *                   end. Commit eca6e676 is the first that sends these notes
@@ -76,6 +78,7 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     bool is_volatile, lacks_base; /* see engine_members.h */
     bool wants_renewal;           /* the sender is in doubt, and asks the leader for a move */
     bool leads_first, leads_last; /* its rank, see preference.h */
+    bool is_stalled;              /* it leads, and decides nothing; see stall.h */
     bool asks;                    /* for a greeting in return */
     bool recognises; /* the sender has found the receiver's mark of it in its lineage */
     uint64_t identity, former, epoch; /* of the sender's latest roster */
@@ -128,6 +131,16 @@ struct heartbeat_extra {
 
 void heartbeat_extra_pack(struct heartbeat_extra extra, struct decree_message *heartbeat);
 struct heartbeat_extra heartbeat_extra_unpack(const struct decree_message *heartbeat);
+
+static inline void hand_over_pack(bool is_requested, struct decree_message *hand_over)
+{
+    hand_over->count = is_requested;
+}
+
+static inline bool hand_over_is_requested(const struct decree_message *hand_over)
+{
+    return hand_over->count > 0;
+}
 
 struct stamp { /* the short form of the sender's mark */
     decree_lsn lsn;

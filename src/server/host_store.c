@@ -212,6 +212,11 @@ static void node_describe(void *context, struct backend_status *status)
         status->catching_up = store->catching_up;
     if (status->trouble == NULL)
         status->trouble = status->catching_up;
+    if (status->leader_id != 0 && host_progress(store->host, host_self(store->host)).is_stalled)
+        status->stall = "commands are not being decided, although a leader is known; check the "
+                        "disks of the members, and the links between them";
+    if (status->trouble == NULL)
+        status->trouble = status->stall;
     if (host_latest_status(store->host)->leader == 0)
         host_unconnected_members(store->host, members, sizeof(members));
     if (members[0] == '\0')

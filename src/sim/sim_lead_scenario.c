@@ -74,6 +74,10 @@ void scenario_script_two_sites(struct sim_run *run)
     sim_node_crash(&run->cluster.nodes[1], false);
     sim_node_restart(&run->cluster.nodes[1]);
     script_await_leader(run, ALL, 1, 10, "that the lead returns after the restart");
+
+    liveness_hand_over(&run->workload, ALL, 3, 3 * run->options.election);
+    script_await_leader(run, ALL, 3, 1, "that the third place leads when it is asked to");
+    script_expect_calm(run, 15, "that the second site does not take the lead from there");
 }
 
 void scenario_script_flapping_site(struct sim_run *run)

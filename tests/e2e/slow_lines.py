@@ -4,7 +4,8 @@
     member --TCP--> Line, so many bytes a second, in turn --TCP--> member
 
 Each connection gets its turn after a piece of another one, as on a router that is fair, and next to nothing waits on the way: what is
-too much waits at the sender.
+too much waits at the sender. A line can also lose all that a connection carries, and go on acknowledging it, as a proxy before a
+firewall does.
 """
 import asyncio
 import socket
@@ -23,6 +24,8 @@ class Line:
         self.bytes_per_second = bytes_per_second
         self.turn = asyncio.Lock()
         self.free_at = 0.0  # by the loop's clock: when what it has taken has left
+        self.working = set()  # the connections that lose nothing
+        self.piece_bytes_max = PIECE_BYTES  # a larger piece is lost, and so is the rest of its connection
 
     async def open(self):
         listener = socket.socket()
@@ -37,11 +40,17 @@ class Line:
         except OSError:
             writer.close()
             return
-        await asyncio.wait({asyncio.create_task(self.pour(reader, forth, True)), asyncio.create_task(self.pour(back, writer, False))})
+        self.working.add(reader)
+        await asyncio.wait({asyncio.create_task(self.pour(reader, forth, reader)), asyncio.create_task(self.pour(back, writer, reader))})
 
-    async def pour(self, reader, writer, is_slow):
+    async def pour(self, reader, writer, connection):
+        is_slow = reader is connection
         try:
             while piece := await reader.read(PIECE_BYTES):
+                if len(piece) > self.piece_bytes_max:
+                    self.working.discard(connection)
+                if connection not in self.working:
+                    continue
                 if is_slow:
                     async with self.turn:
                         loop, has_left = asyncio.get_running_loop(), asyncio.Event()
@@ -68,8 +77,18 @@ class Lines:
         return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(20)
 
     async def open_all(self, ports, bytes_per_second):
-        for port, to_port in ports:
-            await Line(port, to_port, bytes_per_second).open()
+        self.all = [Line(port, to_port, bytes_per_second) for port, to_port in ports]
+        for line in self.all:
+            await line.open()
+
+    def forget(self):
+        """The present connections lose everything from now on; new ones are carried."""
+        for line in self.all:
+            line.working = set()
+
+    def lose_pieces_above(self, size=PIECE_BYTES):
+        for line in self.all:
+            line.piece_bytes_max = size
 
     def cut(self):
         """Ends the connections; new ones are carried."""

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: MIT
 """test_stop.py -- SIGTERM ends a node with 0, under load too, and starting again finds everything."""
+import re
 import signal
+import subprocess
 from types import SimpleNamespace
 
 import pytest
 
 from load import Load
+from nodes import DECREE
 from wait import wait_until
 
 
@@ -66,3 +69,5 @@ def test_the_lead_returns_to_the_preferred_member_without_a_failed_write(make_cl
         wait_until(lambda: load.count() > before + 8, 60, "writes go on")
     assert not load.failures and f"lead_returns node={second.name} to={first.name}" in second.text_of_log()
     load.check()
+    status = subprocess.run([DECREE, "member", "status", "--endpoints", second.endpoint], capture_output=True, text=True).stdout
+    assert re.findall(r"(\S+) runs with --lead (\w+)", status) == [(first.name, "first"), (last.name, "last")]

@@ -34,6 +34,14 @@ static void print_voters(const char *opening, const Decree__V1__MembersReport *r
     printf(" (prepare quorum %u, vote quorum %u).\n", sizes.prepare, sizes.vote);
 }
 
+static void print_lead_settings(const Decree__V1__MembersReport *report)
+{
+    for (size_t i = 0; i < report->n_members; i++)
+        if (report->members[i]->lead[0] != '\0')
+            printf("%s runs with --lead %s.\n", member_label(report->members[i]),
+                   report->members[i]->lead);
+}
+
 static void print_stage(const Decree__V1__MembersReport *report)
 {
     if (report_is(report, "preparing"))
@@ -146,6 +154,7 @@ int member_print_status(const Decree__V1__MembersReport *report, bool simple)
         printf("%s leads.\n", member_label(leader));
     else
         printf("No leader is known. If a quorum is lost for good, see `decree recover --help`.\n");
+    print_lead_settings(report);
     print_stage(report);
     for (size_t i = 0; i < report->n_members; i++)
         print_advice(report, report->members[i]);

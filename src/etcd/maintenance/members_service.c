@@ -61,6 +61,19 @@ static const char *report_state(const struct roster_member *member, struct engin
     return progress.caught_up && !progress.registers_are_late ? "ready" : "behind";
 }
 
+static const char *report_lead(enum engine_rank rank)
+{
+    switch (rank) {
+    case ENGINE_RANK_FIRST:
+        return "first";
+    case ENGINE_RANK_LAST:
+        return "last";
+    case ENGINE_RANK_NORMAL:
+        break;
+    }
+    return "";
+}
+
 static const char *report_stage(const struct roster *roster)
 {
     if ((roster->flags & ROSTER_MOVING) != 0)
@@ -88,6 +101,7 @@ static void report_fill_row(struct report_row *row, struct backend *backend,
     message->address = row->address;
     message->role = (char *)(uintptr_t)report_role(member->flags);
     message->state = (char *)(uintptr_t)report_state(member, progress);
+    message->lead = (char *)(uintptr_t)report_lead(progress.rank);
     message->applied = progress.applied;
     message->behind = progress.heard && decided > progress.applied ? decided - progress.applied : 0;
     message->registers_behind = progress.heard ? progress.registers_behind : 0;

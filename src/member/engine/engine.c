@@ -134,6 +134,8 @@ static void engine_send_own(struct engine *engine, struct decree_message own)
                                                       engine->view.can_load,
                                                       engine->saver.has_checkpoint},
                              &own);
+    else if (own.type == DECREE_HAND_OVER)
+        hand_over_pack(engine->preference.is_requested, &own);
     else if (stamp_travels_with(own.type) && engine->marks.gives_marks)
         stamp_pack(marks_stamp(&engine->marks), &own);
     if (!engine_send(engine, &message))
@@ -414,7 +416,8 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
         engine->told.ballot = message->ballot;
         engine->told.decided = message->decided;
     } else if (message->type == DECREE_HAND_OVER) {
-        preference_on_hand_over(&engine->preference, message->from);
+        preference_on_hand_over(&engine->preference, message->from,
+                                hand_over_is_requested(message));
     } else if (message->type == DECREE_CATCH_UP) {
         engine->asking_again &= ~roster_seat_bit(message->from);
         if (slots_ask_unpack(message).is_repeated)
@@ -663,12 +666,16 @@ void engine_campaign(struct engine *engine)
 {
     struct decree_event event = {.type = DECREE_EVENT_CAMPAIGN};
 
+    preference_keep_lead(&engine->preference);
     log_core_step_surely(&engine->log, &event);
 }
 
 void engine_hand_over(struct engine *engine, decree_node_id to)
 {
-    struct decree_event event = {.type = DECREE_EVENT_HAND_OVER, .u.hand_over = to};
+    preference_hand_over(&engine->preference, to, true);
+}
 
-    log_core_step_surely(&engine->log, &event);
+void engine_resign(struct engine *engine, decree_node_id to)
+{
+    preference_hand_over(&engine->preference, to, false);
 }

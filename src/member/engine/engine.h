@@ -177,6 +177,9 @@ void engine_campaign(struct engine *engine);
  * this node leads. There is no retry if the message is lost. */
 void engine_hand_over(struct engine *engine, decree_node_id to);
 
+/* The same if any other leader would do. That peer then passes the lead on to a higher rank (preference.h). */
+void engine_resign(struct engine *engine, decree_node_id to);
+
 /* Hands out everything that is due. Returns false if there was nothing to do. */
 bool engine_turn(struct engine *engine);
 

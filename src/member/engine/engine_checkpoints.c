@@ -394,7 +394,7 @@ void engine_turn_streams(struct engine *engine)
 
 void engine_leave_lead(struct engine *engine)
 {
-    struct decree_event event = {.type = DECREE_EVENT_HAND_OVER};
+    decree_node_id to = 0;
 
     for (uint32_t i = 0; i < engine->peers.count; i++) {
         const struct roster_member *member = roster_find(&engine->view.standing.roster,
@@ -402,11 +402,11 @@ void engine_leave_lead(struct engine *engine)
 
         if (member != NULL && (member->flags & ROSTER_VOTER) != 0 &&
             peers_progress(&engine->peers, member->id).heard &&
-            (event.u.hand_over == 0 || prng_below(&engine->prng, 2) == 0))
-            event.u.hand_over = member->id;
+            (to == 0 || prng_below(&engine->prng, 2) == 0))
+            to = member->id;
     }
-    if (event.u.hand_over != 0)
-        log_core_step_surely(&engine->log, &event);
+    if (to != 0)
+        engine_resign(engine, to);
 }
 
 uint64_t engine_holder_wake_at(const struct engine *engine)

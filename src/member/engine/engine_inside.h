@@ -25,6 +25,7 @@
 #include "preference.h"
 #include "saver.h"
 #include "scrubber.h"
+#include "stall.h"
 #include "steward.h"
 #include "taker.h"
 #include "transfer.h"
@@ -80,6 +81,7 @@ struct engine {
     struct compare compare;
     struct steward steward;
     struct preference preference;
+    struct stall stall;
     struct repair repair;
     struct giver giver;
     struct taker taker;

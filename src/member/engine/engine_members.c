@@ -222,6 +222,8 @@ struct engine_progress engine_progress(const struct engine *engine, decree_node_
     const struct decree_registers *core = engine->registers.core;
     bool is_self = member == engine->view.self;
 
+    progress.is_stalled = is_self && stall_is_on(&engine->stall);
+    progress.rank = preference_rank_of(&engine->preference, member);
     if (is_self ? core != NULL : members_list_for(engine, peers_find(&engine->peers, member))) {
         struct catch_up_progress lists = catch_up_progress(core, member);
 
@@ -369,6 +371,7 @@ static struct greeting members_describe(const struct engine *engine)
                                               repair_wants_renewal(&engine->repair),
                              .leads_first = engine->config.rank == ENGINE_RANK_FIRST,
                              .leads_last = engine->config.rank == ENGINE_RANK_LAST,
+                             .is_stalled = engine->stall.is_announced,
                              .identity = view->standing.roster.identity,
                              .former = view->standing.roster.former,
                              .epoch = view->standing.roster.epoch,
@@ -429,6 +432,7 @@ void members_turn(struct engine *engine)
         peers_hear(&engine->peers);
         members_raise_start_bound(engine);
         preference_tick(&engine->preference);
+        stall_tick(&engine->stall);
         engine_carry_out(engine);
     }
     if ((engine->out.wants & WANT_PEERS) != 0)

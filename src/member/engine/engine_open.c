@@ -21,9 +21,10 @@ static void engine_connect_parts(struct engine *engine)
     CONNECT(follow), CONNECT(compare), CONNECT(scrubber), CONNECT(steward), CONNECT(repair);
     CONNECT(giver), CONNECT(taker);
     CONNECT(preference);
+    CONNECT(stall);
 #undef CONNECT
-    engine->preference.peers = &engine->peers;
-    engine->preference.log = &engine->log;
+    engine->stall.peers = engine->preference.peers = &engine->peers;
+    engine->stall.log = engine->preference.log = &engine->log;
     engine->log.view = engine->registers.view = &engine->view;
     engine->registers.lsns = &engine->lsns;
     engine->marks.log = engine->follow.log = engine->steward.log = engine->repair.log =

@@ -13,7 +13,7 @@
 #define DOUBLINGS_MAX 5u
 #define YIELD_HEARTBEATS 4u /* the others may listen for two, and need a sync and a round trip */
 
-static enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id)
+enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id)
 {
     const struct peer *peer = peers_find(preference->peers, id);
 
@@ -84,13 +84,19 @@ static bool preference_is_ready(const struct preference *preference,
            peers_progress(preference->peers, candidate->id).applied >= preference->peers->recent[0];
 }
 
+void preference_hand_over(struct preference *preference, decree_node_id to, bool is_requested)
+{
+    struct decree_event event = {.type = DECREE_EVENT_HAND_OVER, .u.hand_over = to};
+
+    preference->is_requested = is_requested;
+    log_core_step_surely(preference->log, &event);
+}
+
 static void preference_offer(struct preference *preference, struct candidate *candidate)
 {
-    struct decree_event event = {.type = DECREE_EVENT_HAND_OVER, .u.hand_over = candidate->id};
-
     candidate->offers += candidate->offers < DOUBLINGS_MAX;
     candidate->steady_ns = 0;
-    log_core_step_surely(preference->log, &event);
+    preference_hand_over(preference, candidate->id, false);
     effects_report(preference->out, ENGINE_EVENT_LEAD_RETURNS, candidate->id, 0);
 }
 
@@ -137,11 +143,25 @@ void preference_tick(struct preference *preference)
         preference_offer(preference, best);
 }
 
-void preference_on_hand_over(struct preference *preference, decree_node_id from)
+static void preference_let_rest(struct preference *preference, decree_node_id id)
 {
-    struct candidate *candidate = preference_candidate(preference, from);
+    struct candidate *candidate = preference_candidate(preference, id);
 
-    if (candidate != NULL && preference_rank_of(preference, from) > preference->rank)
+    if (candidate != NULL && preference_rank_of(preference, id) > preference->rank)
         candidate->rests_until_ns = preference->view->now_ns +
                                     REST_ELECTIONS * preference->view->election_ns;
+}
+
+void preference_keep_lead(struct preference *preference)
+{
+    for (uint32_t i = 0; i < preference->peers->count; i++)
+        preference_let_rest(preference, preference->peers->all[i].id);
+}
+
+void preference_on_hand_over(struct preference *preference, decree_node_id from, bool is_requested)
+{
+    if (is_requested)
+        preference_keep_lead(preference);
+    else
+        preference_let_rest(preference, from);
 }

@@ -8,8 +8,9 @@
  *       three election timeouts.
  *
  * Against flapping, that time doubles whenever the voter loses the lead to a lower rank again, or fails to take it.
- * Every member counts this, because each may be the next leader. A leader that has handed over to a lower rank was asked
- * to, so it gets the lead back only after a minute, or after its restart.
+ * Every member counts this, because each may be the next leader. A leader that has handed over to a lower rank gets the
+ * lead back only after a minute, or after its restart. If somebody has requested the hand-over to that member, the same holds
+ * for all members of a higher rank.
  */
 #ifndef DECREE_MEMBER_PREFERENCE_H
 #define DECREE_MEMBER_PREFERENCE_H
@@ -33,14 +34,23 @@ struct preference {
     struct log_core *log;
 
     enum engine_rank rank;
-    decree_node_id leader;                           /* the last one that was known */
+    bool is_requested;     /* the last hand-over that this node has begun */
+    decree_node_id leader; /* the last one that was known */
     struct candidate candidates[DECREE_MEMBERS_MAX]; /* by seat */
 };
 
 /* Once in a heartbeat. */
 void preference_tick(struct preference *preference);
 
+enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id);
+
+/* Asks a member to take over. is_requested: somebody wants that very member to lead. */
+void preference_hand_over(struct preference *preference, decree_node_id to, bool is_requested);
+
 /* The leader asks this node to take over. */
-void preference_on_hand_over(struct preference *preference, decree_node_id from);
+void preference_on_hand_over(struct preference *preference, decree_node_id from, bool is_requested);
+
+/* Somebody wants this node to lead, whatever its rank. */
+void preference_keep_lead(struct preference *preference);
 
 #endif

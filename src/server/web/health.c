@@ -3,7 +3,7 @@
  * another, and the outcome of each is a line.
  *
  *     serializable_read   this member reads its own store
- *     linearizable_read   this member reads what the cluster has decided
+ *     linearizable_read   this member reads what the cluster has decided, and commands are being decided
  *     data_corruption     no alarm says that the members' stores differ
  *     non_learner         this member has a vote
  *
@@ -193,20 +193,20 @@ static bool is_corrupt(const struct examination *examination)
     return false;
 }
 
-/* A member that receives a checkpoint could not read for as long as that takes. */
-static const char *catching_up(const struct examination *examination)
+/* A member that receives a checkpoint could not read for as long as that takes. A stalled one could read, but not write. */
+static const char *known_failure(const struct examination *examination)
 {
     struct backend *backend = examination->web->backend;
     struct backend_status status;
 
     backend->ops->status(backend, &status);
-    return status.catching_up;
+    return status.catching_up != NULL ? status.catching_up : status.stall;
 }
 
 /* Returns true if the answer will come later. */
 static bool read_is_begun(struct examination *examination, bool serializable)
 {
-    const char *reason = serializable ? NULL : catching_up(examination);
+    const char *reason = serializable ? NULL : known_failure(examination);
 
     if (reason == NULL && read_as_client(examination, serializable))
         return true;

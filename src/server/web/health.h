@@ -4,7 +4,7 @@
  *     GET /health      {"health":"true","reason":""}, or 503 with "false" and the reason
  *                      ?serializable=true asks this member alone, ?exclude=NOSPACE passes an alarm over
  *     GET /livez       ok: the process serves; a supervisor starts it again if not
- *     GET /readyz      ok: it also reaches its cluster; a load balancer sends nobody here if not
+ *     GET /readyz      ok: its cluster also decides commands; a load balancer sends nobody here if not
  *                      both take ?verbose and ?exclude=NAME, and have their checks as sub-paths:
  *                      /readyz/linearizable_read
  *

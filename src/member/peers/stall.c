@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: MIT */
+/* stall.c -- see stall.h. */
+#include "stall.h"
+
+#include "ballot.h"
+#include "repair.h"
+
+#define STALL_NS (STALL_SECONDS * UINT64_C(1000000000))
+
+static void stall_clock_tick(struct stall_clock *clock, bool waits, uint64_t progress,
+                             uint64_t now_ns)
+{
+    if (!waits)
+        clock->since_ns = 0;
+    else if (clock->since_ns == 0 || progress != clock->progress)
+        *clock = (struct stall_clock){progress, now_ns};
+}
+
+static bool stall_clock_has_run_out(struct stall_clock clock, uint64_t progress, uint64_t now_ns)
+{
+    return clock.since_ns != 0 && progress == clock.progress && now_ns - clock.since_ns >= STALL_NS;
+}
+
+static uint64_t stall_completed(const struct stall *stall)
+{
+    return stall->log->proposals_made - stall->log->proposals_open;
+}
+
+/* A vote in an earlier ballot may be for a slot that the present leader has not used yet. */
+static bool stall_has_open_vote(const struct stall *stall, const struct decree_status *status)
+{
+    const struct decree_pvalue *vote = paxos_vote(stall->log->paxos, status->decided + 1);
+
+    return vote != NULL &&
+           (status->leader == 0 || ballot_equal(vote->ballot, status->leader_ballot));
+}
+
+/* An acceptor votes only within half of its log's capacity beyond the last slot that it has applied. */
+static bool stall_lacks_voters(const struct stall *stall)
+{
+    const struct membership *members = &stall->view->configured;
+    uint32_t window = paxos_config(stall->log->paxos)->log_slots_max / 2, able = 0;
+
+    for (uint32_t i = 0; i < members->count; i++) {
+        struct engine_progress progress = peers_progress(stall->peers, members->ids[i]);
+
+        if (progress.heard && progress.applied + window > stall->view->applied)
+            able |= 1u << i;
+    }
+    return !membership_is_vote_quorum(members, able);
+}
+
+void stall_tick(struct stall *stall)
+{
+    const struct view *view = stall->view;
+    bool was_announced = stall->is_announced;
+    struct decree_status status;
+
+    decree_paxos_status(stall->log->paxos, &status);
+    stall_clock_tick(&stall->proposals, stall->log->proposals_open > 0, stall_completed(stall),
+                     view->now_ns);
+    stall_clock_tick(&stall->slots,
+                     stall_has_open_vote(stall, &status) ||
+                         (status.leading && stall_lacks_voters(stall)),
+                     view->applied, view->now_ns);
+    stall->is_announced = status.leading &&
+                          stall_clock_has_run_out(stall->slots, view->applied, view->now_ns);
+    if (stall->is_announced != was_announced)
+        stall->out->wants |= WANT_GREETINGS;
+}
+
+bool stall_is_on(const struct stall *stall)
+{
+    const struct view *view = stall->view;
+    struct decree_status status;
+    const struct peer *leader;
+
+    decree_paxos_status(stall->log->paxos, &status);
+    leader = peers_find(stall->peers, status.leader);
+    return stall_clock_has_run_out(stall->proposals, stall_completed(stall), view->now_ns) ||
+           stall_clock_has_run_out(stall->slots, view->applied, view->now_ns) ||
+           (leader != NULL && leader->greeting.is_stalled &&
+            leader->greeting.applied >= view->applied);
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+/* stall.h -- notices that commands cannot be decided, whatever the cause. It only observes, and writes nothing.
+ *
+ * Heartbeats and reads can succeed while no command does: links may lose large messages, or the peers may be unable to vote.
+ * So a member is stalled when one of these has lasted for STALL_SECONDS:
+ *
+ *     - Its own proposals wait, and none is completed.
+ *     - It has voted for the next slot, and that slot is not decided.
+ *     - It leads, and too many voters are so far behind that they could not vote for another slot.
+ *
+ * A stalled leader says so in its greetings, because its followers may have seen none of the commands that wait.
+ */
+#ifndef DECREE_MEMBER_STALL_H
+#define DECREE_MEMBER_STALL_H
+
+#include "log_core.h"
+#include "peers.h"
+
+#define STALL_SECONDS 5u
+
+struct stall_clock {
+    uint64_t progress; /* a number that rises when the wait ends */
+    uint64_t since_ns; /* 0: nothing waits */
+};
+
+struct stall {
+    const struct view *view;
+    struct effects *out;
+    const struct peers *peers;
+    const struct log_core *log;
+
+    struct stall_clock proposals, slots;
+    bool is_announced; /* this node leads, and its slots are stalled */
+};
+
+/* Once in a heartbeat. */
+void stall_tick(struct stall *stall);
+
+/* Returns true if this member or its leader is stalled. Progress ends a stall at once. */
+bool stall_is_on(const struct stall *stall);
+
+#endif
