@@ -11,6 +11,7 @@ pytest = ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cachep
 
 failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.find_library('dl', required: false),
   gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
+silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', override_options: ['b_sanitize=none', 'b_lto=false'])
 
 # Each name stands for the file test_NAME.py. `make test` runs these.
 e2e_usual = ['abuse', 'admin_outputs', 'admin_tools', 'as_etcd', 'auth_commands', 'backup', 'cert', 'command_line', 'compacted',
@@ -32,7 +33,8 @@ e2e_first = ['backup', 'etcdctl_habits', 'kill', 'lease', 'lock', 'memory', 'rea
 foreach name : e2e_usual + e2e_thorough
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'] + (name in e2e_thorough ? ['thorough'] : []),
     timeout: name == 'memory' ? 900 : 180, priority: name in e2e_first ? 1 : 0,
-    depends: [decree_exe, decree_archive, decree_shared, failing_disk], env: e2e_environment + {'FAILING_DISK': failing_disk.full_path()},
+    depends: [decree_exe, decree_archive, decree_shared, failing_disk, silent_resolver],
+    env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path()},
     args: [name in e2e_sandboxed ? files('sandbox.py') : [], pytest, files('test_' + name + '.py')])
 endforeach
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_stop.py -- SIGTERM ends a node with 0, under load too, and starting again finds everything."""
 import re
+import os
 import signal
 import subprocess
 from types import SimpleNamespace
@@ -19,6 +20,15 @@ def test_a_signal_ends_a_node_with_0(single, number):
     assert single.nodes[0].wait() == 0
     single.started()
     assert single.nodes[0].client.range(b"a").kvs[0].value == b"b"
+
+
+@pytest.mark.parametrize("transport", ["tcp", "grpc"])
+def test_a_stop_waits_for_no_name_server(make_cluster, transport):
+    node = make_cluster(1).nodes[0]
+    node.serve("--name", node.name, "--cluster", f"{node.name}={node.peer},n2=n2.test:1", "--transport", transport,
+               LD_PRELOAD=os.environ["SILENT_RESOLVER"])
+    wait_until(lambda: all(text in node.text_of_log() for text in ["ready", "n2.test hangs"]), 60, "it runs, and a lookup hangs")
+    assert node.terminate() == 0 and " stopped " in node.text_of_log()
 
 
 def test_rolling_restart_under_load(cluster):

@@ -9,7 +9,7 @@
 #include "address_list.h"
 #include "listen_address.h"
 #include "loop_part.h"
-#include "side_work.h"
+#include "name_lookup.h"
 
 #define AGAIN_MS 250u
 #define LOG_EVERY_MS 30000u
@@ -23,8 +23,7 @@ struct late_network {
     struct transport_sink sink;
     late_network_opened *opened;
     uint64_t log_at_ms;
-    struct side_work lookup; /* it writes the next two */
-    int error;
+    struct name_lookup *lookup; /* NULL: none is under way */
     char address[ADDRESS_TEXT_BYTES];
     void (*closed)(void *context);
     void *closed_context;
@@ -43,33 +42,21 @@ static void late_wait(struct late_network *late, const char *reason)
              late->name, reason);
 }
 
-static void late_look_up(struct side_work *lookup)
+static void late_on_looked_up(void *context, int error, const struct address_list *found)
 {
-    struct late_network *late = lookup->data;
-
-    late->error = listen_address_find_own(late->name, late->config.listen_port, late->address);
-}
-
-static void late_listen(struct late_network *late)
-{
+    struct late_network *late = context;
     char sentence[PEER_NETWORK_SENTENCE_BYTES] = "out of memory";
 
-    if (late->error != 0)
-        late_wait(late, uv_strerror(late->error));
+    late->lookup = NULL;
+    if (error == 0)
+        error = listen_address_choose(found, late->address);
+    if (error != 0)
+        late_wait(late, uv_strerror(error));
     else if (peer_network_open(&late->network, late->loop, &late->config, &late->sink, sentence) !=
              0)
         late_wait(late, sentence);
     else
         late->opened(late->sink.context, late->network, late->name, late->address);
-}
-
-static void late_on_looked_up(struct side_work *lookup)
-{
-    struct late_network *late = lookup->data;
-
-    if (!late->part.is_closing)
-        late_listen(late);
-    loop_part_let_go(&late->part);
 }
 
 static void late_on_timer(void *context)
@@ -78,8 +65,10 @@ static void late_on_timer(void *context)
 
     if (late->network != NULL)
         return;
-    loop_part_hold(&late->part);
-    side_work_start(&late->lookup, late->loop, late_look_up, late_on_looked_up);
+    late->lookup = name_lookup_start(late->loop, late->name, late->config.listen_port,
+                                     late_on_looked_up, late);
+    if (late->lookup == NULL)
+        late_wait(late, uv_strerror(UV_ENOMEM));
 }
 
 static void late_send(struct transport *transport, const struct peer_message *message)
@@ -116,6 +105,8 @@ static void late_close(struct transport *transport, void (*closed)(void *context
 
     late->closed = closed;
     late->closed_context = context;
+    if (late->lookup != NULL)
+        name_lookup_cancel(late->lookup);
     if (late->network != NULL) {
         loop_part_hold(&late->part);
         late->network->ops->close(late->network, loop_part_inner_closed, &late->part);
@@ -136,12 +127,8 @@ int late_network_open(struct transport **ret_transport, uv_loop_t *loop,
     assert(config->more_listen_count == 0);
     if (late == NULL)
         return DECREE_NOMEM;
-    *late = (struct late_network){.transport = {&ops},
-                                  .loop = loop,
-                                  .config = *config,
-                                  .sink = *sink,
-                                  .opened = opened,
-                                  .lookup.data = late};
+    *late = (struct late_network){
+        .transport = {&ops}, .loop = loop, .config = *config, .sink = *sink, .opened = opened};
     memcpy(late->name, config->listen_host, size);
     late->config.listen_host = late->address;
     loop_part_start(&late->part, loop, &calls, late);

@@ -2,8 +2,7 @@
 /* dial.c -- one attempt for each address, each with a socket of its own.
  *
  * libuv only watches the sockets, which belong to the dial until it hands the winner's to the caller. The
- * handles hold the dial, and done() is called when the last of them is closed. A lookup has its own memory,
- * because a lookup that has begun cannot be stopped, and may take much longer than the caller waits.
+ * handles hold the dial, and done() is called when the last of them is closed.
  */
 #include "dial.h"
 
@@ -17,8 +16,8 @@
 #include <unistd.h>
 
 #include "fork_guard.h"
+#include "name_lookup.h"
 #include "os.h"
-#include "side_work.h"
 
 struct attempt {
     struct dial *dial;
@@ -26,18 +25,9 @@ struct attempt {
     uv_os_sock_t socket; /* -1: closed, or handed over */
 };
 
-struct lookup {
-    struct side_work work;
-    struct dial *dial; /* NULL: the dial is over */
-    struct address_list found;
-    int error;
-    uint16_t port;
-    char host[];
-};
-
 struct dial {
     uv_loop_t *loop;
-    struct lookup *lookup; /* NULL: none is under way */
+    struct name_lookup *lookup; /* NULL: none is under way */
     uv_timer_t next_address;
     struct address_list addresses;
     struct address_list *known; /* the caller's, or NULL */
@@ -98,7 +88,7 @@ static void dial_finish(struct dial *dial, int error)
     for (uint32_t i = 0; i < dial->begun; i++)
         close_attempt(&dial->attempts[i]);
     if (dial->lookup != NULL)
-        dial->lookup->dial = NULL;
+        name_lookup_cancel(dial->lookup);
     uv_close((uv_handle_t *)&dial->next_address, on_timer_closed);
 }
 
@@ -213,44 +203,18 @@ static void on_connected(uv_poll_t *handle, int status, int events)
     try_more(dial);
 }
 
-static void lookup_run(struct side_work *work)
+static void on_looked_up(void *context, int error, const struct address_list *found)
 {
-    struct lookup *lookup = work->data;
+    struct dial *dial = context;
 
-    lookup->error = address_list_look_up(&lookup->found, lookup->host, lookup->port);
-}
-
-static void on_looked_up(struct side_work *work)
-{
-    struct lookup *lookup = work->data;
-    struct dial *dial = lookup->dial;
-
-    if (dial != NULL) {
-        dial->lookup = NULL;
-        dial->addresses = lookup->found;
-        if (dial->known != NULL)
-            *dial->known = dial->addresses;
-        if (lookup->error == 0)
-            try_more(dial);
-        else
-            dial_finish(dial, lookup->error);
-    }
-    free(lookup);
-}
-
-static int look_up(struct dial *dial, const char *host, uint16_t port)
-{
-    size_t size = strlen(host) + 1;
-    struct lookup *lookup = calloc(1, sizeof(*lookup) + size);
-
-    if (lookup == NULL)
-        return UV_ENOMEM;
-    memcpy(lookup->host, host, size);
-    lookup->port = port;
-    lookup->dial = dial;
-    lookup->work.data = dial->lookup = lookup;
-    side_work_start(&lookup->work, dial->loop, lookup_run, on_looked_up);
-    return 0;
+    dial->lookup = NULL;
+    dial->addresses = *found;
+    if (dial->known != NULL)
+        *dial->known = dial->addresses;
+    if (error == 0)
+        try_more(dial);
+    else
+        dial_finish(dial, error);
 }
 
 struct dial *dial_start(uv_loop_t *loop, const char *host, uint16_t port,
@@ -275,8 +239,8 @@ struct dial *dial_start(uv_loop_t *loop, const char *host, uint16_t port,
         dial->addresses = *known;
     if (dial->addresses.count > 0 || address_list_parse(&dial->addresses, host, port))
         try_more(dial);
-    else if ((error = look_up(dial, host, port)) != 0)
-        dial_finish(dial, error);
+    else if ((dial->lookup = name_lookup_start(loop, host, port, on_looked_up, dial)) == NULL)
+        dial_finish(dial, UV_ENOMEM);
     return dial;
 }
 

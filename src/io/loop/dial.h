@@ -23,7 +23,7 @@
 struct dial;
 
 /* Called once, never from within dial_start() or dial_cancel(), when the handles of the dial are closed;
- * the dial has then freed itself. A lookup that the system cannot stop may still keep the loop running.
+ * the dial has then freed itself.
  * error 0: socket is connected and belongs to the callee, for uv_tcp_open(). Otherwise an error of libuv,
  * and socket is -1: ECONNREFUSED if an address refused and none was silent, ECANCELED after
  * dial_cancel(). */

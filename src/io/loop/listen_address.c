@@ -45,6 +45,15 @@ static bool is_ours(const struct sockaddr_storage *address)
     return ours;
 }
 
+int listen_address_choose(const struct address_list *addresses, char *ret_numeric)
+{
+    for (uint32_t i = 0; i < addresses->count; i++)
+        if (is_ours(&addresses->list[i]))
+            return uv_ip_name((const struct sockaddr *)&addresses->list[i], ret_numeric,
+                              ADDRESS_TEXT_BYTES);
+    return UV_EADDRNOTAVAIL;
+}
+
 int listen_address_find(uv_loop_t *loop, const char *host, uint16_t port,
                         struct sockaddr_storage *ret_address)
 {
@@ -67,11 +76,7 @@ int listen_address_find_own(const char *host, uint16_t port, char *ret_numeric)
     struct address_list addresses;
     int error = find_all(host, port, &addresses);
 
-    for (uint32_t i = 0; error == 0 && i < addresses.count; i++)
-        if (is_ours(&addresses.list[i]))
-            return uv_ip_name((struct sockaddr *)&addresses.list[i], ret_numeric,
-                              ADDRESS_TEXT_BYTES);
-    return error != 0 ? error : UV_EADDRNOTAVAIL;
+    return error != 0 ? error : listen_address_choose(&addresses, ret_numeric);
 }
 
 static uint16_t listen_port_of(const struct sockaddr_storage *address)

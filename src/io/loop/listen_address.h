@@ -6,6 +6,8 @@
 #include <stdbool.h>
 #include <uv.h>
 
+struct address_list;
+
 /* Returns true for "localhost" and for loopback addresses. It looks no name up. */
 bool listen_address_is_loopback(const char *host);
 
@@ -15,9 +17,11 @@ bool listen_address_is_loopback(const char *host);
 int listen_address_find(uv_loop_t *loop, const char *host, uint16_t port,
                         struct sockaddr_storage *ret_address);
 
-/* Writes the first such address that this machine has, into ADDRESS_TEXT_BYTES. Any thread may call this. 0 or libuv's
- * error, such as EADDRNOTAVAIL. */
+/* Writes the first such address that this machine has, into ADDRESS_TEXT_BYTES. 0 or libuv's error, such as EADDRNOTAVAIL. */
 int listen_address_find_own(const char *host, uint16_t port, char *ret_numeric);
+
+/* The same for the addresses that a lookup has found. */
+int listen_address_choose(const struct address_list *addresses, char *ret_numeric);
 
 /* Binds and listens. As in Go, 0.0.0.0 and :: both stand for all addresses of IPv4 and IPv6, or of IPv4 on a
  * system without IPv6. 0.0.0.0 also stays with IPv4 if its port is taken on IPv6. 0 or libuv's error. */

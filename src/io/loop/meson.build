@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # What everything on a libuv loop shares.
 loop_lib = static_library('loop', 'address_list.c', 'dial.c', 'fork_guard.c', 'listen_address.c', 'listen_path.c', 'loop_part.c', 'socket_progress.c',
-  'side_work.c', 'spin_policy.c', 'spinner.c', 'task_loop.c', 'waker.c',
+  'name_lookup.c', 'side_work.c', 'spin_policy.c', 'spinner.c', 'task_loop.c', 'waker.c',
   dependencies: [base_dep, os_dep, uv_dep], kwargs: library_rules)
 loop_dep = declare_dependency(link_with: loop_lib, include_directories: include_directories('.'), dependencies: [os_dep, uv_dep])

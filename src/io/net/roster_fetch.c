@@ -3,7 +3,6 @@
 #include "roster_fetch.h"
 
 #include <assert.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -119,27 +118,12 @@ static void fetch_ask_peer(struct fetch *fetch, const struct peer_address *peer)
     }
 }
 
-static void *fetch_drain_and_free(void *argument)
+static void fetch_close(struct fetch *fetch)
 {
-    struct fetch *fetch = argument;
-
+    uv_close((uv_handle_t *)&fetch->timer, NULL);
     (void)uv_run(&fetch->loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&fetch->loop);
     free(fetch);
-    return NULL;
-}
-
-/* The lookup of a name cannot be stopped, and needs its loop. A thread waits for it, so that the caller need not. */
-static void fetch_close(struct fetch *fetch)
-{
-    pthread_t thread;
-
-    uv_close((uv_handle_t *)&fetch->timer, NULL);
-    if (uv_run(&fetch->loop, UV_RUN_NOWAIT) != 0 &&
-        pthread_create(&thread, NULL, fetch_drain_and_free, fetch) == 0)
-        (void)pthread_detach(thread);
-    else
-        (void)fetch_drain_and_free(fetch);
 }
 
 int roster_fetch(const struct peer_address *peers, uint32_t count,

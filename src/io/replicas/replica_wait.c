@@ -9,6 +9,7 @@
 
 #include "arithmetic.h"
 #include "listen_address.h"
+#include "name_lookup.h"
 #include "replica_call.h"
 #include "tls_watch.h"
 
@@ -22,8 +23,10 @@ struct waiting {
     uv_signal_t signals[2];
     const struct replica_wait_options *options;
     const char *name;
-    struct tls_watch *watch; /* NULL: none */
-    struct transport *port;  /* NULL: not open yet */
+    struct tls_watch *watch;          /* NULL: none */
+    struct transport *port;           /* NULL: not open yet */
+    struct name_lookup *lookup;       /* of the name to listen on; NULL: none is under way */
+    char address[ADDRESS_TEXT_BYTES]; /* that it has found */
     struct decree_value *notice;
     struct value_source source;
     struct replica_caller caller;
@@ -45,6 +48,8 @@ static void waiting_end(struct waiting *waiting, enum replica_step step)
 {
     waiting->step = step;
     replica_calls_cancel(&waiting->caller);
+    if (waiting->lookup != NULL)
+        name_lookup_cancel(waiting->lookup);
     if (waiting->watch != NULL)
         tls_watch_close(waiting->watch, NULL, NULL);
     if (waiting->port != NULL)
@@ -144,37 +149,58 @@ static void waiting_on_unreachable(void *context, decree_node_id peer)
     (void)context, (void)peer;
 }
 
-/* No cluster has the id 0, so the port refuses the messages of all members. Returns false if it is not open. */
-static bool waiting_listen(struct waiting *waiting)
+/* No cluster has the id 0, so the port refuses the messages of all members. */
+static void waiting_listen(struct waiting *waiting, const char *host)
 {
     const struct replica_wait_options *options = waiting->options;
     const struct transport_sink sink = {waiting, waiting_on_message, waiting_on_unreachable};
     struct peer_network_config config = {.network = options->network,
                                          .self = options->self + 1,
-                                         .listen_host = options->listen_host,
+                                         .listen_host = host,
                                          .listen_port = options->listen_port,
                                          .roster = &waiting->source,
                                          .tls = options->tls};
-    struct sockaddr_storage address;
 
-    if (listen_address_find(&waiting->loop, config.listen_host, config.listen_port, &address) !=
-        0) {
-        waiting_pause(waiting, "the name on which this replica listens does not resolve yet");
-        return false;
-    }
     waiting->error = peer_network_open(&waiting->port, &waiting->loop, &config, &sink,
                                        waiting->error_text);
     if (waiting->error != 0)
         waiting_end(waiting, REPLICA_WAIT);
-    return waiting->error == 0;
+    else
+        waiting_ask(waiting);
+}
+
+/* If the machine has none of the addresses, the attempt to listen says so. */
+static void waiting_on_looked_up(void *context, int error, const struct address_list *found)
+{
+    struct waiting *waiting = context;
+
+    waiting->lookup = NULL;
+    if (error == 0 && listen_address_choose(found, waiting->address) != 0)
+        error = uv_ip_name((const struct sockaddr *)&found->list[0], waiting->address,
+                           sizeof(waiting->address));
+    if (error == 0)
+        waiting_listen(waiting, waiting->address);
+    else
+        waiting_pause(waiting, "the name on which this replica listens does not resolve yet");
 }
 
 static void waiting_on_timer(uv_timer_t *timer)
 {
     struct waiting *waiting = timer->data;
+    const char *host = waiting->options->listen_host;
+    uint16_t port = waiting->options->listen_port;
+    struct address_list numeric;
 
-    if (waiting->port != NULL || waiting_listen(waiting))
+    if (waiting->port != NULL) {
         waiting_ask(waiting);
+    } else if (host == NULL || address_list_parse(&numeric, host, port)) {
+        waiting_listen(waiting, host);
+    } else {
+        waiting->lookup = name_lookup_start(&waiting->loop, host, port, waiting_on_looked_up,
+                                            waiting);
+        if (waiting->lookup == NULL)
+            waiting_pause(waiting, uv_strerror(UV_ENOMEM));
+    }
 }
 
 /* ---- the whole ---- */

@@ -150,7 +150,7 @@ static void test_cancelled_while_connecting(void **state)
     silent_address_close(&silent);
 }
 
-/* The lookup goes on in its thread, and the dial is over all the same. */
+/* The lookup goes on in its thread, and neither the dial nor the loop waits for it. */
 static void test_cancelled_while_no_name_server_answers(void **state)
 {
     struct outcome outcome = {0};
@@ -167,11 +167,10 @@ static void test_cancelled_while_no_name_server_answers(void **state)
     while (outcome.calls == 0)
         uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(outcome.error, UV_ECANCELED);
-    assert_int_equal(uv_loop_close(&loop), UV_EBUSY);
-    fake_resolver_resume();
-    uv_run(&loop, UV_RUN_DEFAULT);
-    assert_int_equal(outcome.calls, 1);
+    assert_int_equal(uv_run(&loop, UV_RUN_NOWAIT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
+    fake_resolver_resume();
+    assert_int_equal(outcome.calls, 1);
 }
 
 static void on_check(uv_check_t *check)
