@@ -11,7 +11,8 @@ pytest = ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cachep
 
 failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.find_library('dl', required: false),
   gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
-silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', override_options: ['b_sanitize=none', 'b_lto=false'])
+silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', dependencies: cc.find_library('dl', required: false),
+  override_options: ['b_sanitize=none', 'b_lto=false'])
 
 # Each name stands for the file test_NAME.py. `make test` runs these.
 e2e_usual = ['abuse', 'admin_outputs', 'admin_tools', 'as_etcd', 'auth_commands', 'backup', 'cert', 'command_line', 'compacted',

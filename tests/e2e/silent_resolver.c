@@ -1,19 +1,26 @@
 /* SPDX-License-Identifier: MIT */
 /* silent_resolver.c -- for LD_PRELOAD: no name server is asked, and the lookup of a name in a thread never ends. */
+#include <dlfcn.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* The main thread learns at once that the name is unknown, so that the start goes on. */
+typedef int resolver(const char *, const char *, const struct addrinfo *, struct addrinfo **);
+
+/* The main thread gets numeric addresses, and learns at once that a name is unknown, so that the start goes on. */
 __attribute__((visibility("default"))) int getaddrinfo(const char *restrict host,
                                                        const char *restrict service,
                                                        const struct addrinfo *restrict hints,
                                                        struct addrinfo **restrict ret_found)
 {
-    (void)service, (void)hints, (void)ret_found;
+    struct addrinfo numeric = hints != NULL ? *hints : (struct addrinfo){0};
+    resolver *real;
+
+    *(void **)&real = dlsym(RTLD_NEXT, "getaddrinfo");
+    numeric.ai_flags |= AI_NUMERICHOST;
     if (syscall(SYS_gettid) == getpid())
-        return EAI_AGAIN;
+        return real(host, service, &numeric, ret_found);
     fprintf(stderr, "the lookup of %s hangs\n", host);
     for (;;)
         pause();

@@ -31,6 +31,14 @@ def test_a_stop_waits_for_no_name_server(make_cluster, transport):
     assert node.terminate() == 0 and " stopped " in node.text_of_log()
 
 
+def test_a_replica_that_looks_up_its_own_name_stops(make_cluster):
+    node = make_cluster(1).nodes[0]
+    node.serve("--name=db-0", f"--auto-join=db-{{n}}=db-{{n}}.test:{node.peer_port}", "--replicas=3",
+               LD_PRELOAD=os.environ["SILENT_RESOLVER"])
+    wait_until(lambda: "db-0.test hangs" in node.text_of_log(), 60, "the lookup hangs")
+    assert node.terminate() == 0
+
+
 def test_rolling_restart_under_load(cluster):
     with Load(cluster) as load:
         for node in cluster.nodes:
