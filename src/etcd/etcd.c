@@ -118,28 +118,10 @@ static bool finds_leader(struct grpc_call *call)
     return status.expects_leader;
 }
 
-/* The others tell nothing of keys. */
-static bool shows_keys(const struct grpc_call *call)
-{
-    static const char *const others[] = {"/etcdserverpb.Cluster/",
-                                         "/etcdserverpb.Auth/",
-                                         "/etcdserverpb.Maintenance/Status",
-                                         "/etcdserverpb.Maintenance/Alarm",
-                                         "/etcdserverpb.Maintenance/MoveLeader",
-                                         "/decree.v1.Members/",
-                                         "/grpc."};
-
-    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-        if (strncmp(call_method(call)->path, others[i], strlen(others[i])) == 0)
-            return false;
-    return true;
-}
-
 /* Some reader has got a damaged value since the call began (kv_mend.h), so its next message may have that. */
 static void spoil(struct grpc_call *call)
 {
-    if (!shows_keys(call) || strstr(call_method(call)->path, ".Lease/") != NULL ||
-        strstr(call_method(call)->path, ".Lock/") != NULL)
+    if (call_method(call)->shows != SHOWS_VALUES)
         return;
     if (call->is_once_only || call->has_proposed)
         grpc_fail_unknown(call, kv_is_unreadable(call_kv(call))
@@ -164,7 +146,7 @@ static bool admit(struct grpc_call *call)
         etcd_fail(call, ETCD_NO_LEADER);
         return false;
     }
-    if (!kv_is_complete(call_kv(call)) && shows_keys(call)) {
+    if (!kv_is_complete(call_kv(call)) && call_method(call)->shows != SHOWS_NO_KEYS) {
         kept_call_fail(call, ETCD_DAMAGED);
         return false;
     }

@@ -61,6 +61,13 @@ enum method_keys { METHOD_HAS_NO_KEYS = 0, METHOD_HAS_KEY, METHOD_HAS_RANGE, MET
 /* Whether the method takes the token of a login that a member has checked without a quorum. */
 enum method_alone { ALONE_NEVER = 0, ALONE_IF_STALE_LOGINS, ALONE_ALWAYS };
 
+/* What an answer can show of the stored keys. A member that has lost a slab file refuses all but SHOWS_NO_KEYS, and a
+ * damaged value ends the calls with SHOWS_VALUES. */
+enum method_shows { SHOWS_VALUES = 0, SHOWS_KEYS, SHOWS_NO_KEYS };
+
+/* The part of a live migration's state that the method works on. */
+enum method_moves { METHOD_STAYS = 0, MOVES_WITH_DATA, MOVES_WITH_USERS };
+
 struct method {
     const char *path; /* "/package.Service/Method" */
     int (*handle)(struct grpc_call *call, const uint8_t *message, size_t size);
@@ -75,71 +82,77 @@ struct method {
     enum method_metric metric;
     enum method_keys keys;
     enum method_alone alone;
+    enum method_shows shows;
+    enum method_moves moves;
     bool observes;     /* tools call it to see the load, so it is no part of that */
     const char *audit; /* its event in the audit log; NULL: it has none */
 };
 
-/* Whether a path is one of keys, watches, leases or locks. */
-static inline bool method_path_has_data(const char *path)
-{
-    return strncmp(path, "/etcdserverpb.KV/", 17) == 0 || strncmp(path, "/v3", 3) == 0 ||
-           strncmp(path, "/etcdserverpb.Watch/", 20) == 0 ||
-           strncmp(path, "/etcdserverpb.Lease/", 20) == 0;
-}
-
 /* Whether etcd answers the method while it has the data of a migration. */
 static inline bool method_moves_with_store(const struct method *method)
 {
-    return method_path_has_data(method->path) ||
-           strncmp(method->path, "/etcdserverpb.Auth/", 19) == 0;
+    return method->moves != METHOD_STAYS;
 }
+
+/* Whether a path is one of keys, watches, leases or locks. It may be that of a service: "/package.Service/". */
+bool method_path_has_data(const char *path);
 
 /* clang-format off */
 #define METHOD_TABLE(UNARY, STREAM)                                                                \
     UNARY("/etcdserverpb.KV/Range", kv_range_call, .need = RIGHTS_KEYS, .on_learner = true,        \
         .json = {"kv/range"}, .metric = METHOD_READS,                                              \
-        .keys = METHOD_HAS_RANGE, .alone = ALONE_IF_STALE_LOGINS)                                  \
+        .keys = METHOD_HAS_RANGE, .alone = ALONE_IF_STALE_LOGINS, .moves = MOVES_WITH_DATA)        \
     UNARY("/etcdserverpb.KV/RangeStream", kv_range_stream_call, .need = RIGHTS_KEYS,               \
-        .on_learner = true, .metric = METHOD_READS, .keys = METHOD_HAS_RANGE)                      \
+        .on_learner = true, .metric = METHOD_READS, .keys = METHOD_HAS_RANGE,                      \
+        .moves = MOVES_WITH_DATA)                                                                  \
     UNARY("/etcdserverpb.KV/Put", kv_put_call, .need = RIGHTS_KEYS, .json = {"kv/put"},            \
-        .metric = METHOD_WRITES, .keys = METHOD_HAS_KEY)                                           \
+        .metric = METHOD_WRITES, .keys = METHOD_HAS_KEY, .moves = MOVES_WITH_DATA)                 \
     UNARY("/etcdserverpb.KV/DeleteRange", kv_delete_range_call, .need = RIGHTS_KEYS,               \
-        .json = {"kv/deleterange"}, .metric = METHOD_WRITES, .keys = METHOD_HAS_RANGE)             \
+        .json = {"kv/deleterange"}, .metric = METHOD_WRITES, .keys = METHOD_HAS_RANGE,             \
+        .moves = MOVES_WITH_DATA)                                                                  \
     UNARY("/etcdserverpb.KV/Txn", kv_txn_call, .need = RIGHTS_KEYS, .json = {"kv/txn"},            \
-        .metric = METHOD_WRITES, .keys = METHOD_HAS_TXN)                                           \
+        .metric = METHOD_WRITES, .keys = METHOD_HAS_TXN, .moves = MOVES_WITH_DATA)                 \
     UNARY("/etcdserverpb.KV/Compact", kv_compact_call, .need = RIGHTS_ROOT,                        \
-        .json = {"kv/compaction"}, .metric = METHOD_WRITES)                                        \
+        .json = {"kv/compaction"}, .metric = METHOD_WRITES, .moves = MOVES_WITH_DATA)              \
                                                                                                    \
     STREAM("/etcdserverpb.Watch/Watch", watch_handler, .need = RIGHTS_BY_HANDLER,                  \
-        .json = {"watch"})                                                                         \
+        .json = {"watch"}, .moves = MOVES_WITH_DATA)                                               \
                                                                                                    \
     UNARY("/etcdserverpb.Lease/LeaseGrant", lease_grant_call, .need = RIGHTS_USER,                 \
-        .json = {"lease/grant"}, .metric = METHOD_WRITES)                                          \
+        .json = {"lease/grant"}, .metric = METHOD_WRITES, .shows = SHOWS_KEYS,                     \
+        .moves = MOVES_WITH_DATA)                                                                  \
     UNARY("/etcdserverpb.Lease/LeaseRevoke", lease_revoke_call, .need = RIGHTS_KEYS,               \
-        .json = {"lease/revoke", "kv/lease/revoke"}, .metric = METHOD_WRITES)                      \
+        .json = {"lease/revoke", "kv/lease/revoke"}, .metric = METHOD_WRITES, .shows = SHOWS_KEYS, \
+        .moves = MOVES_WITH_DATA)                                                                  \
     STREAM("/etcdserverpb.Lease/LeaseKeepAlive", lease_keep_alive_handler, .need = RIGHTS_USER,    \
-        .json = {"lease/keepalive"}, .metric = METHOD_RENEWALS)                                    \
+        .json = {"lease/keepalive"}, .metric = METHOD_RENEWALS, .shows = SHOWS_KEYS,               \
+        .moves = MOVES_WITH_DATA)                                                                  \
     UNARY("/etcdserverpb.Lease/LeaseTimeToLive", lease_time_to_live_call, .need = RIGHTS_USER,     \
-        .json = {"lease/timetolive", "kv/lease/timetolive"})                                       \
+        .json = {"lease/timetolive", "kv/lease/timetolive"}, .shows = SHOWS_KEYS,                  \
+        .moves = MOVES_WITH_DATA)                                                                  \
     UNARY("/etcdserverpb.Lease/LeaseLeases", lease_leases_call, .need = RIGHTS_KEYS,               \
-        .json = {"lease/leases", "kv/lease/leases"})                                               \
+        .json = {"lease/leases", "kv/lease/leases"}, .shows = SHOWS_KEYS,                          \
+        .moves = MOVES_WITH_DATA)                                                                  \
                                                                                                    \
     UNARY("/etcdserverpb.Cluster/MemberAdd", cluster_member_add_call, .need = RIGHTS_ROOT,         \
-        .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/add"})                               \
+        .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/add"}, .shows = SHOWS_NO_KEYS)       \
     UNARY("/etcdserverpb.Cluster/MemberRemove", cluster_member_remove_call, .need = RIGHTS_ROOT,   \
-        .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/remove"})                            \
+        .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/remove"}, .shows = SHOWS_NO_KEYS)    \
     UNARY("/etcdserverpb.Cluster/MemberUpdate", cluster_member_update_call, .need = RIGHTS_ROOT,   \
-        .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/update"})                            \
+        .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/update"}, .shows = SHOWS_NO_KEYS)    \
     UNARY("/etcdserverpb.Cluster/MemberList", cluster_member_list_call, .need = RIGHTS_LISTING,    \
-        .on_learner = true, .json = {"cluster/member/list"}, .alone = ALONE_ALWAYS)                \
+        .on_learner = true, .json = {"cluster/member/list"}, .alone = ALONE_ALWAYS,                \
+        .shows = SHOWS_NO_KEYS)                                                                    \
     UNARY("/etcdserverpb.Cluster/MemberPromote", cluster_member_promote_call,                      \
-        .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/promote"})      \
+        .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/promote"},      \
+        .shows = SHOWS_NO_KEYS)                                                                    \
                                                                                                    \
     /* Raising and disarming an alarm need root. */                                                \
     UNARY("/etcdserverpb.Maintenance/Alarm", maintenance_alarm_call, .need = RIGHTS_USER,          \
-        .json = {"maintenance/alarm"}, .metric = METHOD_WRITES)                                    \
+        .json = {"maintenance/alarm"}, .metric = METHOD_WRITES, .shows = SHOWS_NO_KEYS)            \
     UNARY("/etcdserverpb.Maintenance/Status", maintenance_status_call, .need = RIGHTS_USER,        \
-        .on_learner = true, .json = {"maintenance/status"}, .alone = ALONE_ALWAYS)                 \
+        .on_learner = true, .json = {"maintenance/status"}, .alone = ALONE_ALWAYS,                 \
+        .shows = SHOWS_NO_KEYS)                                                                    \
     UNARY("/etcdserverpb.Maintenance/Defragment", maintenance_defragment_call,                     \
         .need = RIGHTS_ROOT, .on_learner = true, .json = {"maintenance/defragment"})               \
     UNARY("/etcdserverpb.Maintenance/Hash", maintenance_hash_call, .need = RIGHTS_ROOT,            \
@@ -151,106 +164,120 @@ static inline bool method_moves_with_store(const struct method *method)
         .on_learner = true, .json = {"maintenance/snapshot"})                                      \
     UNARY("/etcdserverpb.Maintenance/MoveLeader", maintenance_move_leader_call,                    \
         .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_OR_ALONE,                                         \
-        .json = {"maintenance/transfer-leadership"})                                               \
+        .json = {"maintenance/transfer-leadership"}, .shows = SHOWS_NO_KEYS)                       \
     UNARY("/etcdserverpb.Maintenance/Downgrade", maintenance_downgrade_call, .need = RIGHTS_ROOT,  \
         .json = {"maintenance/downgrade"})                                                         \
                                                                                                    \
     /* Root, or a user that gets itself or its own role. The handlers audit refusals. */           \
     UNARY("/etcdserverpb.Auth/AuthEnable", auth_enable_call, .need = RIGHTS_BY_HANDLER,            \
-        .reads_first = true, .json = {"auth/enable"}, .audit = "auth_enable")                      \
+        .reads_first = true, .json = {"auth/enable"}, .audit = "auth_enable",                      \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
     UNARY("/etcdserverpb.Auth/AuthDisable", auth_disable_call, .need = RIGHTS_BY_HANDLER,          \
-        .reads_first = true, .json = {"auth/disable"}, .audit = "auth_disable")                    \
+        .reads_first = true, .json = {"auth/disable"}, .audit = "auth_disable",                    \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
     UNARY("/etcdserverpb.Auth/AuthStatus", auth_status_call, .need = RIGHTS_NOBODY,                \
-        .reads_first = true, .json = {"auth/status"})                                              \
+        .reads_first = true, .json = {"auth/status"}, .shows = SHOWS_NO_KEYS,                      \
+        .moves = MOVES_WITH_USERS)                                                                 \
     UNARY("/etcdserverpb.Auth/Authenticate", auth_authenticate_call, .need = RIGHTS_NOBODY,        \
-        .on_learner = true, .reads_first = true, .json = {"auth/authenticate"}, .audit = "login")  \
+        .on_learner = true, .reads_first = true, .json = {"auth/authenticate"}, .audit = "login",  \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
     UNARY("/etcdserverpb.Auth/UserAdd", auth_user_add_call, .need = RIGHTS_BY_HANDLER,             \
-        .reads_first = true, .json = {"auth/user/add"}, .audit = "user_add")                       \
+        .reads_first = true, .json = {"auth/user/add"}, .audit = "user_add",                       \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
     UNARY("/etcdserverpb.Auth/UserGet", auth_user_get_call, .need = RIGHTS_BY_HANDLER,             \
-        .reads_first = true, .json = {"auth/user/get"})                                            \
+        .reads_first = true, .json = {"auth/user/get"}, .shows = SHOWS_NO_KEYS,                    \
+        .moves = MOVES_WITH_USERS)                                                                 \
     UNARY("/etcdserverpb.Auth/UserList", auth_user_list_call, .need = RIGHTS_BY_HANDLER,           \
-        .reads_first = true, .json = {"auth/user/list"})                                           \
+        .reads_first = true, .json = {"auth/user/list"}, .shows = SHOWS_NO_KEYS,                   \
+        .moves = MOVES_WITH_USERS)                                                                 \
     UNARY("/etcdserverpb.Auth/UserDelete", auth_user_delete_call, .need = RIGHTS_BY_HANDLER,       \
-        .reads_first = true, .json = {"auth/user/delete"}, .audit = "user_delete")                 \
+        .reads_first = true, .json = {"auth/user/delete"}, .audit = "user_delete",                 \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
     UNARY("/etcdserverpb.Auth/UserChangePassword", auth_user_change_password_call,                 \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/user/changepw"},            \
-        .audit = "user_change_password")                                                           \
+        .audit = "user_change_password", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)        \
     UNARY("/etcdserverpb.Auth/UserGrantRole", auth_user_grant_role_call,                           \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/user/grant"},               \
-        .audit = "user_grant_role")                                                                \
+        .audit = "user_grant_role", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)             \
     UNARY("/etcdserverpb.Auth/UserRevokeRole", auth_user_revoke_role_call,                         \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/user/revoke"},              \
-        .audit = "user_revoke_role")                                                               \
+        .audit = "user_revoke_role", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)            \
     UNARY("/etcdserverpb.Auth/RoleAdd", auth_role_add_call, .need = RIGHTS_BY_HANDLER,             \
-        .reads_first = true, .json = {"auth/role/add"}, .audit = "role_add")                       \
+        .reads_first = true, .json = {"auth/role/add"}, .audit = "role_add",                       \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
     UNARY("/etcdserverpb.Auth/RoleGet", auth_role_get_call, .need = RIGHTS_BY_HANDLER,             \
-        .reads_first = true, .json = {"auth/role/get"})                                            \
+        .reads_first = true, .json = {"auth/role/get"}, .shows = SHOWS_NO_KEYS,                    \
+        .moves = MOVES_WITH_USERS)                                                                 \
     UNARY("/etcdserverpb.Auth/RoleList", auth_role_list_call, .need = RIGHTS_BY_HANDLER,           \
-        .reads_first = true, .json = {"auth/role/list"})                                           \
+        .reads_first = true, .json = {"auth/role/list"}, .shows = SHOWS_NO_KEYS,                   \
+        .moves = MOVES_WITH_USERS)                                                                 \
     UNARY("/etcdserverpb.Auth/RoleDelete", auth_role_delete_call, .need = RIGHTS_BY_HANDLER,       \
-        .reads_first = true, .json = {"auth/role/delete"}, .audit = "role_delete")                 \
+        .reads_first = true, .json = {"auth/role/delete"}, .audit = "role_delete",                 \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
     UNARY("/etcdserverpb.Auth/RoleGrantPermission", auth_role_grant_permission_call,               \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/role/grant"},               \
-        .audit = "role_grant_permission")                                                          \
+        .audit = "role_grant_permission", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)       \
     UNARY("/etcdserverpb.Auth/RoleRevokePermission", auth_role_revoke_permission_call,             \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/role/revoke"},              \
-        .audit = "role_revoke_permission")                                                         \
+        .audit = "role_revoke_permission", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)      \
                                                                                                    \
     STREAM("/v3lockpb.Lock/Lock", lock_handler, .need = RIGHTS_KEYS, .wording = RIGHTS_BARE,       \
-        .json = {"lock/lock"})                                                                     \
+        .json = {"lock/lock"}, .shows = SHOWS_KEYS, .moves = MOVES_WITH_DATA)                      \
     UNARY("/v3lockpb.Lock/Unlock", lock_unlock_call, .need = RIGHTS_KEYS, .wording = RIGHTS_BARE,  \
-        .json = {"lock/unlock"})                                                                   \
+        .json = {"lock/unlock"}, .shows = SHOWS_KEYS, .moves = MOVES_WITH_DATA)                    \
                                                                                                    \
     STREAM("/v3electionpb.Election/Campaign", election_campaign_handler, .need = RIGHTS_KEYS,      \
-        .wording = RIGHTS_BARE, .json = {"election/campaign"})                                     \
+        .wording = RIGHTS_BARE, .json = {"election/campaign"}, .moves = MOVES_WITH_DATA)           \
     UNARY("/v3electionpb.Election/Proclaim", election_proclaim_call, .need = RIGHTS_KEYS,          \
-        .wording = RIGHTS_BARE, .json = {"election/proclaim"})                                     \
+        .wording = RIGHTS_BARE, .json = {"election/proclaim"}, .moves = MOVES_WITH_DATA)           \
     UNARY("/v3electionpb.Election/Leader", election_leader_call, .need = RIGHTS_KEYS,              \
-        .wording = RIGHTS_BARE, .json = {"election/leader"})                                       \
+        .wording = RIGHTS_BARE, .json = {"election/leader"}, .moves = MOVES_WITH_DATA)             \
     STREAM("/v3electionpb.Election/Observe", election_observe_handler, .need = RIGHTS_KEYS,        \
-        .wording = RIGHTS_BARE, .json = {"election/observe"})                                      \
+        .wording = RIGHTS_BARE, .json = {"election/observe"}, .moves = MOVES_WITH_DATA)            \
     UNARY("/v3electionpb.Election/Resign", election_resign_call, .need = RIGHTS_KEYS,              \
-        .wording = RIGHTS_BARE, .json = {"election/resign"})                                       \
+        .wording = RIGHTS_BARE, .json = {"election/resign"}, .moves = MOVES_WITH_DATA)             \
                                                                                                    \
     STREAM("/decree.v1.Backup/Follow", backup_follow_handler, .need = RIGHTS_ROOT,                 \
         .wait = RIGHTS_WAIT_READ)                                                                  \
                                                                                                    \
     UNARY("/decree.v1.Members/Status", members_status_call, .need = RIGHTS_USER,                   \
-        .on_learner = true, .json = {"members/status"}, .alone = ALONE_ALWAYS)                     \
+        .on_learner = true, .json = {"members/status"}, .alone = ALONE_ALWAYS,                     \
+        .shows = SHOWS_NO_KEYS)                                                                    \
     STREAM("/decree.v1.Members/Observe", members_observe_handler, .need = RIGHTS_USER,             \
-        .on_learner = true, .json = {"members/observe"})                                           \
+        .on_learner = true, .json = {"members/observe"}, .shows = SHOWS_NO_KEYS)                   \
     UNARY("/decree.v1.Members/Add", members_add_call, .need = RIGHTS_ROOT,                         \
         .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
-        .json = {"members/add"})                                                                   \
+        .json = {"members/add"}, .shows = SHOWS_NO_KEYS)                                           \
     UNARY("/decree.v1.Members/Replace", members_replace_call, .need = RIGHTS_ROOT,                 \
         .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
-        .json = {"members/replace"})                                                               \
+        .json = {"members/replace"}, .shows = SHOWS_NO_KEYS)                                       \
     UNARY("/decree.v1.Members/Set", members_set_call, .need = RIGHTS_ROOT,                         \
         .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
-        .json = {"members/set"})                                                                   \
+        .json = {"members/set"}, .shows = SHOWS_NO_KEYS)                                           \
     UNARY("/decree.v1.Members/Settle", members_settle_call, .need = RIGHTS_ROOT,                   \
         .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
-        .json = {"members/settle"})                                                                \
+        .json = {"members/settle"}, .shows = SHOWS_NO_KEYS)                                        \
                                                                                                    \
     UNARY("/decree.v1.Insight/Diagnose", insight_diagnose_call, .need = RIGHTS_NOBODY,             \
         .on_learner = true, .is_probe = true, .alone = ALONE_ALWAYS, .observes = true,             \
-        .json = {"insight/diagnose"})                                                              \
+        .json = {"insight/diagnose"}, .shows = SHOWS_NO_KEYS)                                      \
     UNARY("/decree.v1.Insight/Load", insight_load_call, .need = RIGHTS_ROOT, .on_learner = true,   \
-        .alone = ALONE_ALWAYS, .observes = true, .json = {"insight/load"})                         \
+        .alone = ALONE_ALWAYS, .observes = true, .json = {"insight/load"}, .shows = SHOWS_NO_KEYS) \
     UNARY("/decree.v1.Insight/Events", insight_events_call, .need = RIGHTS_ROOT,                   \
-        .on_learner = true, .alone = ALONE_ALWAYS, .observes = true, .json = {"insight/events"})   \
+        .on_learner = true, .alone = ALONE_ALWAYS, .observes = true, .json = {"insight/events"},   \
+        .shows = SHOWS_NO_KEYS)                                                                    \
     UNARY("/decree.v1.Insight/Usage", insight_usage_call, .need = RIGHTS_KEYS,                     \
         .on_learner = true, .alone = ALONE_IF_STALE_LOGINS, .keys = METHOD_HAS_KEY,                \
         .json = {"insight/usage"})                                                                 \
     UNARY("/decree.v1.Insight/Login", insight_login_call, .need = RIGHTS_NOBODY,                   \
         .on_learner = true, .reads_first = true, .observes = true, .json = {"insight/login"},      \
-        .audit = "login")                                                                          \
+        .audit = "login", .shows = SHOWS_NO_KEYS)                                                  \
                                                                                                    \
     UNARY("/decree.v1.Migration/Order", migration_order_call, .need = RIGHTS_ROOT)                 \
     UNARY("/decree.v1.Migration/Status", migration_status_call, .need = RIGHTS_ROOT,               \
-        .on_learner = true)                                                                        \
+        .on_learner = true, .shows = SHOWS_NO_KEYS)                                                \
     UNARY("/decree.v1.Migration/Login", migration_login_call, .need = RIGHTS_NOBODY,               \
-        .on_learner = true, .reads_first = true, .audit = "login")                                 \
+        .on_learner = true, .reads_first = true, .audit = "login", .shows = SHOWS_NO_KEYS)         \
                                                                                                    \
     UNARY("/decree.v1.Register/Set", register_set_call, .need = RIGHTS_KEYS,                       \
         .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
@@ -272,17 +299,17 @@ static inline bool method_moves_with_store(const struct method *method)
         .wait = RIGHTS_WAIT_VOTE)                                                                  \
                                                                                                    \
     UNARY("/grpc.health.v1.Health/Check", health_check_call, .need = RIGHTS_NOBODY,                \
-        .on_learner = true, .is_probe = true)                                                      \
+        .on_learner = true, .is_probe = true, .shows = SHOWS_NO_KEYS)                              \
     UNARY("/grpc.health.v1.Health/List", health_list_call, .need = RIGHTS_NOBODY,                  \
-        .on_learner = true, .is_probe = true)                                                      \
+        .on_learner = true, .is_probe = true, .shows = SHOWS_NO_KEYS)                              \
     STREAM("/grpc.health.v1.Health/Watch", health_watch_handler, .need = RIGHTS_NOBODY,            \
-        .on_learner = true, .is_probe = true)                                                      \
+        .on_learner = true, .is_probe = true, .shows = SHOWS_NO_KEYS)                              \
                                                                                                    \
     /* Reflection shows only the public .proto files, which tools need to log in. */               \
     STREAM("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", reflection_handler,        \
-        .need = RIGHTS_NOBODY, .on_learner = true)                                                 \
+        .need = RIGHTS_NOBODY, .on_learner = true, .shows = SHOWS_NO_KEYS)                         \
     STREAM("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", reflection_handler,   \
-        .need = RIGHTS_NOBODY, .on_learner = true)
+        .need = RIGHTS_NOBODY, .on_learner = true, .shows = SHOWS_NO_KEYS)
 /* clang-format on */
 
 #define METHOD_DECLARE_UNARY(path, name, ...) \

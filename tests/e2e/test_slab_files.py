@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 import rpc
+from client_commands import Commands
 from etcd_operator import join, metric, restore
 from nodes import DECREE
 from rpc import messages
@@ -196,6 +197,20 @@ def test_the_only_member_names_the_file_that_it_needs(make_cluster, harm):
     path.write_bytes(whole)
     cluster.started()
     assert values(node) == ALL
+
+
+def test_a_member_with_a_missing_file_says_what_is_wrong(make_cluster):
+    cluster = make_cluster(2, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    for each in cluster.nodes:
+        each.kill()
+    slab_files(node.data)[0].unlink()
+    cluster.start(node)
+    decree = Commands("--endpoints", node.endpoint)
+    wait_until(lambda: " serving " in node.text_of_log().rpartition("slab_file_flawed")[2], 60, "it listens")
+    assert "damaged" in decree("get", "k007", "--consistency=s", "--timeout=1s", expect=69)
+    assert diagnosis(node)[1].keys() >= {"no_quorum", "trouble"}
+    assert "has started" in decree("events") and "no quorum" in decree("top")
 
 
 def test_the_only_member_repeats_writes_whose_values_have_rotted_since(make_cluster):

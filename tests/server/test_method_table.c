@@ -59,12 +59,40 @@ static void test_a_path_of_the_gateway_has_one_method(void **state)
                 fail_msg("method_table.h: two rows have the path %s", row->json[i]);
 }
 
+/* Operators and probes need these most when the member is damaged. */
+static void test_what_answers_without_a_quorum_answers_without_a_slab_file(void **state)
+{
+    (void)state;
+    for (const struct method *row = method_table; row->path != NULL; row++)
+        if ((row->alone == ALONE_ALWAYS || row->is_probe || row->need == RIGHTS_NOBODY) &&
+            row->shows != SHOWS_NO_KEYS)
+            fail_msg("method_table.h: %s needs .shows = SHOWS_NO_KEYS", row->path);
+}
+
+/* A migration that relayed only a part of a service would answer from two stores. */
+static void test_the_methods_of_a_service_move_together(void **state)
+{
+    const struct method *row = method_table;
+
+    (void)state;
+    for (size_t i = 0; method_services[i] != NULL; row += method_services[i++]->n_methods)
+        for (unsigned j = 1; j < method_services[i]->n_methods; j++)
+            if (row[j].moves != row->moves)
+                fail_msg("method_table.h: %s needs the .moves of %s", row[j].path, row->path);
+    assert_true(method_path_has_data("/v3lockpb.Lock/"));
+    assert_true(method_path_has_data("/etcdserverpb.KV/Put"));
+    assert_false(method_path_has_data("/etcdserverpb.Auth/UserAdd"));
+    assert_false(method_path_has_data("//"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_method_has_its_row_in_order),
         cmocka_unit_test(test_each_row_has_a_right),
         cmocka_unit_test(test_a_path_of_the_gateway_has_one_method),
+        cmocka_unit_test(test_what_answers_without_a_quorum_answers_without_a_slab_file),
+        cmocka_unit_test(test_the_methods_of_a_service_move_together),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
