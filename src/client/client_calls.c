@@ -77,6 +77,7 @@ static const struct {
     ROW("/decree.v1.Migration/Status", decree__v1__migration_status_request,
         decree__v1__migration_report, REPEAT),
     ROW("/decree.v1.Insight/Diagnose", decree__v1__diagnose_request, decree__v1__diagnosis, REPEAT),
+    ROW("/decree.v1.Insight/Probe", decree__v1__probe_request, decree__v1__probe_response, ONCE),
     ROW("/decree.v1.Insight/Load", decree__v1__load_request, decree__v1__load_report, REPEAT),
     ROW("/decree.v1.Insight/Events", decree__v1__events_request, decree__v1__events_report, REPEAT),
     ROW("/decree.v1.Insight/Usage", decree__v1__usage_request, decree__v1__usage_report, REPEAT),

@@ -21,7 +21,7 @@ cmd_sources = cmd_sim_sources + files(
   'folder/takeover_peers.c', 'folder/takeover_record.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c',
   'insight/cmd_diagnose.c', 'insight/cmd_du.c', 'insight/cmd_events.c', 'insight/cmd_top.c', 'insight/load_view.c',
-  'insight/merged_findings.c', 'insight/screen.c', 'insight/survey.c',
+  'insight/judgement_print.c', 'insight/screen.c', 'insight/survey.c',
   'lab/cmd_lab.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',
   'log/cmd_log.c', 'log/log_config.c', 'log/log_tls.c',

@@ -15,15 +15,38 @@ struct node_figures { /* sums since the start */
     uint64_t syncs, sync_ns, long_syncs;
     uint64_t durable;    /* the number of the last durable record */
     bool waits_for_disk; /* a vote or promise does */
+    uint64_t decided;    /* slots */
+    bool has_proposals;  /* commands of this member wait for their decision */
     uint64_t leader_changes;
     struct link_figures {
         uint64_t received_bytes, round_trips, round_trip_ns;
     } links[ROSTER_SEATS];
 };
 
+enum certificate_side { CERTIFICATE_FOR_CLIENTS = 0, CERTIFICATE_FOR_PEERS, CERTIFICATE_SIDES };
+enum certificate_file {
+    CERTIFICATE_OWN = 0,
+    CERTIFICATE_OF_CA,
+    CERTIFICATE_REVOCATIONS,
+    CERTIFICATE_FILES
+};
+
+struct machine_figures {
+    uint64_t disk_bytes, disk_free_bytes; /* of the data folder's file system; both 0: unknown */
+    struct tls_figures {
+        /* Seconds since 1970 at which each file ends, and from which it should be renewed. 0: there is none. */
+        int64_t ends[CERTIFICATE_FILES], dues[CERTIFICATE_FILES];
+        bool
+            has_unusable_files; /* the files have changed, and the member keeps the previous ones */
+    } tls[CERTIFICATE_SIDES];
+};
+
 struct insight_port {
     /* Returns false if there is no node now. NULL: the member does not have the service. */
     bool (*read_node)(struct backend *backend, struct node_figures *ret_figures);
+    /* Gets figures that are all zero. It never waits for a disk. May be NULL. */
+    void (*read_machine)(void *machine, struct machine_figures *figures);
+    void *machine;
     /* Other threads add to the chronicle too, so it is used only between these two, which never wait for a disk.
      * NULL: the service keeps a chronicle of its own, in memory. */
     struct chronicle *(*lock)(void *context);

@@ -84,7 +84,7 @@ struct method {
     enum method_alone alone;
     enum method_shows shows;
     enum method_moves moves;
-    bool observes;     /* tools call it to see the load, so it is no part of that */
+    bool observes; /* tools call it to see the load, so only a flood of calls is a part of that */
     const char *audit; /* its event in the audit log; NULL: it has none */
 };
 
@@ -152,7 +152,7 @@ bool method_path_has_data(const char *path);
         .json = {"maintenance/alarm"}, .metric = METHOD_WRITES, .shows = SHOWS_NO_KEYS)            \
     UNARY("/etcdserverpb.Maintenance/Status", maintenance_status_call, .need = RIGHTS_USER,        \
         .on_learner = true, .json = {"maintenance/status"}, .alone = ALONE_ALWAYS,                 \
-        .shows = SHOWS_NO_KEYS)                                                                    \
+        .shows = SHOWS_NO_KEYS, .observes = true)                                                  \
     UNARY("/etcdserverpb.Maintenance/Defragment", maintenance_defragment_call,                     \
         .need = RIGHTS_ROOT, .on_learner = true, .json = {"maintenance/defragment"})               \
     UNARY("/etcdserverpb.Maintenance/Hash", maintenance_hash_call, .need = RIGHTS_ROOT,            \
@@ -242,7 +242,7 @@ bool method_path_has_data(const char *path);
                                                                                                    \
     UNARY("/decree.v1.Members/Status", members_status_call, .need = RIGHTS_USER,                   \
         .on_learner = true, .json = {"members/status"}, .alone = ALONE_ALWAYS,                     \
-        .shows = SHOWS_NO_KEYS)                                                                    \
+        .shows = SHOWS_NO_KEYS, .observes = true)                                                  \
     STREAM("/decree.v1.Members/Observe", members_observe_handler, .need = RIGHTS_USER,             \
         .on_learner = true, .json = {"members/observe"}, .shows = SHOWS_NO_KEYS)                   \
     UNARY("/decree.v1.Members/Add", members_add_call, .need = RIGHTS_ROOT,                         \
@@ -268,10 +268,15 @@ bool method_path_has_data(const char *path);
         .shows = SHOWS_NO_KEYS)                                                                    \
     UNARY("/decree.v1.Insight/Usage", insight_usage_call, .need = RIGHTS_KEYS,                     \
         .on_learner = true, .alone = ALONE_IF_STALE_LOGINS, .keys = METHOD_HAS_KEY,                \
-        .json = {"insight/usage"})                                                                 \
+        .json = {"insight/usage"}, .observes = true)                                               \
     UNARY("/decree.v1.Insight/Login", insight_login_call, .need = RIGHTS_NOBODY,                   \
         .on_learner = true, .reads_first = true, .observes = true, .json = {"insight/login"},      \
         .audit = "login", .shows = SHOWS_NO_KEYS)                                                  \
+    UNARY("/decree.v1.Insight/Judge", insight_judge_call, .need = RIGHTS_NOBODY,                   \
+        .on_learner = true, .is_probe = true, .alone = ALONE_ALWAYS, .observes = true,             \
+        .json = {"insight/judge"}, .shows = SHOWS_NO_KEYS)                                         \
+    UNARY("/decree.v1.Insight/Probe", insight_probe_call, .need = RIGHTS_USER, .observes = true,   \
+        .json = {"insight/probe"}, .shows = SHOWS_NO_KEYS)                                         \
                                                                                                    \
     UNARY("/decree.v1.Migration/Order", migration_order_call, .need = RIGHTS_ROOT)                 \
     UNARY("/decree.v1.Migration/Status", migration_status_call, .need = RIGHTS_ROOT,               \

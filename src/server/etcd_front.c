@@ -9,6 +9,7 @@
 #include "grpc_port.h"
 #include "host_metrics.h"
 #include "memory_budget.h"
+#include "metrics_space.h"
 #include "migration_host.h"
 #include "request_inflate.h"
 #include "sentence.h"
@@ -62,12 +63,34 @@ static bool read_node(struct backend *backend, struct node_figures *ret_figures)
         .long_syncs = histogram_above(&node.journal.sync_ns, NODE_LONG_SYNC_MS * UINT64_C(1000000)),
         .durable = node.status.persisted,
         .waits_for_disk = node.status.held > 0,
+        .decided = node.status.decided,
+        .has_proposals = node.status.proposals > 0,
         .leader_changes = node.leader_changes};
     for (uint32_t i = 0; i < node.member_count; i++)
         ret_figures->links[roster_seat(roster->members[i].id)] = (struct link_figures){
             node.traffic[i].bytes_received, histogram_count(&node.round_trips[i]),
             node.round_trips[i].sum};
     return true;
+}
+
+static struct tls_figures read_tls(const struct tls_context *context)
+{
+    struct tls_status status = {0};
+
+    if (context != NULL)
+        tls_context_status(context, &status);
+    return (struct tls_figures){{status.certificate_expiry, status.ca_expiry, status.crl_expiry},
+                                {status.certificate_due, status.ca_due, status.crl_due},
+                                status.is_refusing};
+}
+
+static void read_machine(void *machine, struct machine_figures *figures)
+{
+    const struct web *web = machine;
+
+    (void)metrics_space_read(web->space, &figures->disk_bytes, &figures->disk_free_bytes);
+    figures->tls[CERTIFICATE_FOR_CLIENTS] = read_tls(web->client_tls);
+    figures->tls[CERTIFICATE_FOR_PEERS] = read_tls(web->peer_tls);
 }
 
 static int make_services(struct etcd_front *front, uv_loop_t *loop,
@@ -80,6 +103,8 @@ static int make_services(struct etcd_front *front, uv_loop_t *loop,
     etcd.ports.clock = task_loop_init(&front->task_loop, loop);
     etcd.stream_unsent_bytes_max = memory != NULL ? (size_t)memory->budget.stream_answers : 0;
     etcd.insight.read_node = read_node;
+    etcd.insight.read_machine = read_machine;
+    etcd.insight.machine = &front->web;
     etcd.relay = migration_host_init(&front->migration, loop, etcd.backend, options->data_dir,
                                      etcd.logger);
     error = system_ports_init(&front->system, loop, &etcd, error_text);

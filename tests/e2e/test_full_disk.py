@@ -58,6 +58,17 @@ def diagnosis(node):
     return found["quorum"], {each["kind"]: each["text"] for each in found["findings"]}
 
 
+def test_a_disk_that_is_nearly_full_is_named_before_a_write_fails(make_cluster, small_disk):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    node.data = str(small_disk / "n1")
+    cluster.started()
+    assert "disk_near" not in diagnosis(node)[1]
+    ballast = fill(small_disk)
+    os.truncate(ballast, os.path.getsize(ballast) - (1 << 20))
+    wait_until(lambda: diagnosis(node)[1].keys() & {"disk_near", "disk_low"}, 60, "the disk is named", pause=0.3)
+
+
 def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, small_disk):
     cluster = make_cluster(1)
     node = cluster.nodes[0]

@@ -8,6 +8,7 @@ import pytest
 
 import rpc
 from callers import OK, PASSWORD, Caller
+from certificates import Authority
 from client_commands import SECONDS, Commands, environment
 from nodes import DECREE
 from ports import free_ports
@@ -90,6 +91,41 @@ def test_four_troubles_are_named_and_work_is_none(troubled, tmp_path):
     texts = [decree("top", "--window", "1m"), decree("du"), decree("events"), decree("diagnose", "--no-probe", expect=1),
              *(node.text_of_log() for node in troubled.nodes)]
     assert "grows" in texts[2] and not any("\x1b" in text or SECRET.decode() in text for text in texts)
+
+
+def test_what_needs_upkeep_is_named_and_the_tools_are_no_load(make_cluster, tmp_path):
+    cluster = make_cluster(1, CALM)
+    node = cluster.nodes[0]
+    pair = Authority(str(tmp_path), "ca").issue("peer", days=(-700, 1.25))
+    node.start(cluster.spec, [*CALM, "--peer-cert-file", pair.cert, "--peer-key-file", pair.key])
+    cluster.wait_for_leader()
+    decree = Commands("--endpoints", node.endpoint)
+    assert "certificate that n1 uses for its peers expires in 30 h" in warnings(node)["certificate"]
+    decree("du")
+    assert all(len(line) <= 80 for line in decree("status", "--names").splitlines())
+    load = json.loads(decree("top", "--json", "--window", "1m"))
+    assert (load["flows"], load["slowest"]) == ([], [])
+    assert "certificate" in decree("events").partition("has one voter")[0]
+
+    grant = node.client.channel.unary_unary("/etcdserverpb.Lease/LeaseGrant")
+    for _ in range(11):
+        for each in [grant.future(rpc.messages.LeaseGrantRequest(TTL=3600).SerializeToString()) for _ in range(100)]:
+            each.result()
+    assert "1100 leases, and about 100 % of them hold no key" in warnings(node, "--no-probe")["leases"]
+
+
+def test_writes_that_time_out_are_named(troubled, tmp_path):
+    """The disks of the followers stand still, but all members hear each other."""
+    leader = troubled.wait_for_leader()
+    for node in troubled.nodes:
+        (tmp_path / f"{node.name}.ms").write_text("0" if node is leader else "60000")
+
+    def found():
+        with pytest.raises(rpc.Failure):
+            leader.client.put(b"k", b"v", timeout=0.5)
+        return (now := warnings(leader, "--no-probe")).keys() >= {"calls_fail", "undecided"} and now
+    assert "calls of KV/Put" in wait_until(found, 60, "both are named")["calls_fail"]
+    assert "the cluster takes no writes" in Commands("--endpoints", leader.endpoint)("top")
 
 
 def test_events_outlast_a_kill_and_name_what_filled_the_store(make_cluster):

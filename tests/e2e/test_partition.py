@@ -4,11 +4,13 @@
 A cut link drops packets in silence, as a broken network does: nobody's connection is refused. sandbox.py has put the
 test where it may make namespaces.
 """
+import signal
 import subprocess
 
 import pytest
 
 import rpc
+from client_commands import Commands
 from load import Load
 from nodes import Cluster, Node
 from registers import RegisterLoad, Registers
@@ -168,3 +170,18 @@ def test_registers_go_on_wherever_a_quorum_is_reached(cluster, network):
         network.heal()
         assert Registers(a).history(b"k", timeout=20)[last] == (last, b"while a was alone")
     load.check()
+
+
+def test_the_margin_with_a_cut_link_is_what_happens(cluster, network):
+    n1, n2, n3 = cluster.nodes
+    decree = Commands("--endpoints", cluster.endpoints)
+    network.cut_both(2, 3)
+    wait_until(lambda: "the loss of n1 stops the cluster" in decree("top"), 60, "the margin knows of the cut", pause=0.3)
+    said = wait_until(lambda: "both directions" in (text := decree("top")) and text, 60, "both have noticed", pause=0.3)
+    assert said.count("link between n2 and n3 is cut") == 1 and "is down" not in said
+    for stopped in (n2, n3):
+        stopped.signal(signal.SIGSTOP)
+        wait_until(lambda: puts(n1, b"without", stopped.name.encode()), 60, f"the cluster survives the loss of {stopped.name}")
+        stopped.signal(signal.SIGCONT)
+    n1.kill()
+    assert not puts(n2, b"k", b"v") and not puts(n3, b"k", b"v")

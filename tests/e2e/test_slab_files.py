@@ -207,7 +207,7 @@ def test_a_member_with_a_missing_file_says_what_is_wrong(make_cluster):
     slab_files(node.data)[0].unlink()
     cluster.start(node)
     decree = Commands("--endpoints", node.endpoint)
-    wait_until(lambda: " serving " in node.text_of_log().rpartition("slab_file_flawed")[2], 60, "it listens")
+    wait_until(lambda: len(re.findall("^ready", node.text_of_log(), re.MULTILINE)) == 2, 60, "it listens")
     assert "damaged" in decree("get", "k007", "--consistency=s", "--timeout=1s", expect=69)
     assert diagnosis(node)[1].keys() >= {"no_quorum", "trouble"}
     assert "has started" in decree("events") and "no quorum" in decree("top")

@@ -6,6 +6,9 @@ foreach name : ['auto_compaction', 'chosen_ids', 'compaction_pace', 'insight', '
     suite: 'etcd', timeout: 60)
 endforeach
 
+test('etcd-judgement', executable('test_judgement', 'test_judgement.c', dependencies: [etcd_dep, cores_dep, cmocka_dep]),
+  suite: 'etcd', timeout: 60)
+
 lessor_pair = executable('test_lessor_pair', 'test_lessor_pair.c', dependencies: [etcd_dep, cmocka_dep])
 test('etcd-lessor_pair', lessor_pair, suite: 'etcd', timeout: 60)
 

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "call_failures.h"
 #include "chronicle.h"
 #include "hitters.h"
 #include "prng.h"
@@ -443,6 +444,59 @@ static void short_silences_count_as_breaks_but_an_own_stall_does_not(void **stat
     assert_int_equal(changes[VITALS_DISK_RECOVERED], 1);
 }
 
+static void commands_are_undecided_only_under_a_leader(void **state)
+{
+    (void)state;
+    vitals = (struct vitals){.on_change = on_change};
+    vitals_init(&vitals, 100, 1000);
+    reading = (struct vitals_reading){.has_quorum = true, .node.has_proposals = true};
+    pass(20, true, 1);
+    assert_int_equal(vitals_undecided_ms(&vitals), reading.now_ms);
+    reading.has_leader = true;
+    pass(20, true, 1);
+    assert_int_equal(vitals_undecided_ms(&vitals), reading.now_ms - 4000);
+    vitals.probe_ms = reading.now_ms;
+    for (unsigned i = 0; i < 5; i++) { /* the commands of other members are decided */
+        reading.node.decided++;
+        pass(1, true, 1);
+    }
+    assert_int_equal(vitals_undecided_ms(&vitals), reading.now_ms - 1000);
+    reading.node.has_proposals = false;
+    pass(1, true, 1);
+    assert_int_equal(vitals_undecided_ms(&vitals), 0);
+}
+
+static void failures_are_grave_until_calls_are_served_again(void **state)
+{
+    uint64_t handled[GRPC_STATUSES] = {[GRPC_OK] = 100000, [GRPC_PERMISSION_DENIED] = 50};
+    struct call_failures failures = {.period = 0};
+
+    (void)state;
+    call_failures_take(&failures, handled, 1000);
+    assert_false(call_failures_are_grave(&failures, 1000));
+    handled[GRPC_CANCELLED] = 3;
+    call_failures_take(&failures, handled, 9000);
+    assert_true(call_failures_are_grave(&failures, 30000));
+    handled[GRPC_OK]++;
+    call_failures_take(&failures, handled, 30000);
+    assert_false(call_failures_are_grave(&failures, 30000));
+    assert_int_equal(call_failures_count(&failures, CALL_FAILED), 3);
+    assert_int_equal(call_failures_count(&failures, CALL_REFUSED), 50);
+    call_failures_take(&failures, handled, 70000);
+    assert_int_equal(call_failures_count(&failures, CALL_FAILED), 0);
+}
+
+static void numbers_read_well(void **state)
+{
+    (void)state;
+    assert_string_equal(shown_size(UINT64_C(34359738368)).text, "32 GiB");
+    assert_string_equal(shown_size(1023).text, "1.0 KiB");
+    assert_string_equal(shown_size(10188).text, "9.9 KiB");
+    assert_string_equal(shown_rate(300, 10000).text, "30 times a second");
+    assert_string_equal(shown_rate(12, 10000).text, "72 times a minute");
+    assert_string_equal(shown_rate(1, 60000).text, "once a minute");
+}
+
 #define WITH_MODEL(test) cmocka_unit_test_setup_teardown(test, model_open, model_close)
 
 int main(void)
@@ -458,6 +512,9 @@ int main(void)
         cmocka_unit_test(damage_costs_only_the_places_that_it_hits),
         cmocka_unit_test(a_flood_of_events_pushes_out_no_other_kind),
         cmocka_unit_test(short_silences_count_as_breaks_but_an_own_stall_does_not),
+        cmocka_unit_test(commands_are_undecided_only_under_a_leader),
+        cmocka_unit_test(failures_are_grave_until_calls_are_served_again),
+        cmocka_unit_test(numbers_read_well),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -54,11 +54,11 @@ def watch(caller, key, end=b""):
 
 # ---- all methods ----
 
-OPEN = {"Auth/Authenticate", "Migration/Login", "Insight/Login", "Insight/Diagnose",
+OPEN = {"Auth/Authenticate", "Migration/Login", "Insight/Login", "Insight/Diagnose", "Insight/Judge",
         "Auth/AuthStatus", "Health/Check", "Health/List", "Health/Watch",
         "ServerReflection/ServerReflectionInfo"}
 FOR_USERS = {"Lease/LeaseGrant", "Cluster/MemberList", "Maintenance/Status", "Maintenance/Alarm", "Members/Status",
-             "Members/Observe"}
+             "Members/Observe", "Insight/Probe"}
 KEY, LEASE = (b"\x0a\x01k", {"key": "aw=="}), (b"\x08\x07", {"ID": 7})
 LEADER = (b"\x0a\x03\x12\x01k", {"leader": {"key": "aw=="}})
 REQUESTS = {  # by method or service, as bytes and as JSON; all others are empty

@@ -7,14 +7,14 @@
 
 #include "command_line.h"
 #include "commands.h"
-#include "merged_findings.h"
+#include "judgement_print.h"
 #include "message_json.h"
 #include "output_finish.h"
 #include "screen.h"
 #include "table.h"
 
-#define PROBE_NS UINT64_C(800000000)
-#define PROBE_PAUSE_MS 100
+#define PROBE_NS UINT64_C(700000000)
+#define PROBE_PAUSE_MS 150
 
 struct diagnose_arguments {
     struct survey_settings survey; /* first: see command_line_default() */
@@ -23,14 +23,14 @@ struct diagnose_arguments {
 
 static const char doc[] =
     "Asks all members what is wrong, and prints that in sentences: how many more failures the cluster survives, "
-    "members that are down, links that flap, slow disks, greedy clients, keys that grow, watchers that lag, and "
-    "alarms. It needs no quorum.\v"
+    "members that are down, links that are cut or flap, slow or full disks, certificates that end, calls that fail, greedy "
+    "clients, keys that grow, forgotten leases, watchers that lag, and alarms. It needs no quorum.\v"
     "Examples:\n"
     "  decree diagnose\n"
     "  decree diagnose --endpoints 10.0.0.1:2379,10.0.0.2:2379 --user root\n"
     "  decree diagnose --json --no-probe\n"
     "\n"
-    "An idle disk cannot be judged. So for a second, the command sends requests that pass through the log and change "
+    "An idle cluster cannot be judged. So for a second, the command sends requests that pass through the log and change "
     "nothing. With authentication on, findings about clients and keys need root, and a caller without a user sees ids "
     "in place of names.\n"
     "\n"
@@ -48,40 +48,42 @@ static error_t diagnose_parse_option(int key, char *argument, struct argp_state 
     return command_line_default(options, key, argument, state);
 }
 
-/* No lease has the id 0, and each member must write its vote to learn that. Returns true if a probe was answered. */
-static bool probe_disks(const struct survey *survey)
+/* 0.3.0 lacks Probe. There a revocation of the lease 0, which never exists, passes through the log too. */
+static enum grpc_status probe_once(struct client *client)
 {
-    Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
+    Decree__V1__ProbeRequest probe = DECREE__V1__PROBE_REQUEST__INIT;
+    Etcdserverpb__LeaseRevokeRequest revoke = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
+    enum grpc_status code = client_request_only(client, &probe.base);
+
+    if (code == GRPC_UNIMPLEMENTED)
+        code = client_request_only(client, &revoke.base);
+    return code == GRPC_NOT_FOUND ? GRPC_OK : code;
+}
+
+/* Each member has its own way to the leader, so each gets a probe. */
+static void *probe_member(void *argument)
+{
+    const struct survey_member *member = argument;
     uint64_t until_ns = uv_hrtime() + PROBE_NS;
-    bool has_probed = false;
 
-    for (size_t i = 0; i < survey->count && uv_hrtime() < until_ns; i++) {
-        const struct survey_member *member = &survey->members[i];
-
-        if (member->diagnosis == NULL || member->diagnosis->leader_id == 0)
-            continue;
-        while (uv_hrtime() < until_ns) {
-            enum grpc_status code = client_request_only(member->client, &request.base);
-
-            has_probed = has_probed || code == GRPC_NOT_FOUND || code == GRPC_DEADLINE_EXCEEDED;
-            if (code != GRPC_NOT_FOUND)
-                break;
-            (void)poll(NULL, 0, PROBE_PAUSE_MS);
-        }
-    }
-    return has_probed;
+    if (member->diagnosis == NULL || member->diagnosis->leader_id == 0)
+        return NULL;
+    while (probe_once(member->client) == GRPC_OK && uv_hrtime() < until_ns)
+        (void)poll(NULL, 0, PROBE_PAUSE_MS);
+    return NULL;
 }
 
 static void add_member_row(struct table *table, const struct survey *survey,
-                           const Decree__V1__Diagnosis *best, const Decree__V1__MemberView *view)
+                           const struct judgement *judgement, size_t place)
 {
-    const Decree__V1__Diagnosis *own = NULL;
+    const Decree__V1__Diagnosis *best = judgement->best, *own = NULL;
+    const Decree__V1__MemberView *view = best->members[place];
 
     for (size_t i = 0; i < survey->count && own == NULL; i++)
         own = survey->members[i].id == view->id ? survey->members[i].diagnosis : NULL;
     table_add(table, "%s", view->name);
     table_add(table, "%s",
-              !view->is_heard               ? (own != NULL ? "cut off" : "down")
+              !view->is_heard ? ((judgement->alive >> place & 1) != 0 ? "cut off" : "down")
               : view->id == best->leader_id ? "leader"
               : view->is_voter              ? "voter"
                                             : "learner");
@@ -93,18 +95,20 @@ static void add_member_row(struct table *table, const struct survey *survey,
     table_add(table, "%s", own != NULL ? shown_size(own->store_bytes).text : "-");
 }
 
-static int diagnose_print(const struct survey *survey, const struct merged_findings *merged)
+static int diagnose_print(const struct survey *survey, const struct judgement *judgement)
 {
     static const char *const heads[] = {"MEMBER", "STATE",      "DECREE", "UP",
                                         "SYNC",   "ROUND TRIP", "STORE"};
-    const Decree__V1__Diagnosis *best = merged->best;
+    const Decree__V1__Diagnosis *best = judgement->best;
     struct table table;
 
-    merged_findings_print_quorum(merged, stdout);
-    merged_findings_print(merged, stdout,
-                          (struct findings_style){screen_size().columns, 0, true, true});
-    if (!merged_findings_are_grave(merged))
-        puts("The members that answered have found nothing wrong.");
+    judgement_print_margin(judgement, stdout, screen_size().columns);
+    judgement_print_findings(judgement, stdout,
+                             (struct findings_style){screen_size().columns, 0, true, true});
+    if (!judgement_is_grave(judgement))
+        puts(judgement->count == 0
+                 ? "The members that answered have found nothing wrong."
+                 : "Apart from these notes, the members that answered have found nothing wrong.");
     survey_print_errors(survey, stdout);
     if (strcmp(best->audience, "root") != 0)
         puts(
@@ -113,15 +117,15 @@ static int diagnose_print(const struct survey *survey, const struct merged_findi
                 : "Only the endpoints were asked, and not about clients or keys. Add --user root.");
     putchar('\n');
     table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
-    for (size_t i = 0; i < best->n_members; i++)
-        add_member_row(&table, survey, best, best->members[i]);
+    for (size_t i = 0; i < best->n_members && i < MARGIN_MEMBERS_MAX; i++)
+        add_member_row(&table, survey, judgement, i);
     return table_print_columns(&table, stdout, "lllrrrr");
 }
 
-static void diagnose_print_json(const struct survey *survey, const struct merged_findings *merged)
+static void diagnose_print_json(const struct survey *survey, const struct judgement *judgement)
 {
     putchar('{');
-    merged_findings_print_json(merged);
+    judgement_print_json(judgement);
     printf(",\"members\":[");
     for (size_t i = 0; i < survey->count; i++) {
         printf("%s", i > 0 ? "," : "");
@@ -135,23 +139,33 @@ static void diagnose_print_json(const struct survey *survey, const struct merged
     puts("]}");
 }
 
+static bool survey_has_leader(const struct survey *survey)
+{
+    for (size_t i = 0; i < survey->count; i++)
+        if (survey->members[i].diagnosis != NULL && survey->members[i].diagnosis->leader_id != 0)
+            return true;
+    return false;
+}
+
 static int diagnose_run(struct survey *survey, bool skips_probe)
 {
-    static struct merged_findings merged;
+    static struct judgement judgement;
     int status = survey_ask(survey, NULL);
 
-    if (status == EXIT_OK && !skips_probe && probe_disks(survey))
+    if (status == EXIT_OK && !skips_probe && survey_has_leader(survey)) {
+        survey_each(survey, 0, probe_member);
         status = survey_ask(survey, NULL);
+    }
     if (status == EXIT_OK)
         status = survey_check(survey);
     if (status != EXIT_OK)
         return status;
-    merged_findings_of(&merged, survey);
+    survey_judge(survey, &judgement);
     if (survey->settings.client.format == OUTPUT_JSON)
-        diagnose_print_json(survey, &merged);
+        diagnose_print_json(survey, &judgement);
     else
-        status = diagnose_print(survey, &merged);
-    return status != EXIT_OK || merged_findings_are_grave(&merged) ? EXIT_FAILED : output_finish();
+        status = diagnose_print(survey, &judgement);
+    return status != EXIT_OK || judgement_is_grave(&judgement) ? EXIT_FAILED : output_finish();
 }
 
 int cmd_diagnose(int argc, char **argv)

@@ -77,7 +77,7 @@ static void du_add_row(struct table *table, const Decree__V1__UsageEntry *entry,
                        const char *name)
 {
     table_add(table, "%9" PRIu64, entry->keys);
-    table_add(table, "%6s", shown_size(entry->live_bytes).text);
+    table_add(table, "%7s", shown_size(entry->live_bytes).text);
     table_add(table, "%s", shown_size(entry->history_bytes).text);
     table_add(table, "%" PRIu64, entry->revisions);
     table_add(table, "%*s%s", indent, "",

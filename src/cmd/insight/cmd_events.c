@@ -6,7 +6,7 @@
 
 #include "command_line.h"
 #include "commands.h"
-#include "merged_findings.h"
+#include "judgement_print.h"
 #include "message_json.h"
 #include "output_finish.h"
 #include "screen.h"
@@ -254,26 +254,26 @@ static void warn_of_clocks(const struct survey *survey, const Decree__V1__Diagno
 }
 
 static int events_print(const struct survey *survey, const struct timeline *timeline,
-                        const struct merged_findings *merged)
+                        const struct judgement *judgement)
 {
     int status = timeline_print(timeline);
 
     for (size_t i = 0; i < survey->count && status == EXIT_OK; i++)
         status = figures_print(&survey->members[i]);
     putchar('\n');
-    merged_findings_print_quorum(merged, stdout);
-    merged_findings_print(merged, stdout,
-                          (struct findings_style){screen_size().columns, .has_notices = true});
+    judgement_print_margin(judgement, stdout, screen_size().columns);
+    judgement_print_findings(judgement, stdout,
+                             (struct findings_style){screen_size().columns, .has_notices = true});
     survey_print_errors(survey, stdout);
-    warn_of_clocks(survey, merged->best);
+    warn_of_clocks(survey, judgement->best);
     return status;
 }
 
 static void events_print_json(const struct survey *survey, const struct timeline *timeline,
-                              const struct merged_findings *merged)
+                              const struct judgement *judgement)
 {
     putchar('{');
-    merged_findings_print_json(merged);
+    judgement_print_json(judgement);
     printf(",\"events\":[");
     for (size_t i = timeline->first; i < timeline->count; i++) {
         printf("%s", i > timeline->first ? "," : "");
@@ -302,7 +302,7 @@ static int events_run(const struct events_arguments *arguments, struct survey *s
 {
     Decree__V1__EventsRequest request = DECREE__V1__EVENTS_REQUEST__INIT;
     bool is_json = survey->settings.client.format == OUTPUT_JSON;
-    static struct merged_findings merged;
+    static struct judgement judgement;
     struct timeline timeline;
     int status;
 
@@ -314,16 +314,16 @@ static int events_run(const struct events_arguments *arguments, struct survey *s
         status = survey_check(survey);
     if (status != EXIT_OK)
         return status;
-    merged_findings_of(&merged, survey);
+    survey_judge(survey, &judgement);
     timeline = timeline_of(survey, arguments->has_limit || arguments->since_ms > 0 || is_json
                                        ? arguments->limit
                                        : LIMIT_DEFAULT);
     if (timeline.entries == NULL)
         return command_fail(EXIT_FAILED, "decree: out of memory\n");
     if (is_json)
-        events_print_json(survey, &timeline, &merged);
+        events_print_json(survey, &timeline, &judgement);
     else
-        status = events_print(survey, &timeline, &merged);
+        status = events_print(survey, &timeline, &judgement);
     free(timeline.entries);
     return status;
 }

@@ -4,8 +4,8 @@
 
 #include "command_line.h"
 #include "commands.h"
+#include "judgement_print.h"
 #include "load_view.h"
-#include "merged_findings.h"
 #include "output_finish.h"
 #include "screen.h"
 
@@ -108,16 +108,16 @@ static int top_print(const struct top_arguments *arguments, const struct load_vi
     static const enum load_section usual[] = {SECTION_FLOWS,    SECTION_WATCHERS, SECTION_SLOWEST,
                                               SECTION_CLIENTS,  SECTION_USERS,    SECTION_METHODS,
                                               SECTION_PREFIXES, SECTION_MEMBERS};
-    static struct merged_findings merged;
+    static struct judgement judgement;
     bool has_load = false;
     int status = EXIT_OK;
 
-    merged_findings_of(&merged, view->survey);
-    merged_findings_print_quorum(&merged, stream);
-    merged_findings_print(&merged, stream,
-                          (struct findings_style){size.columns,
-                                                  size.rows > 0 ? FINDINGS_ON_SCREEN : 0,
-                                                  .has_notices = true});
+    survey_judge(view->survey, &judgement);
+    judgement_print_margin(&judgement, stream, size.columns);
+    judgement_print_findings(&judgement, stream,
+                             (struct findings_style){size.columns,
+                                                     size.rows > 0 ? FINDINGS_ON_SCREEN : 0,
+                                                     .has_notices = true});
     survey_print_errors(view->survey, stream);
     for (size_t i = 0; i < view->survey->count; i++) {
         const Decree__V1__LoadReport *report = (const void *)view->survey->members[i].answer;
@@ -136,12 +136,12 @@ static int top_print(const struct top_arguments *arguments, const struct load_vi
 
 static int top_print_json(const struct top_arguments *arguments, const struct load_view *view)
 {
-    static struct merged_findings merged;
+    static struct judgement judgement;
     int status = EXIT_OK;
 
-    merged_findings_of(&merged, view->survey);
+    survey_judge(view->survey, &judgement);
     putchar('{');
-    merged_findings_print_json(&merged);
+    judgement_print_json(&judgement);
     printf(",\"members\":[");
     for (size_t i = 0; i < view->survey->count; i++) {
         printf("%s", i > 0 ? "," : "");

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "exit_status.h"
-#include "merged_findings.h"
+#include "judgement_print.h"
 #include "message_json.h"
 #include "table.h"
 
@@ -151,8 +151,8 @@ static const char *or_dash(const char *text)
 static void add_rates(struct table *table, const struct view_row *row)
 {
     table_add(table, row->rates[0] < 10 ? "%7.1f" : "%7.0f", row->rates[0]);
-    table_add(table, "%6s", shown_size((uint64_t)row->rates[1]).text);
-    table_add(table, "%6s", shown_size((uint64_t)row->rates[2]).text);
+    table_add(table, "%7s", shown_size((uint64_t)row->rates[1]).text);
+    table_add(table, "%7s", shown_size((uint64_t)row->rates[2]).text);
     table_add(table, "%6s", shown_time((uint64_t)(row->rates[3] * 1000)).text);
 }
 
@@ -215,8 +215,8 @@ static int print_slowest(const struct view_rows *rows, FILE *stream)
         bool is_ok = strcmp(request->status, "OK") == 0;
 
         table_add(&table, "%s", shown_time(request->ms * 1000).text);
-        table_add(&table, "%6s", shown_size(request->received_bytes).text);
-        table_add(&table, "%6s", shown_size(request->sent_bytes).text);
+        table_add(&table, "%7s", shown_size(request->received_bytes).text);
+        table_add(&table, "%7s", shown_size(request->sent_bytes).text);
         table_add(&table, "%s", shown_date(request->ended_at_ms).text + strlen("2026-03-01 "));
         table_add(&table, "%s", or_dash(request->client));
         table_add(&table, "%s", or_dash(request->user));

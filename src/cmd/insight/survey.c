@@ -99,31 +99,36 @@ static struct survey_member *survey_add(struct survey *survey, const char *url)
     return member;
 }
 
-static int survey_ask_from(struct survey *survey, size_t first, const ProtobufCMessage *request)
+void survey_each(struct survey *survey, size_t first, void *(*work)(void *member))
 {
     pthread_t threads[SURVEY_MEMBERS_MAX];
     bool has_thread[SURVEY_MEMBERS_MAX];
     size_t count = survey->count;
 
-    for (size_t i = first; i < count; i++) {
+    for (size_t i = first; i < count; i++)
+        has_thread[i] = i + 1 < count &&
+                        pthread_create(&threads[i], NULL, work, &survey->members[i]) == 0;
+    for (size_t i = first; i < count; i++)
+        if (!has_thread[i])
+            (void)work(&survey->members[i]);
+    for (size_t i = first; i < count; i++)
+        if (has_thread[i])
+            (void)pthread_join(threads[i], NULL);
+}
+
+static int survey_ask_from(struct survey *survey, size_t first, const ProtobufCMessage *request)
+{
+    for (size_t i = first; i < survey->count; i++) {
         int status = member_prepare(survey, &survey->members[i]);
 
         if (status != EXIT_OK)
             return status;
         survey->members[i].request = request;
     }
-    for (size_t i = first; i < count; i++)
-        has_thread[i] = i + 1 < count &&
-                        pthread_create(&threads[i], NULL, member_ask, &survey->members[i]) == 0;
-    for (size_t i = first; i < count; i++)
-        if (!has_thread[i])
-            (void)member_ask(&survey->members[i]);
-    for (size_t i = first; i < count; i++) {
-        if (has_thread[i])
-            (void)pthread_join(threads[i], NULL);
+    survey_each(survey, first, member_ask);
+    for (size_t i = first; i < survey->count; i++)
         if (survey->members[i].diagnosis != NULL)
             survey->members[i].id = survey->members[i].diagnosis->member_id;
-    }
     return EXIT_OK;
 }
 
@@ -211,6 +216,15 @@ int survey_check(const struct survey *survey)
         return command_fail(EXIT_FAILED, "decree: %s cannot answer: %s\n", failed->url,
                             survey_error(failed));
     return client_failure(failed->client, failed->code);
+}
+
+void survey_judge(const struct survey *survey, struct judgement *ret_judgement)
+{
+    Decree__V1__Diagnosis *diagnoses[SURVEY_MEMBERS_MAX] = {NULL};
+
+    for (size_t i = 0; i < survey->count; i++)
+        diagnoses[i] = survey->members[i].diagnosis;
+    judgement_of(ret_judgement, diagnoses, survey->count);
 }
 
 void survey_print_errors(const struct survey *survey, FILE *stream)

@@ -11,8 +11,7 @@
 
 #include "client_connection.h"
 #include "client_login.h"
-#include "insight.pb-c.h"
-#include "shown.h"
+#include "judgement.h"
 
 #define SURVEY_MEMBERS_MAX (ENDPOINTS_MAX + DECREE_MEMBERS_MAX)
 
@@ -48,8 +47,14 @@ int survey_open(struct survey **ret_survey, const struct survey_settings *settin
 /* Asks for the diagnosis, and then sends the request, which may be NULL. Members that fail are no error. */
 int survey_ask(struct survey *survey, const ProtobufCMessage *request);
 
+/* Calls work with each struct survey_member from this place on, all at the same time, and waits for them. */
+void survey_each(struct survey *survey, size_t first, void *(*work)(void *member));
+
 /* Fails unless a member has answered in full. */
 int survey_check(const struct survey *survey);
+
+/* Joins the diagnoses. The judgement borrows from them, until the next survey_ask(). */
+void survey_judge(const struct survey *survey, struct judgement *ret_judgement);
 
 /* Why the member's answer is missing; NULL if it is not. */
 const char *survey_error(const struct survey_member *member);

@@ -10,7 +10,7 @@
 #include "command_line.h"
 #include "command_words.h"
 #include "commands.h"
-#include "merged_findings.h"
+#include "judgement_print.h"
 #include "message_fields.h"
 #include "output.h"
 #include "output_finish.h"

@@ -8,19 +8,21 @@
 #include "commands.h"
 #include "each_endpoint.h"
 #include "endpoint_commands.h"
-#include "merged_findings.h"
+#include "judgement_print.h"
 #include "message_fields.h"
 #include "message_json.h"
 #include "output_finish.h"
+#include "screen.h"
 #include "short_text.h"
 
 #define ERRORS_BYTES 4096u
+#define COLUMNS_DEFAULT 80u
 
 static const char doc[] =
     "Prints the state of each endpoint: version of its API, size of its store, whether it leads, ballot round, end of "
     "its log, and problems. Endpoints that do not answer are named on standard error.\n"
     "\n"
-    "On a terminal, or with --names, `decree status` adds each name and release, and rows for members that are down. "
+    "On a terminal, or with --names, `decree status` prints a narrow table with names, releases, and rows for members that are down. "
     "Standard error then has what `decree diagnose` would warn of.\v"
     "Examples:\n"
     "  decree status\n"
@@ -92,10 +94,10 @@ static const struct each_endpoint_view native_view = {
     .print_json = message_json_print,
 };
 
-/* ---- for people: the same columns, then the name and the release ---- */
+/* ---- for people: a table of 80 columns, with the problems below it ---- */
 
 struct status_row {
-    char endpoint[ENDPOINT_URL_BYTES], error[SHOWN_BYTES];
+    char endpoint[ENDPOINT_URL_BYTES];
     Etcdserverpb__StatusResponse *response; /* NULL: it has not answered */
     Decree__V1__Diagnosis *diagnosis;       /* likewise, or it is etcd or an earlier release */
 };
@@ -103,7 +105,7 @@ struct status_row {
 struct status_rows {
     size_t count;
     struct status_row list[ENDPOINTS_MAX];
-    struct merged_findings merged;
+    struct judgement judgement;
 };
 
 static int status_gather(void *context, struct client *client, const char *endpoint)
@@ -114,13 +116,9 @@ static int status_gather(void *context, struct client *client, const char *endpo
     enum grpc_status code = client_status(client, &row->response);
 
     (void)snprintf(row->endpoint, sizeof(row->endpoint), "%s", endpoint);
-    if (code != GRPC_OK) {
-        shown_copy(row->error, sizeof(row->error), client_error_text(client));
+    if (code != GRPC_OK)
         return client_failure(client, code);
-    }
-    if (client_request(client, &request.base, (ProtobufCMessage **)&row->diagnosis) == GRPC_OK &&
-        row->diagnosis->quorum != NULL)
-        merged_findings_add(&rows->merged, row->diagnosis);
+    (void)client_request(client, &request.base, (ProtobufCMessage **)&row->diagnosis);
     return EXIT_OK;
 }
 
@@ -135,79 +133,115 @@ static bool status_row_is(const struct status_row *row, const Decree__V1__Member
 }
 
 /* view may be NULL. */
-static void status_add_silent(struct table *table, const char *endpoint,
-                              const Decree__V1__MemberView *view, const char *error)
+static struct shown status_name(const char *endpoint, const Decree__V1__MemberView *view)
 {
-    table_add(table, "%s", shown_text(endpoint).text);
-    if (view != NULL)
-        table_add(table, "%" PRIx64, view->id);
-    else
-        table_add(table, "-");
-    for (size_t i = 0; i < 6; i++)
-        table_add(table, "-");
-    table_add(table, "%s", error);
+    return shown_text(view != NULL ? view->name : url_address(endpoint));
+}
+
+static const Decree__V1__MemberView *status_view_of(const struct status_row *row,
+                                                    const Decree__V1__Diagnosis *best)
+{
+    for (size_t i = 0; best != NULL && i < best->n_members; i++)
+        if (status_row_is(row, best->members[i]))
+            return best->members[i];
+    return NULL;
+}
+
+static void status_add_silent(struct table *table, const char *endpoint,
+                              const Decree__V1__MemberView *view, const char *state)
+{
     table_add(table, "%s", view != NULL ? shown_text(view->name).text : "-");
-    table_add(table, "-");
+    table_add(table, "%s", state);
+    for (size_t i = 0; i < 3; i++)
+        table_add(table, "-");
+    table_add(table, "%s", shown_text(url_address(endpoint)).text);
 }
 
 static void status_add_asked(struct table *table, const struct status_row *row,
-                             const Decree__V1__Diagnosis *best)
+                             const Decree__V1__MemberView *view)
 {
-    const Decree__V1__MemberView *view = NULL;
+    const Etcdserverpb__StatusResponse *response = row->response;
+    bool leads;
 
-    for (size_t i = 0; best != NULL && i < best->n_members; i++)
-        view = status_row_is(row, best->members[i]) ? best->members[i] : view;
-    if (row->response == NULL) {
-        status_add_silent(table, row->endpoint, view, row->error);
+    if (response == NULL || response->header == NULL) {
+        status_add_silent(table, row->endpoint, view, "no answer");
         return;
     }
-    status_add_row(table, row->endpoint, &row->response->base);
+    leads = response->leader != 0 && response->leader == response->header->member_id;
     table_add(table, "%s", view != NULL ? shown_text(view->name).text : "-");
+    table_add(table, "%s", leads ? "leader" : response->islearner ? "learner" : "voter");
     table_add(table, "%s", row->diagnosis != NULL ? shown_text(row->diagnosis->version).text : "-");
+    table_add(table, "%s", shown_size((uint64_t)response->dbsize).text);
+    table_add(table, "%" PRId64, response->header->revision);
+    table_add(table, "%s", shown_text(url_address(row->endpoint)).text);
 }
 
-/* Rows of servers that have answered come first, where scripts expect them. */
-static int status_print_rows(const struct status_rows *rows)
+static void status_add_missed(struct table *table, const struct status_rows *rows)
 {
-    static const char *const heads[] = {"ENDPOINT", "ID",    "VERSION", "DB SIZE",
-                                        "LEADER",   "ROUND", "SLOT",    "REVISION",
-                                        "ERRORS",   "NAME",  "DECREE"};
-    const Decree__V1__Diagnosis *best = rows->merged.best;
-    size_t answered = 0;
-    struct table table;
+    const Decree__V1__Diagnosis *best = rows->judgement.best;
 
-    table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
-    for (size_t i = 0; i < rows->count; i++) {
-        if (rows->list[i].response != NULL)
-            status_add_asked(&table, &rows->list[i], best);
-        answered += rows->list[i].response != NULL;
-    }
-    for (size_t i = 0; i < rows->count && answered > 0; i++)
-        if (rows->list[i].response == NULL)
-            status_add_asked(&table, &rows->list[i], best);
-    for (size_t i = 0; best != NULL && i < best->n_members; i++) {
+    for (size_t i = 0; best != NULL && i < best->n_members && i < MARGIN_MEMBERS_MAX; i++) {
         const Decree__V1__MemberView *view = best->members[i];
         bool is_left_out = view->is_heard;
 
         for (size_t j = 0; j < rows->count; j++)
             is_left_out = is_left_out || status_row_is(&rows->list[j], view);
         if (!is_left_out)
-            status_add_silent(&table, view->n_client_urls > 0 ? view->client_urls[0] : "-", view,
-                              "down or cut off");
+            status_add_silent(table, view->n_client_urls > 0 ? view->client_urls[0] : "-", view,
+                              (rows->judgement.alive >> i & 1) != 0 ? "cut off" : "not heard");
     }
-    return table_print(&table);
+}
+
+static void status_print_problems(const struct status_row *row, const Decree__V1__MemberView *view,
+                                  size_t width)
+{
+    char text[SENTENCE_BYTES];
+
+    for (size_t i = 0; row->response != NULL && i < row->response->n_errors; i++) {
+        (void)snprintf(text, sizeof(text), "%s: %.800s", status_name(row->endpoint, view).text,
+                       row->response->errors[i]);
+        paragraph_print(stdout, NULL, text, width);
+    }
+}
+
+/* Servers that have not answered are already named on standard error, with the reason. */
+static int status_print_rows(const struct status_rows *rows, size_t width)
+{
+    static const char *const heads[] = {"NAME",    "STATE",    "DECREE",
+                                        "DB SIZE", "REVISION", "ENDPOINT"};
+    const Decree__V1__Diagnosis *best = rows->judgement.best;
+    size_t answered = 0;
+    struct table table;
+    int status;
+
+    for (size_t i = 0; i < rows->count; i++)
+        answered += rows->list[i].response != NULL;
+    table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < rows->count && answered > 0; i++)
+        status_add_asked(&table, &rows->list[i], status_view_of(&rows->list[i], best));
+    status_add_missed(&table, rows);
+    status = table_print_columns(&table, stdout, "lllrrl");
+    for (size_t i = 0; i < rows->count; i++)
+        status_print_problems(&rows->list[i], status_view_of(&rows->list[i], best), width);
+    return status;
 }
 
 static int status_show(const struct each_endpoint_settings *settings)
 {
     static struct status_rows rows;
     int worst = each_endpoint_run(settings, status_gather, &rows);
-    int status = status_print_rows(&rows);
+    Decree__V1__Diagnosis *diagnoses[ENDPOINTS_MAX] = {NULL};
+    size_t width = screen_size().columns > 0 ? screen_size().columns : COLUMNS_DEFAULT;
+    int status;
 
+    for (size_t i = 0; i < rows.count; i++)
+        diagnoses[i] = rows.list[i].diagnosis;
+    judgement_of(&rows.judgement, diagnoses, rows.count);
+    status = status_print_rows(&rows, width);
     status = status == EXIT_OK ? output_finish() : status;
-    if (merged_findings_are_grave(&rows.merged)) {
-        merged_findings_print_quorum(&rows.merged, stderr);
-        merged_findings_print(&rows.merged, stderr, (struct findings_style){0});
+    if (judgement_is_grave(&rows.judgement)) {
+        judgement_print_margin(&rows.judgement, stderr, width);
+        judgement_print_findings(&rows.judgement, stderr, (struct findings_style){.width = width});
     }
     for (size_t i = 0; i < rows.count; i++) {
         protobuf_c_message_free_unpacked((ProtobufCMessage *)rows.list[i].response, NULL);

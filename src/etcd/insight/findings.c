@@ -10,8 +10,9 @@
 #define BREAKS_MANY 3u
 #define LEADERS_MANY 3u
 #define STARTS_MANY 3u
-#define DISK_NOTABLE_US 10000u
+#define DISK_NOTABLE_US 10500u /* the least that is shown as more than 10 ms */
 #define DISK_STUCK_MS 500u
+#define UNDECIDED_MS 2000u
 #define LINK_SLOW_US 50000u
 #define BEHIND_SLOTS 10000u
 
@@ -80,6 +81,7 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
 {
     const struct vitals *vitals = &findings->insight->vitals;
     struct quorum_view quorum = insight_quorum(backend);
+    uint64_t undecided_ms = vitals_undecided_ms(vitals);
     char text[2 * SHOWN_BYTES];
 
     quorum_describe(quorum, findings->self.text, text, sizeof(text));
@@ -99,6 +101,15 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                                        SEVERITY_CRITICAL, backend->member_id,
                                        .since_ms = vitals->leaderless_ms},
                      "%s knows no leader, although it reaches a quorum.", findings->self.text);
+    else if (undecided_ms != 0 && vitals->now_ms - undecided_ms >= UNDECIDED_MS &&
+             status->catching_up == NULL && !status->is_disk_full)
+        findings_add(
+            findings,
+            &(struct finding){"undecided",
+                              "Check the disks of the voters, and the proxies and "
+                              "firewalls between them.",
+                              SEVERITY_CRITICAL, backend->member_id, .since_ms = undecided_ms},
+            "Writes through %s are not decided, although it knows a leader.", findings->self.text);
 }
 
 /* ---- peers ---- */
@@ -199,7 +210,7 @@ static void find_in_disk(struct findings *findings, uint64_t self_id)
                      shown_time((vitals->now_ms - vitals->disk_waits_ms) * 1000).text);
     if (disk.mean_us >= DISK_NOTABLE_US && (vitals->disk_slow_ms != 0 || disk.syncs > 2))
         findings_add(findings, &slow,
-                     "The disk of %s is slow: a sync takes %s, and should take less than 10 ms.",
+                     "The disk of %s is slow: a sync takes %s, and should take 10 ms at most.",
                      findings->self.text, shown_time(disk.mean_us).text);
     else if (vitals->disk_slow_ms != 0)
         findings_add(findings, &slow,
@@ -324,6 +335,8 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
                                        SEVERITY_WARNING,
                                        .since_ms = insight->vitals.leaders.series_ms},
                      "The leader has changed %u times within three minutes.", leaders);
+    findings_of_upkeep(findings, &status);
+    findings_of_calls(findings);
     if (audience != AUDIENCE_ROOT)
         return;
     findings_of_growth(findings, &status);

@@ -24,6 +24,7 @@
 #define OTHER_CALLS_PER_SECOND_NOTABLE 500u /* that are no reads */
 #define CALLS_PER_SECOND_HIGH 1000u
 #define SLOW_READ_MS 10u
+#define REFUSALS_NOTABLE 10u /* within a minute */
 
 #define KEY_WRITES_MIN 5u
 #define KEY_RISES_MIN 7u /* in a row; sizes that only vary do that once in 40,000 times */
@@ -110,10 +111,11 @@ static bool find_heavy(struct findings *findings, const struct heavy_search *sea
                      shown_size(minute.of[LOAD_SENT]).text);
     else
         findings_add(findings, &head,
-                     "%s at %s %" PRIu64 " times a second, with %s a second and %s for each call. "
+                     "%s at %s %s, with %s a second and %s for each call. "
                      "That is %" PRIu64 " %% of the member's calls, and %" PRIu64
                      " %% of its bytes.",
-                     who, findings->self.text, rate, shown_size(byte_rate).text,
+                     who, findings->self.text, shown_rate(calls, search->covered_ms).text,
+                     shown_size(byte_rate).text,
                      shown_time(lately.of[LOAD_MS] * 1000 / (calls + !calls)).text, call_share,
                      bytes * 100 / (all_bytes + !all_bytes));
     return true;
@@ -128,6 +130,18 @@ static bool has_grave_client(const struct findings *findings)
     return false;
 }
 
+/* Upkeep and failed calls make no call slow. */
+static bool has_slowing_finding(const struct findings *findings)
+{
+    static const char *const HARMLESS[] = {"certificate", "disk_near", "leases", "calls_fail"};
+    size_t harmless = 0;
+
+    for (size_t i = 0; i < findings->count; i++)
+        for (size_t j = 0; j < sizeof(HARMLESS) / sizeof(HARMLESS[0]); j++)
+            harmless += strcmp(findings->list[i].kind, HARMLESS[j]) == 0;
+    return harmless < findings->count;
+}
+
 /* A client may spread its calls over many prefixes, or share a flow with others. Its connection shows it then. */
 static void find_heavy_clients(struct findings *findings)
 {
@@ -135,7 +149,7 @@ static void find_heavy_clients(struct findings *findings)
     uint64_t covered_ms = load_meter_covered_ms(meter, LATELY);
     struct heavy_search search = {.total = load_meter_total(meter, LATELY),
                                   .covered_ms = covered_ms > 1000 ? covered_ms : 1000,
-                                  .is_cluster_slow = findings->count > 0};
+                                  .is_cluster_slow = has_slowing_finding(findings)};
     static const enum load_table TABLES[] = {LOAD_FLOWS, LOAD_CONNECTIONS};
     uint32_t named = 0;
 
@@ -191,6 +205,41 @@ static void find_lagging_watchers(struct findings *findings)
                  " revisions behind.",
                  grpc_call_peer(lags[at].call)->address, findings->self.text,
                  shown_bytes(lags[at].key.data, lags[at].key.size).text, lags[at].revisions);
+}
+
+/* Counts by method and status are in /metrics too, so anybody may read these. */
+static void find_failing_calls(struct findings *findings, size_t method, enum call_end end)
+{
+    const struct insight *insight = findings->insight;
+    const struct call_failures *failures = &insight->failures[method];
+    uint64_t count = call_failures_count(failures, end), all = 0;
+    bool has_failed = end == CALL_FAILED;
+    struct finding head = {
+        "calls_fail",
+        has_failed ? "`decree events` shows what came before, and `decree top` who calls."
+                   : "Check the client's requests and rights. `decree top` shows who calls.",
+        has_failed && call_failures_are_grave(failures, insight->meter.now_ms) ? SEVERITY_WARNING
+                                                                               : SEVERITY_NOTICE,
+        insight->services->backend->member_id, .other = method << 4 | end};
+
+    if (count < (has_failed ? 1 : REFUSALS_NOTABLE))
+        return;
+    for (enum call_end each = CALL_SERVED; each <= CALL_REFUSED; each++)
+        all += call_failures_count(failures, each);
+    findings_add(findings, &head,
+                 "%s %s %" PRIu64 " of %" PRIu64 " call%s of %s within a minute, last with %s%s.",
+                 findings->self.text, has_failed ? "failed" : "refused", count, all,
+                 all > 1 ? "s" : "", strrchr(method_table[method].path, '.') + 1,
+                 grpc_status_name(failures->latest[end]),
+                 failures->latest[end] == GRPC_CANCELLED ? ": the client timed out or left" : "");
+}
+
+void findings_of_calls(struct findings *findings)
+{
+    for (size_t i = 0; method_table[i].path != NULL; i++) {
+        find_failing_calls(findings, i, CALL_FAILED);
+        find_failing_calls(findings, i, CALL_REFUSED);
+    }
 }
 
 void findings_of_clients(struct findings *findings, bool with_watchers)

@@ -92,6 +92,8 @@ static struct figures read_sums(const struct insight *insight)
 {
     const struct grpc_method_counters *method;
     struct figures sums = {{[FIGURE_SLOW_REQUESTS] = insight->meter.slow_count,
+                            [FIGURE_RECEIVED_BYTES] = insight->meter.sums.of[LOAD_RECEIVED],
+                            [FIGURE_SENT_BYTES] = insight->meter.sums.of[LOAD_SENT],
                             [FIGURE_SYNCS] = insight->vitals.last.syncs,
                             [FIGURE_SYNC_US] = insight->vitals.last.sync_ns / 1000}};
 
@@ -104,8 +106,6 @@ static struct figures read_sums(const struct insight *insight)
                                     method->handled[GRPC_DEADLINE_EXCEEDED] +
                                     method->handled[GRPC_UNAVAILABLE];
     }
-    grpc_message_bytes(insight->calls, &sums.of[FIGURE_RECEIVED_BYTES],
-                       &sums.of[FIGURE_SENT_BYTES]);
     return sums;
 }
 
@@ -156,13 +156,25 @@ static void gather_figures(struct insight *insight, const struct backend_status 
     insight->applied = status->applied;
 }
 
+/* Streams end by a cancellation as a rule, and the tools' own calls are no client's trouble. */
+static void follow_calls(struct insight *insight, uint64_t now_ms)
+{
+    const struct grpc_method_counters *method;
+
+    for (size_t i = 0; (method = grpc_method_counters(insight->calls, i)) != NULL; i++)
+        if (method_table[i].stream == NULL && !method_table[i].observes && method->started > 0)
+            call_failures_take(&insight->failures[i], method->handled, now_ms);
+}
+
 /* ---- findings that begin ---- */
 
 /* The others have events of their own, or repeat what the chronicle has. */
 static bool is_recorded(const struct insight *insight, const struct finding *finding)
 {
     static const char *const KINDS[] = {"heavy_client", "key_grows",  "prefix_grows", "quota_near",
-                                        "disk_slow",    "disk_stuck", "link_flaps",   "no_leader"};
+                                        "disk_slow",    "disk_stuck", "link_flaps",   "no_leader",
+                                        "certificate",  "disk_near",  "leases",       "calls_fail",
+                                        "undecided"};
 
     if (strcmp(finding->kind, "alarm") == 0)
         return finding->subject != ALARM_NOSPACE || insight->growth.has_scanned;
@@ -215,6 +227,8 @@ static void record_finding(struct insight *insight, const struct finding *findin
     (void)snprintf(subject, sizeof(subject), "%" PRIx64 "-%" PRIx64, finding->subject,
                    finding->other);
     insight_record(insight, &(struct chronicle_news){level, finding->kind, subject, finding->text});
+    if (strcmp(finding->kind, "certificate") == 0) /* the log has its own line, with the file */
+        return;
     memcpy(text, finding->text, sizeof(text));
     for (char *quote = text; (quote = strchr(quote, '"')) != NULL;)
         *quote = '\''; /* a double quote could end the value */
@@ -294,6 +308,7 @@ void insight_take_reading(struct insight *insight)
     load_meter_tick(&insight->meter, now_ms);
     growth_tick(&insight->growth, insight_has_alarm(backend, ALARM_NOSPACE));
     read_vitals(insight, &status);
+    follow_calls(insight, now_ms);
     gather_figures(insight, &status, passed_ms);
     if (follow_alarms(insight) || now_ms - insight->judged_ms >= JUDGE_MS ||
         (insight->has_alarm && now_ms - insight->judged_ms >= TICK_MS)) {
@@ -324,9 +339,13 @@ static bool insight_hint(const struct grpc_call *call, const char *text,
 struct insight *insight_new(const struct services *services, struct grpc_server *calls,
                             const struct insight_port *port, const struct logger *logger)
 {
-    struct insight *insight = calloc(1, sizeof(*insight));
     uint64_t now_ms = tasks_now_ms(services->tasks);
+    struct insight *insight;
+    size_t methods = 0;
 
+    while (method_table[methods].path != NULL)
+        methods++;
+    insight = calloc(1, sizeof(*insight) + methods * sizeof(insight->failures[0]));
     if (insight != NULL && port->lock == NULL)
         insight->own_chronicle = calloc(1, sizeof(*insight->own_chronicle));
     if (insight == NULL || (port->lock == NULL && insight->own_chronicle == NULL)) {

@@ -5,14 +5,16 @@
  *     insight.c            takes readings, keeps figures, and records what begins
  *     findings.c           puts what is wrong into sentences: the cluster and this member
  *     findings_load.c      ... clients and keys
+ *     findings_upkeep.c    ... certificates, free space and leases
  *     findings_list.c      the list of findings
- *     load_meter.h   growth.h   vitals.h   chronicle.h
+ *     load_meter.h   call_failures.h   growth.h   vitals.h   chronicle.h   judgement.h   margin.h
  *
  * Each file calls only those below it.
  */
 #ifndef DECREE_ETCD_INSIGHT_INSIDE_H
 #define DECREE_ETCD_INSIGHT_INSIDE_H
 
+#include "call_failures.h"
 #include "chronicle.h"
 #include "growth.h"
 #include "load_meter.h"
@@ -72,6 +74,7 @@ struct insight {
     struct vitals vitals;
     struct growth growth;
     struct load_meter meter;
+    struct call_failures failures[]; /* one for each row of the method table */
 };
 
 static inline struct chronicle *insight_lock(const struct insight *insight)
@@ -114,8 +117,13 @@ struct shown insight_member_name(struct backend *backend, uint64_t member_id,
 
 /* ---- findings_load.c ---- */
 
+void findings_of_calls(struct findings *findings);
 void findings_of_clients(struct findings *findings, bool with_watchers);
 void findings_of_growth(struct findings *findings, const struct backend_status *status);
+
+/* ---- findings_upkeep.c ---- */
+
+void findings_of_upkeep(struct findings *findings, const struct backend_status *status);
 
 /* ---- findings_list.c ---- */
 

@@ -9,8 +9,10 @@
 #include "auth_state.h"
 #include "insight.pb-c.h"
 #include "insight_inside.h"
+#include "judgement.h"
 #include "kept_call.h"
 #include "kv_messages.h"
+#include "kv_propose.h"
 #include "publisher.h"
 #include "rights.h"
 #include "watch_lag.h"
@@ -21,6 +23,8 @@
 #define DEPTH_DEFAULT 3u
 #define LIMIT_DEFAULT 30u
 #define PREFIX_BYTES_MAX 65536u
+#define JUDGED_FINDINGS_MAX 64u /* of one diagnosis */
+#define JUDGED_BYTES_MAX 524288u
 
 static void bytes_write(struct byte_buffer *out, uint32_t field, const void *data, size_t size)
 {
@@ -175,6 +179,103 @@ int insight_diagnose_call(struct grpc_call *call, const uint8_t *message, size_t
     if (insight_request(call, &decree__v1__diagnose_request__descriptor, message, size) != NULL)
         diagnosis_reply(call);
     return 0;
+}
+
+/* ---- Judge ---- */
+
+static void judgement_write(struct byte_buffer *out, const struct judgement *judgement)
+{
+    size_t begun = message_begin(out, 1);
+
+    number_write(out, 1, judgement->best->quorum->voters);
+    number_write(out, 2, judgement->margin.running);
+    number_write(out, 3, judgement->best->quorum->needed);
+    number_write(out, 4, judgement->margin.survives);
+    text_write(out, 5, judgement->text);
+    message_end(out, begun);
+    text_write(out, 2, judgement->assumption);
+    for (size_t i = 0; i < judgement->count; i++) {
+        const struct judgement_finding *entry = &judgement->list[i];
+        const char *const texts[] = {entry->kind, entry->key, entry->severity, entry->text,
+                                     entry->advice};
+        size_t outer = message_begin(out, 3), inner = message_begin(out, 1);
+
+        for (uint32_t field = 0; field < sizeof(texts) / sizeof(texts[0]); field++)
+            text_write(out, 1 + field, texts[field]);
+        number_write(out, 6, entry->since_at_ms);
+        message_end(out, inner);
+        number_write(out, 2, entry->age_ms);
+        message_end(out, outer);
+    }
+}
+
+/* Anybody may call, so the work of one call has to be small. */
+static bool judge_request_fits(const Decree__V1__JudgeRequest *request)
+{
+    for (size_t i = 0; i < request->n_diagnoses; i++)
+        if (request->diagnoses[i]->quorum == NULL ||
+            request->diagnoses[i]->n_members > MARGIN_MEMBERS_MAX ||
+            request->diagnoses[i]->n_findings > JUDGED_FINDINGS_MAX)
+            return false;
+    return request->n_diagnoses <= MARGIN_MEMBERS_MAX;
+}
+
+int insight_judge_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const Decree__V1__JudgeRequest *request = insight_request(
+        call, &decree__v1__judge_request__descriptor, message, size);
+    struct judgement *judgement;
+    struct byte_buffer *out;
+
+    if (request == NULL)
+        return 0;
+    if (size > JUDGED_BYTES_MAX || !judge_request_fits(request)) {
+        grpc_fail(call, GRPC_INVALID_ARGUMENT,
+                  "decree: send up to 32 diagnoses, as the members gave them, and up to 512 KiB");
+        return 0;
+    }
+    judgement = malloc(sizeof(*judgement));
+    if (judgement == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return 0;
+    }
+    judgement_of(judgement, request->diagnoses, request->n_diagnoses);
+    out = grpc_reply_begin(call);
+    if (judgement->best != NULL)
+        judgement_write(out, judgement);
+    grpc_reply_end(call);
+    free(judgement);
+    return 0;
+}
+
+/* ---- Probe ---- */
+
+/* Any outcome proves that the command was decided. */
+static void insight_on_probed(void *argument, int error, decree_slot slot, void *result)
+{
+    struct grpc_call *call = argument;
+
+    (void)slot;
+    (void)result;
+    if (error == 0)
+        call_services(call)->insight->vitals.probe_ms = 0;
+    if (!kept_call_resume(call, error))
+        return;
+    (void)grpc_reply_begin(call);
+    grpc_reply_end(call);
+}
+
+/* No lease has the id 0, and each voter must write its vote to learn that. Members of all releases apply this command. */
+int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    const struct command revoke = {.op = COMMAND_LEASE_REVOKE};
+    struct insight *insight = call_services(call)->insight;
+
+    if (insight_request(call, &decree__v1__probe_request__descriptor, message, size) == NULL)
+        return 0;
+    if (insight->vitals.probe_ms == 0)
+        insight->vitals.probe_ms = tasks_now_ms(call_tasks(call));
+    return kept_call_offered(call, kv_ask(call, &revoke, insight_on_probed));
 }
 
 /* ---- Load ---- */

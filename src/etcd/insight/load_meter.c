@@ -15,6 +15,8 @@
 #include "services.h"
 
 #define EXACT_CALLS_PER_SECOND 32u
+#define TOOL_CALLS_PER_SECOND \
+    100u               /* more calls of the methods for tools are a load like any other */
 #define GAP_DIVISOR 8u /* the mean gap is this part of the second's calls so far */
 #define GAP_MEAN_MAX 128u
 #define LARGE_BYTES 65536u
@@ -117,6 +119,7 @@ static void load_meter_add(struct load_meter *meter, const struct grpc_call *cal
         (void)hitters_add(&tables[LOAD_USERS], user.data, user.size, weight, &amounts);
     if (prefix.size > 0)
         (void)hitters_add(&tables[LOAD_PREFIXES], prefix.data, prefix.size, weight, &amounts);
+    amounts_add(&meter->sums, &amounts);
     meter->second_calls += times;
     meter->second_time_ms += times * ms;
 }
@@ -239,9 +242,11 @@ static void note_slow(struct load_meter *meter, const struct grpc_call *call,
 
 /* ---- calls ---- */
 
-static bool is_measured(const struct grpc_call *call)
+static bool is_measured(struct load_meter *meter, const struct grpc_call *call)
 {
-    return !call->is_own && !call_method(call)->observes;
+    if (call->is_own)
+        return false;
+    return !call_method(call)->observes || ++meter->second_observations > TOOL_CALLS_PER_SECOND;
 }
 
 /* Kept apart, so that the usual call saves no registers for them. */
@@ -250,7 +255,7 @@ __attribute__((noinline)) static void count_sample(struct load_meter *meter,
 {
     uint64_t mean = meter->second_calls / GAP_DIVISOR;
 
-    if (!is_measured(call)) {
+    if (!is_measured(meter, call)) {
         meter->gap_left = 1;
         return;
     }
@@ -268,7 +273,7 @@ __attribute__((noinline)) static void count_notable(struct load_meter *meter,
 {
     const struct method *method = call_method(call);
 
-    if (!is_measured(call))
+    if (!is_measured(meter, call))
         return;
     if (ms >= meter->slowest_ms) {
         describe_request(meter, call, status, ms, quickest_of_period(meter));
@@ -312,7 +317,7 @@ static void begin_second(struct load_meter *meter)
 {
     meter->unusual_ms = 10 + 4 * meter->second_time_ms / (meter->second_calls + 1);
     meter->second_ms = meter->now_ms;
-    meter->second_calls = meter->second_time_ms = 0;
+    meter->second_calls = meter->second_time_ms = meter->second_observations = 0;
     meter->gap = meter->gap_left = 1;
 }
 

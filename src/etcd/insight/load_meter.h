@@ -49,7 +49,8 @@ struct load_meter {
     uint32_t gap_left, gap; /* calls until the next sample, and since the last one */
     uint64_t slow_ms, slowest_ms, unusual_ms;
     uint64_t slow_keys_ms, slow_other_ms;
-    uint64_t second_ms, second_calls, second_time_ms;
+    uint64_t second_ms, second_calls, second_time_ms, second_observations;
+    struct amounts sums; /* since the start */
     uint64_t began_ms, period_ms, now_ms;
     uint64_t slow_count, slow_in_period[PERIODS];
     struct prng prng;

@@ -57,7 +57,8 @@ struct shown shown_text(const char *text)
 /* One decimal below ten. */
 static struct shown shown_in(uint64_t number, uint64_t unit, const char *name)
 {
-    uint64_t tenths = unit < 10 ? UINT64_MAX : (number + unit / 20) / (unit / 10);
+    uint64_t tenths = unit < 10 ? UINT64_MAX
+                                : (number < 10 * unit ? (10 * number + unit / 2) / unit : 100);
     struct shown shown;
 
     if (tenths < 100)
@@ -71,12 +72,12 @@ static struct shown shown_in(uint64_t number, uint64_t unit, const char *name)
 
 struct shown shown_size(uint64_t bytes)
 {
-    static const char *const NAMES[] = {"B", "kB", "MB", "GB", "TB"};
+    static const char *const NAMES[] = {"B", "KiB", "MiB", "GiB", "TiB"};
     uint64_t unit = 1;
     size_t i = 0;
 
     for (; i < 4 && (bytes + unit / 2) / unit >= 1000; i++)
-        unit *= 1000;
+        unit *= 1024;
     return shown_in(bytes, unit, NAMES[i]);
 }
 
@@ -91,6 +92,18 @@ struct shown shown_time(uint64_t us)
     if (us < 2 * hour)
         return shown_in((us + minute / 2) / minute, 1, "min");
     return us < 48 * hour ? shown_in(us, hour, "h") : shown_in(us, 24 * hour, "days");
+}
+
+struct shown shown_rate(uint64_t count, uint64_t ms)
+{
+    bool is_quick = count * 1000 / ms >= 2;
+    uint64_t rate = (count * (is_quick ? 1000 : 60000) + ms / 2) / ms;
+    struct shown shown = {"once a minute"};
+
+    if (rate > 1)
+        (void)snprintf(shown.text, sizeof(shown.text), "%" PRIu64 " times a %s", rate,
+                       is_quick ? "second" : "minute");
+    return shown;
 }
 
 void shown_copy(char *target, size_t target_bytes, const char *text)

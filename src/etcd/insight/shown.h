@@ -17,8 +17,11 @@ struct shown {
 struct shown shown_bytes(const void *data, size_t size);
 struct shown shown_text(const char *text);
 
-struct shown shown_size(uint64_t bytes); /* "1.2 MB", in powers of 1000 */
+struct shown shown_size(uint64_t bytes); /* "1.2 MiB", as in the flags and the console */
 struct shown shown_time(uint64_t us);    /* "0.4 ms", "12 s", "3 min" */
+
+/* "30 times a second", "12 times a minute", "once a minute"; ms is not 0. */
+struct shown shown_rate(uint64_t count, uint64_t ms);
 
 /* Copies a sentence as far as it fits, with "?" for what is not printable. */
 void shown_copy(char *target, size_t target_bytes, const char *text);

@@ -190,6 +190,28 @@ static void follow_leader(struct vitals *vitals, const struct vitals_reading *re
         occasions_add(&vitals->leaders, vitals->now_ms);
 }
 
+/* An election or an own stall explains a wait, so the time begins again after it. */
+static void follow_decisions(struct vitals *vitals, const struct vitals_reading *reading)
+{
+    bool is_explained = !reading->has_leader || vitals->now_ms < vitals->blind_until_ms ||
+                        reading->node.leader_changes != vitals->last.leader_changes;
+
+    if (!reading->node.has_proposals) {
+        vitals->undecided_ms = vitals->probe_ms = 0;
+        return;
+    }
+    if (is_explained || vitals->undecided_ms == 0 || reading->node.decided != vitals->last.decided)
+        vitals->undecided_ms = vitals->now_ms;
+    if (is_explained && vitals->probe_ms != 0)
+        vitals->probe_ms = vitals->now_ms;
+}
+
+uint64_t vitals_undecided_ms(const struct vitals *vitals)
+{
+    return vitals->probe_ms != 0 && vitals->probe_ms < vitals->undecided_ms ? vitals->probe_ms
+                                                                            : vitals->undecided_ms;
+}
+
 void vitals_take(struct vitals *vitals, const struct vitals_reading *reading)
 {
     uint64_t gap_ms, periods;
@@ -217,6 +239,7 @@ void vitals_take(struct vitals *vitals, const struct vitals_reading *reading)
     if (vitals->now_ms >= vitals->blind_until_ms)
         follow_quorum(vitals, reading->has_quorum);
     follow_leader(vitals, reading);
+    follow_decisions(vitals, reading);
     follow_disk(vitals, &reading->node, gap_ms >= STALL_MS);
     vitals->last = reading->node;
 }

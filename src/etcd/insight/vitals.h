@@ -65,7 +65,10 @@ struct vitals {
     uint64_t leaderless_ms, quorumless_ms; /* since when; 0: it has one */
     bool is_quorum_reported;
     uint64_t disk_slow_ms, disk_waits_ms; /* likewise */
-    uint64_t stall_length_ms;             /* of the last one */
+    uint64_t
+        undecided_ms;  /* since when own commands wait while no slot is decided; 0: they do not */
+    uint64_t probe_ms; /* when the oldest probe that is not decided yet began; the owner sets it */
+    uint64_t stall_length_ms; /* of the last one */
     struct occasions leaders, stalls;
     struct node_figures last;
     uint32_t period;
@@ -76,6 +79,9 @@ struct vitals {
 /* vitals is all zero, but for on_change and its context. */
 void vitals_init(struct vitals *vitals, uint32_t heartbeat_ms, uint32_t election_ms);
 void vitals_take(struct vitals *vitals, const struct vitals_reading *reading);
+
+/* Returns since when commands of this member have waited for a leader that it knows; 0: none waits. */
+uint64_t vitals_undecided_ms(const struct vitals *vitals);
 
 struct disk_verdict vitals_disk(const struct vitals *vitals);
 

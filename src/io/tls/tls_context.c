@@ -199,6 +199,10 @@ void tls_context_status(const struct tls_context *context, struct tls_status *re
     ret_status->certificate_expiry = context->set->certificate_expiry.end;
     ret_status->ca_expiry = context->set->ca_expiry.end;
     ret_status->crl_expiry = context->set->crl_expiry.end;
+    ret_status->certificate_due = context->set->certificate_expiry.due;
+    ret_status->ca_due = context->set->ca_expiry.due;
+    ret_status->crl_due = context->set->crl_expiry.due;
+    ret_status->is_refusing = context->is_refusing;
 }
 
 bool tls_context_shares_ca(const struct tls_context *context, const struct tls_context *other)

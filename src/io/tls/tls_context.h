@@ -52,6 +52,8 @@ struct tls_policy {
 struct tls_status {
     /* Seconds since 1970, of the certificate or list that ends first; 0: there is none. */
     int64_t certificate_expiry, ca_expiry, crl_expiry;
+    int64_t certificate_due, ca_due, crl_due; /* from when on the log warns of that end */
+    bool is_refusing;                         /* the present files are unusable */
     uint64_t reloads, reloads_refused;
     uint64_t handshakes, resumed, handshakes_refused; /* accepted connections only */
     uint32_t handshakes_open;

@@ -8,6 +8,7 @@
 #include <assert.h>
 
 #include "kv_inside.h"
+#include "kv_usage.h"
 
 enum kv_error kv_lease_grant(struct kv *kv, const struct command_lease_grant *grant)
 {
@@ -166,6 +167,13 @@ void kv_lease_keys(const struct kv *kv, int64_t id,
     while (lease != NULL && lease_keys_next(&lease->keys, &place, &key))
         if (kv_lease_key_exists(kv, key))
             visit(context, key);
+}
+
+bool kv_lease_has_keys(const struct kv *kv, int64_t id)
+{
+    const struct lease *lease = leases_find(&kv->leases, id);
+
+    return lease != NULL && lease->keys.count > 0;
 }
 
 bool kv_next_lease(const struct kv *kv, size_t *at, struct kv_lease *ret_lease)

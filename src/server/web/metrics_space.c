@@ -62,23 +62,33 @@ struct metrics_space *metrics_space_start(const char *directory)
     return NULL;
 }
 
-void metrics_space_put(struct metrics_space *space, struct byte_buffer *out)
+bool metrics_space_read(struct metrics_space *space, uint64_t *ret_bytes, uint64_t *ret_free_bytes)
 {
     struct statvfs disk;
 
     if (space == NULL)
-        return;
+        return false;
     uv_mutex_lock(&space->mutex);
     disk = space->disk;
     uv_mutex_unlock(&space->mutex);
     if (disk.f_blocks == 0)
+        return false;
+    *ret_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;
+    *ret_free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    return true;
+}
+
+void metrics_space_put(struct metrics_space *space, struct byte_buffer *out)
+{
+    uint64_t bytes, free_bytes;
+
+    if (!metrics_space_read(space, &bytes, &free_bytes))
         return;
     metrics_single(out, "decree_disk_size_bytes", "gauge",
-                   "Size of the file system that holds the data directory.",
-                   (uint64_t)disk.f_blocks * disk.f_frsize);
+                   "Size of the file system that holds the data directory.", bytes);
     metrics_single(out, "decree_disk_available_bytes", "gauge",
                    "Free space on that file system, without the part reserved for root.",
-                   (uint64_t)disk.f_bavail * disk.f_frsize);
+                   free_bytes);
 }
 
 void metrics_space_free(struct metrics_space *space)

@@ -15,6 +15,9 @@ struct metrics_space;
  * and the figures are missing then. */
 struct metrics_space *metrics_space_start(const char *directory);
 
+/* Gives the latest measurement. Returns false if it has failed. Never waits for the disk. */
+bool metrics_space_read(struct metrics_space *space, uint64_t *ret_bytes, uint64_t *ret_free_bytes);
+
 /* Writes the latest measurement, if it has succeeded. Never waits for the disk. */
 void metrics_space_put(struct metrics_space *space, struct byte_buffer *out);
 

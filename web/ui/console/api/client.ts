@@ -113,6 +113,17 @@ export class Client {
     throw asApiError(results.find((result) => result.status === "rejected")?.reason);
   }
 
+  /** Asks these members in turn, until one answers. */
+  async askAny<Answer>(ids: Iterable<string>, path: string, body: object): Promise<Answer | undefined> {
+    for (const id of ids) {
+      const endpoint = this.reached().get(id);
+      const limits = { timeoutMs: 2 * PROBE_TIMEOUT_MS };
+      const answer = endpoint && (await this.ask<Answer>(endpoint, path, body, limits).catch(() => undefined));
+      if (answer) return answer;
+    }
+    return undefined;
+  }
+
   /** Members answer, but none knows a leader. They then serve only what they have by themselves. */
   get isLeaderless(): boolean {
     const members = [...this.reached().values()];

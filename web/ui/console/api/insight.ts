@@ -26,6 +26,13 @@ export interface Diagnosis {
   syncs?: Int64;
 }
 
+/** The diagnoses of all members, as one of them has joined them. */
+export interface Verdict {
+  quorum: Diagnosis["quorum"];
+  assumption?: string;
+  findings?: { finding: Finding; age_ms?: Int64 }[];
+}
+
 export interface LoadRow {
   client?: string;
   user?: string;

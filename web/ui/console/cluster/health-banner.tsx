@@ -5,7 +5,7 @@ import { api } from "../api";
 import { say as sayInsight } from "../insight/say";
 import { PlainText } from "../keys/bytes-view";
 import { monitor } from "../live";
-import { bestOf, hasQuorum, isGrave } from "../model/findings";
+import { hasQuorum, isGrave } from "../model/findings";
 import { healthOf, marginOf } from "../model/health";
 import { page } from "../route";
 import { say } from "../say";
@@ -31,6 +31,7 @@ export function HealthBanner() {
           {margin && <strong>{say(margin.word, margin.parts)} </strong>}
           {say(health.word, health.parts)}
         </p>
+        {margin && view?.verdict?.assumption && <p class="muted">{view.verdict.assumption}</p>}
         {finding && health.word === "health.findings" && (
           <p class="health-finding">
             <PlainText text={finding.text} />
@@ -46,17 +47,18 @@ export function HealthBanner() {
 
 /** What a member tells anybody, for those who cannot log in. */
 export function PublicBanner() {
-  const best = bestOf(monitor.diagnoses.value);
-  if (!best) return null;
-  const tone = !hasQuorum(best) ? "bad" : monitor.findings.value.some(isGrave) ? "warn" : "plain";
+  const verdict = monitor.verdict.value;
+  if (!verdict) return null;
+  const tone = !hasQuorum(verdict) ? "bad" : monitor.findings.value.some(isGrave) ? "warn" : "plain";
   return (
     <div class={`card health tone-${tone}`}>
       <ToneSign tone={tone} />
       <div>
         <p role="status" aria-label={say("health")}>
-          <strong>{hasQuorum(best) ? best.quorum.text : say("margin.unknown")} </strong>
-          {hasQuorum(best) ? say("login.public") : say("login.alone", { reason: best.quorum.text })}
+          <strong>{hasQuorum(verdict) ? verdict.quorum.text : say("margin.unknown")} </strong>
+          {hasQuorum(verdict) ? say("login.public") : say("login.alone", { reason: verdict.quorum.text })}
         </p>
+        {verdict.assumption && <p class="muted">{verdict.assumption}</p>}
       </div>
     </div>
   );

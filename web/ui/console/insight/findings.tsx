@@ -17,7 +17,7 @@ const IDLE_MS = 15_000;
 const PROBES = 4;
 
 function pageOf({ kind }: AgedFinding): "load" | "space" | "events" {
-  if (["heavy_client", "slow_requests", "watcher_lags"].includes(kind)) return "load";
+  if (["heavy_client", "slow_requests", "watcher_lags", "calls_fail", "leases"].includes(kind)) return "load";
   return ["key_grows", "prefix_grows", "quota_near", "alarm", "memory_full"].includes(kind) ? "space" : "events";
 }
 
@@ -51,7 +51,7 @@ export function Findings() {
   );
 }
 
-/** An idle disk cannot be judged. No lease has the id 0, and each member must sync its vote to learn that. */
+/** An idle disk cannot be judged. A probe passes through the log, and changes nothing. */
 export function useDiskProbe(): void {
   useTask("", async (signal) => {
     await pause(IDLE_MS / 5, signal);
@@ -61,7 +61,7 @@ export function useDiskProbe(): void {
       slot = view?.witness.metrics.slot;
       if (isIdle && monitor.diagnoses.peek().length > 0 && !api.session.login.peek()?.tokens)
         for (let probe = 0; probe < PROBES && !signal.aborted; probe++)
-          await api.read("/v3/lease/revoke", { ID: "0" }, { signal }).catch(() => undefined);
+          await api.read("/v3/insight/probe", {}, { signal }).catch(() => undefined);
       await pause(IDLE_MS, signal);
     }
   });

@@ -6,8 +6,8 @@ import { type Parts, words } from "../../shared/words";
 import english from "../../words/en/console-advice.json" with { type: "json" };
 import { names } from "../format";
 import { argumentFor, decreeCommand, quote } from "./commands";
-import { blockingDisks, risksOf, spareVoters } from "./health";
-import { type ClusterView, CONDITIONS, currentReading, isVoter, type Member, STALL_MS } from "./view";
+import { blockingDisks, isStuck, risksOf } from "./health";
+import { type ClusterView, CONDITIONS, currentReading, isVoter, type Member } from "./view";
 
 const advise = words("console-advice", english);
 const SHOW_LOG = "sudo journalctl -u decree -n 50";
@@ -24,11 +24,11 @@ export function clusterAdvice(view: ClusterView): Step[] {
   if (view.quorum.isLost) return quorumAdvice(view);
   if (blockingDisks(view).length > 0) return [step("disks", "df -h")];
   if (!view.leader) return [step("election", SHOW_LOG)];
-  const { metrics, report, logWaitMs } = view.witness;
+  const { metrics, report } = view.witness;
   const revision = metrics.get("etcd_debugging_mvcc_current_revision") ?? 0;
   const awaited = view.members.filter(({ row }) => row.awaited);
   const steps: Step[] = [];
-  if (logWaitMs >= STALL_MS) steps.push(step("stuck", SHOW_LOG));
+  if (isStuck(view)) steps.push(step("stuck", SHOW_LOG));
   if (view.alarms.includes("CORRUPT"))
     steps.push(step("hash", decreeCommand(view, "hash", "--cluster", "--rev", `${revision}`)));
   if (view.alarms.includes("NOSPACE") || view.members.some((member) => risksOf(member).includes("quota"))) {
@@ -129,8 +129,8 @@ export function routineAdvice(view: ClusterView): Step[] {
   if (view.quorum.isLost || !source) return steps;
   steps.push(step("status", decreeCommand(view, "member", "status")), step("snapshot", snapshotCommand(view, source)));
   steps.push(step("backup", decreeCommand(view, "backup", "--follow", "backups")));
-  if (!view.leader || view.quorum.voters === 1) return steps;
-  return [...steps, ...(spareVoters(view) > 0 ? handOver(view, "handOver") : [step("fragile")])];
+  if (!view.leader || view.quorum.voters === 1 || !view.verdict) return steps;
+  return [...steps, ...(view.verdict.quorum.survives ? handOver(view, "handOver") : [step("fragile")])];
 }
 
 function handOver(view: ClusterView, id: Step["id"]): Step[] {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MIT
-// Joins the members' diagnoses. Times count by each member's own clock, so a wrong clock changes no duration.
+// Reads the members' diagnoses and their verdict. Times count by each member's own clock, so a wrong clock changes no duration.
 
-import type { Diagnosis, Finding } from "../api/insight";
+import type { Diagnosis, Finding, Verdict } from "../api/insight";
 import { amount, hex } from "../api/messages";
-import type { Tone } from "./view";
+
+export type Tone = "good" | "plain" | "warn" | "bad";
 
 export const SEVERITIES = {
   critical: { gravity: 2, tone: "bad" },
@@ -16,7 +17,7 @@ export type AgedFinding = Finding & { ageMs: number };
 
 const gravityOf = ({ severity }: Finding) => SEVERITIES[severity].gravity;
 export const isGrave = (finding: Finding) => gravityOf(finding) > 0;
-export const hasQuorum = ({ quorum }: Diagnosis) => (quorum.running ?? 0) >= (quorum.needed ?? 1);
+export const hasQuorum = ({ quorum }: Diagnosis | Verdict) => (quorum.running ?? 0) >= (quorum.needed ?? 1);
 export const ageAt = ({ now_at_ms }: Diagnosis, atMs?: string) =>
   atMs ? Math.max(0, amount(now_at_ms) - amount(atMs)) : 0;
 
@@ -30,24 +31,9 @@ export function bestOf(diagnoses: readonly Diagnosis[]): Diagnosis | undefined {
 export const diagnosisOf = (diagnoses: readonly Diagnosis[], id: string) =>
   diagnoses.find(({ member_id }) => hex(member_id) === id);
 
-/** Returns the gravest first. A member that is cut off misses all others, which says nothing about those. */
-export function mergeFindings(diagnoses: readonly Diagnosis[]): AgedFinding[] {
-  const merged = new Map<string, AgedFinding>();
-  const works = diagnoses.some(hasQuorum);
-  for (const diagnosis of diagnoses) {
-    for (const finding of diagnosis.findings ?? []) {
-      if (finding.kind === "peer_lost" && works && !hasQuorum(diagnosis)) continue;
-      const known = merged.get(finding.key);
-      const own = { ...finding, ageMs: ageAt(diagnosis, finding.since_at_ms) };
-      const { ageMs, since_at_ms } = known && known.ageMs >= own.ageMs ? known : own;
-      merged.set(finding.key, {
-        ...(known && gravityOf(known) >= gravityOf(finding) ? known : finding),
-        ageMs,
-        since_at_ms,
-      });
-    }
-  }
-  // Slow requests follow from most other troubles.
-  const rank = (finding: Finding) => 2 * gravityOf(finding) - Number(finding.kind === "slow_requests");
-  return [...merged.values()].sort((a, b) => rank(b) - rank(a));
-}
+/** Returns the gravest first. */
+export const findingsOf = (verdict?: Verdict): AgedFinding[] =>
+  verdict?.findings?.map(({ finding, age_ms }) => ({ ...finding, ageMs: amount(age_ms) })) ?? [];
+
+export const ownFindings = (diagnosis?: Diagnosis): AgedFinding[] =>
+  diagnosis?.findings?.map((finding) => ({ ...finding, ageMs: ageAt(diagnosis, finding.since_at_ms) })) ?? [];

@@ -4,16 +4,12 @@
 import type { Parts } from "../../shared/words";
 import { count, duration, names } from "../format";
 import { say, type Word } from "../say";
+import { hasQuorum } from "./findings";
 import { latency } from "./measures";
 import { troubleOf } from "./reading";
-import { type ClusterView, currentReading, isVoter, type Member, STALL_MS, type Tone } from "./view";
+import { type ClusterView, currentReading, isVoter, type Member, type Tone } from "./view";
 
 const SLOW_S = 0.05;
-const QUOTA_PART_MAX = 0.8;
-/** The journal alone may need this much. */
-const DISK_BYTES_MIN = 350 << 20;
-const DISK_PART_MIN = 0.2;
-const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
 
 export interface Statement {
   tone: Tone;
@@ -21,7 +17,13 @@ export interface Statement {
   parts?: Parts;
 }
 
-export type Risk = "quota" | "disk" | "certificate";
+/** The kinds of findings for which the console has a remedy. */
+const RISKS = { quota_near: "quota", disk_near: "disk", disk_low: "disk", certificate: "certificate" } as const;
+
+export type Risk = (typeof RISKS)[keyof typeof RISKS];
+
+const hasFound = ({ findings }: Member, ...kinds: string[]) => findings.some(({ kind }) => kinds.includes(kind));
+export const isStuck = ({ members }: ClusterView) => members.some((member) => hasFound(member, "undecided"));
 
 /** The sentence has no running figures, because a screen reader reads each change aloud. */
 export function healthOf(view: ClusterView, hasFindings = false): Statement {
@@ -46,7 +48,8 @@ export function healthOf(view: ClusterView, hasFindings = false): Statement {
   if (blockers.length > 0) return state("bad", "health.disks", { names: names(blockers) });
   if (!leader) return state("bad", fallen ? "health.leaderLost" : "health.noLeader");
   if (view.alarms[0]) return state("bad", `health.${view.alarms[0]}`);
-  if (witness.logWaitMs >= STALL_MS) return state("bad", "health.stuck");
+  const stuck = members.find((member) => hasFound(member, "undecided"));
+  if (stuck) return state("bad", "health.stuck", { witness: stuck.name });
   if (sick.length > 1) return state("warn", "health.several", { names: names(sick) });
   if (fallen) return state("warn", "health.tookOver");
   if (sick[0]) return state("warn", `health.${sick[0].condition}`, { name: sick[0].name });
@@ -59,29 +62,31 @@ export function healthOf(view: ClusterView, hasFindings = false): Statement {
   return state("good", members.length === 1 ? "health.alone" : "health.ready", { count: members.length });
 }
 
-/** Returns how many more voters may fail, whichever they are. The leader may be one, so an election must succeed too. */
-export function spareVoters(view: ClusterView): number {
-  const { heard, prepare, vote } = view.quorum;
-  return Math.max(0, heard - waitingDisks(view).length - Math.max(prepare, vote));
-}
-
-export function marginOf(view: ClusterView): Statement {
-  const { heard, voters, isLost } = view.quorum;
-  const spare = spareVoters(view);
-  const parts = { spare, voters, working: heard - waitingDisks(view).length };
-  if (isLost || blockingDisks(view).length > 0) {
+/** The members compute the margin. It is undefined until they have. */
+export function marginOf(view: ClusterView): Statement | undefined {
+  const { verdict, leader } = view;
+  // With flexible quorums, a leader may go on with fewer voters than an election needs.
+  const hasStopped = verdict && !hasQuorum(verdict) && (!leader || isStuck(view));
+  if (view.quorum.isLost || blockingDisks(view).length > 0 || hasStopped) {
     const isCertain = !view.members.some(({ condition }) => condition === "unheard");
     return { tone: "bad", word: isCertain ? "margin.stopped" : "margin.unknown" };
   }
+  if (!verdict) return undefined;
+  const { survives: spare = 0, voters = 0, running: working = 0, needed = 0 } = verdict.quorum;
+  const parts = { spare, voters, working };
   if (voters === 1) return { tone: "plain", word: "margin.alone" };
-  if (spare === 0) return { tone: parts.working < voters ? "bad" : "plain", word: "margin.none", parts };
+  if (spare === 0) return { tone: working < voters || working > needed ? "bad" : "plain", word: "margin.none", parts };
   return { tone: "good", word: spare === 1 ? "margin.one" : "margin.several", parts };
 }
 
 function waitingDisks({ members }: ClusterView): Member[] {
   return members
     .filter(isVoter)
-    .filter(({ condition, reading }) => (condition === "stalled" || condition === "troubled") && reading?.diskWaitMs);
+    .filter(
+      (member) =>
+        member.condition === "stalled" ||
+        (member.condition === "troubled" && hasFound(member, "disk_full", "disk_stuck")),
+    );
 }
 
 /** Returns the voters whose disks have stalled or failed, if the others are no quorum. They are still heard. */
@@ -94,18 +99,7 @@ export function blockingDisks(view: ClusterView): Member[] {
 
 /** Returns the dangers for a member that still works. */
 export function risksOf(member: Member): Risk[] {
-  const reading = currentReading(member);
-  if (!reading) return [];
-  const { metrics, at } = reading;
-  const risks: Risk[] = [];
-  const quota = metrics.get("etcd_server_quota_backend_bytes") || Infinity;
-  const used = metrics.get("etcd_mvcc_db_total_size_in_use_in_bytes") ?? 0;
-  const reserve = Math.min(DISK_BYTES_MIN + used, DISK_PART_MIN * (metrics.get("decree_disk_size_bytes") ?? 0));
-  const expiries = metrics.all("decree_tls_certificate_expiry_timestamp_seconds");
-  if (used > QUOTA_PART_MAX * quota) risks.push("quota");
-  if ((metrics.get("decree_disk_available_bytes") ?? Infinity) < reserve) risks.push("disk");
-  if (expiries.some(({ value }) => value > 0 && value * 1000 < at + CERTIFICATE_WARNING_MS)) risks.push("certificate");
-  return risks;
+  return Object.entries(RISKS).flatMap(([kind, risk]) => (hasFound(member, kind) ? [risk] : []));
 }
 
 /** Returns sentences. A cause of a lag is named only if a figure shows it. */

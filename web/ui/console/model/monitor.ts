@@ -3,10 +3,10 @@
 
 import { batch, computed, signal } from "@preact/signals";
 import type { Client } from "../api/client";
-import type { Diagnosis } from "../api/insight";
+import type { Diagnosis, Verdict } from "../api/insight";
 import { pause } from "../pause";
 import { eventsBetween } from "./events";
-import { mergeFindings } from "./findings";
+import { findingsOf } from "./findings";
 import type { Statement } from "./health";
 import { extendHistory, type History } from "./history";
 import { Poller } from "./poller";
@@ -27,7 +27,8 @@ export class Monitor {
   readonly events = signal<readonly LoggedEvent[]>([]);
   /** Of the members that have answered last time. They need no login. */
   readonly diagnoses = signal<readonly Diagnosis[]>([]);
-  readonly findings = computed(() => mergeFindings(this.diagnoses.value));
+  readonly verdict = signal<Verdict>();
+  readonly findings = computed(() => findingsOf(this.verdict.value));
   private readonly poller: Poller;
   private isActive = false;
   private isLooping = false;
@@ -39,6 +40,7 @@ export class Monitor {
     // The findings for one user are not for the next.
     client.session.login.subscribe(() => {
       this.diagnoses.value = [];
+      this.verdict.value = undefined;
     });
   }
 
@@ -49,7 +51,7 @@ export class Monitor {
 
   /** One round. Members that have not answered by the deadline do not hold up the news of the others. */
   async refresh(deadline = pause(ROUND_MS)): Promise<void> {
-    await Promise.race([this.poller.poll(), deadline]);
+    await Promise.race([this.poller.poll().then(() => this.diagnose()), deadline]);
     batch(() => this.publish(Date.now()));
   }
 
@@ -59,7 +61,6 @@ export class Monitor {
       while (this.isActive) {
         const deadline = pause(ROUND_MS);
         await this.refresh(deadline);
-        void this.diagnose();
         await deadline;
       }
     } finally {
@@ -73,8 +74,14 @@ export class Monitor {
     this.isDiagnosing = true;
     const login = this.client.session.login.value;
     const answers = await this.client.survey<Diagnosis>("/v3/insight/diagnose", {}).catch(() => undefined);
+    const diagnoses = [...(answers?.values() ?? [])];
+    const verdict = await this.client.askAny<Verdict>(answers?.keys() ?? [], "/v3/insight/judge", { diagnoses });
     this.isDiagnosing = false;
-    if (login === this.client.session.login.value) this.diagnoses.value = [...(answers?.values() ?? [])];
+    if (login !== this.client.session.login.value) return;
+    batch(() => {
+      this.diagnoses.value = diagnoses;
+      this.verdict.value = verdict;
+    });
   }
 
   private publish(now: number): void {
@@ -83,7 +90,10 @@ export class Monitor {
       return;
     }
     const previous = this.view.value;
-    const view = viewOf(this.poller.contacts(now), now, previous);
+    const view = viewOf(this.poller.contacts(now), now, previous, {
+      diagnoses: this.diagnoses.value,
+      verdict: this.verdict.value,
+    });
     this.outage.value = view ? undefined : this.explainOutage();
     const isLost = !view && (this.isLost || this.outage.value !== WAITING);
     if (previous && isLost !== this.isLost)

@@ -3,7 +3,7 @@
 
 import type { MembersReport } from "../api/messages";
 import type { Metrics } from "../api/metrics";
-import { growth, hasRestarted, type Interval } from "./measures";
+import { hasRestarted, type Interval } from "./measures";
 
 /** After a longer break, an average would pass for a present rate. */
 const INTERVAL_MS_MAX = 6000;
@@ -23,28 +23,15 @@ export interface Reading extends Answers {
   /** Absent at first, after a break, and after a restart. */
   interval?: Interval;
   slotsPerSecond?: number;
-  /** How long votes have waited without a completed sync. */
-  diskWaitMs: number;
-  /** How long slots have waited without a decision. */
-  logWaitMs: number;
 }
 
 export function nextReading(previous: Reading | undefined, answers: Answers): Reading {
-  const first = { ...answers, diskWaitMs: 0, logWaitMs: 0 };
-  if (!previous) return first;
+  if (!previous) return answers;
   const interval = { before: previous.metrics, after: answers.metrics };
   const ms = answers.at - previous.at;
   const slots = answers.metrics.slot - previous.metrics.slot;
-  if (ms <= 0 || ms > INTERVAL_MS_MAX || slots < 0 || hasRestarted(interval)) return first;
-  const waits = (gauge: string) => interval.before.get(gauge) && interval.after.get(gauge);
-  const syncs = growth(interval, "etcd_disk_wal_fsync_duration_seconds_count");
-  return {
-    ...answers,
-    interval,
-    slotsPerSecond: (1000 * slots) / ms,
-    diskWaitMs: waits("decree_replies_held") && syncs === 0 ? previous.diskWaitMs + ms : 0,
-    logWaitMs: waits("decree_window_slots") && slots === 0 ? previous.logWaitMs + ms : 0,
-  };
+  if (ms <= 0 || ms > INTERVAL_MS_MAX || slots < 0 || hasRestarted(interval)) return answers;
+  return { ...answers, interval, slotsPerSecond: (1000 * slots) / ms };
 }
 
 export const ALARM = /^memberID:(\d+) alarm:(NOSPACE|CORRUPT)/;

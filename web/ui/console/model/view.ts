@@ -5,13 +5,15 @@
 // answers is the witness. The browser's own contact only refines the reason why the witness misses a member.
 
 import type { Reach } from "../api/endpoint";
+import type { Diagnosis, Verdict } from "../api/insight";
 import { hex, type MemberReport, type MembersReport } from "../api/messages";
+import { type AgedFinding, diagnosisOf, ownFindings, type Tone } from "./findings";
 import { ALARM, type Reading } from "./reading";
 
-export const STALL_MS = 3000;
+const STALL_MS = 3000;
 const SUCCESSION_MS = 5000;
 
-export type Tone = "good" | "plain" | "warn" | "bad";
+export type { Tone };
 
 /** Whether a member in this condition runs, whether the witness can count on its vote, and its colour. */
 export const CONDITIONS = {
@@ -48,6 +50,14 @@ export interface Member extends Contact {
   name: string;
   row: MemberReport;
   condition: Condition;
+  /** What the member itself has found. */
+  findings: readonly AgedFinding[];
+}
+
+/** What the members have found. The console judges no figure by itself. */
+export interface Judgement {
+  diagnoses: readonly Diagnosis[];
+  verdict?: Verdict;
 }
 
 type Witness = Reading & { report: MembersReport };
@@ -61,6 +71,7 @@ export interface ClusterView {
   ballot?: string;
   formerLeader?: { id: string; ledAt: number };
   quorum: { voters: number; heard: number; prepare: number; vote: number; isLost: boolean };
+  verdict?: Verdict;
   alarms: readonly ("NOSPACE" | "CORRUPT")[];
 }
 
@@ -76,6 +87,7 @@ export function viewOf(
   contacts: ReadonlyMap<string, Contact>,
   at: number,
   previous?: ClusterView,
+  { diagnoses, verdict }: Judgement = { diagnoses: [] },
 ): ClusterView | undefined {
   const witnesses = witnessesOf([...contacts.values()]);
   const witness = witnesses[0];
@@ -85,10 +97,18 @@ export function viewOf(
     const id = hex(row.id);
     const contact = contacts.get(id) ?? { reach: "untried" };
     const before = previous?.members.find((member) => member.id === id);
-    const condition = conditionOf(row, contact, witness, witnesses);
+    const findings = currentReading(contact) ? ownFindings(diagnosisOf(diagnoses, id)) : [];
+    const condition = conditionOf(row, { ...contact, findings }, witness, witnesses);
     // A member that returns may answer the browser before the witness hears it. It gets one more round.
     const isReturning = condition === "cutOff" && before && !isPunctual(before) && isPunctual(contact);
-    return { ...contact, id, name: row.name || id, row, condition: isReturning ? before.condition : condition };
+    return {
+      ...contact,
+      id,
+      name: row.name || id,
+      row,
+      findings,
+      condition: isReturning ? before.condition : condition,
+    };
   });
   const leader = members.find(({ row, condition }) => row.id === report.leader_id && CONDITIONS[condition].runs);
   return {
@@ -100,6 +120,7 @@ export function viewOf(
     ballot: leader && `${witness.round}.${leader.name}`,
     formerLeader: formerLeaderOf(previous, members, leader),
     quorum: quorumOf(report, members, leader),
+    verdict,
     alarms: (["CORRUPT", "NOSPACE"] as const).filter((type) =>
       witness.errors.some((text) => ALARM.exec(text)?.[2] === type),
     ),
@@ -145,7 +166,12 @@ function hears({ report, metrics }: Witness, id: string, contact: Contact): bool
   return row !== undefined && isHeard(row) && !hasJustDied;
 }
 
-function conditionOf(row: MemberReport, contact: Contact, witness: Witness, witnesses: readonly Witness[]): Condition {
+function conditionOf(
+  row: MemberReport,
+  contact: Contact & Pick<Member, "findings">,
+  witness: Witness,
+  witnesses: readonly Witness[],
+): Condition {
   if (row.state === "emptied" || row.state === "replaced" || row.state === "unstarted") return row.state;
   const id = hex(row.id);
   const own = currentReading(contact);
@@ -160,7 +186,7 @@ function conditionOf(row: MemberReport, contact: Contact, witness: Witness, witn
   if (row.state === "repairing" || own?.metrics.get("decree_repairing")) return "repairing";
   if (own?.metrics.get("etcd_server_snapshot_apply_in_progress_total")) return "receiving";
   if (own?.metrics.get("decree_trouble")) return "troubled";
-  if (own && own.diskWaitMs >= STALL_MS) return "stalled";
+  if (contact.findings.some(({ kind, ageMs }) => kind === "disk_stuck" && ageMs >= STALL_MS)) return "stalled";
   return row.state === "ready" ? "ready" : "behind";
 }
 

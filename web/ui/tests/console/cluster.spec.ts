@@ -127,7 +127,7 @@ test("authentication comes on; a login outlives its member but not its password,
   startCluster,
   expectedErrors,
 }) => {
-  expectedErrors.push(/status of 40[01]|net::ERR_/);
+  expectedErrors.push(/status of 40[01]|status of 503.*authenticate|net::ERR_/);
   const cluster = await startCluster(3);
   const user = "<b>reader</b>";
   await cluster.decree("user", "add", "root:secret");

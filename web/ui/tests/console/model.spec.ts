@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: MIT
 // The console's conclusions from figures, for cases that real members do not produce on request.
 
-import type { Diagnosis, Finding, MemberEvent } from "../../console/api/insight";
+import type { Diagnosis, MemberEvent, Verdict } from "../../console/api/insight";
 import type { MemberReport, MembersReport } from "../../console/api/messages";
 import { Metrics } from "../../console/api/metrics";
 import { clusterAdvice, memberAdvice, routineAdvice } from "../../console/model/advice";
 import { leadersOf, mergeEvents } from "../../console/model/chronicle";
 import { argumentFor, quote } from "../../console/model/commands";
 import { eventsBetween } from "../../console/model/events";
-import { mergeFindings } from "../../console/model/findings";
 import { healthOf, marginOf, reasonsOf } from "../../console/model/health";
 import { extendHistory, type History, WHOLE_CLUSTER } from "../../console/model/history";
 import { mergeLoad } from "../../console/model/load";
@@ -54,8 +53,22 @@ function answering(
   };
 }
 
-function see(...contacts: Contact[]): ClusterView {
-  const view = viewOf(new Map(contacts.map((contact, index) => [`${index + 1}`, contact])), 4000);
+const see = (...contacts: Contact[]) => seeJudged([], undefined, ...contacts);
+
+/** Each member has found troubles of these kinds, 4 s ago. */
+function seeJudged(kinds: string[][], verdict: Verdict | undefined, ...contacts: Contact[]): ClusterView {
+  const diagnoses = kinds.map(
+    (own, index) =>
+      ({
+        member_id: `${index + 1}`,
+        now_at_ms: "5000",
+        findings: own.map((kind) => ({ kind, since_at_ms: "1000" })),
+      }) as Diagnosis,
+  );
+  const view = viewOf(new Map(contacts.map((contact, index) => [`${index + 1}`, contact])), 4000, undefined, {
+    diagnoses,
+    verdict,
+  });
   if (!view) throw new Error("No member has answered.");
   return view;
 }
@@ -139,36 +152,18 @@ test("flexible quorums count, and a member under repair does not", () => {
   expect([isLost({}), isLost(sizes), isLost({ ...sizes, leader_id: undefined })]).toEqual([true, false, true]);
 });
 
-test("the margin counts the voters that work, and without one nobody is told to stop the leader", () => {
-  const outcome = (states: string, more?: Parameters<typeof answering>[2]) => {
-    const view = see(answering(1, states, more));
-    return `${marginOf(view).word} ${routineAdvice(view).at(-1)?.id}`;
+test("the margin is the members', and without one nobody is told to stop the leader", () => {
+  const outcome = (states: string, running: number, survives: number) => {
+    const voters = states.split(" ").length;
+    const quorum = { voters, running, survives, needed: (voters + 1) / 2, text: "" };
+    const view = seeJudged([], { quorum }, answering(1, states));
+    return `${marginOf(view)?.word} ${marginOf(view)?.tone} ${routineAdvice(view).at(-1)?.id}`;
   };
-  expect(outcome("ready ready ready ready ready")).toBe("margin.several handOver");
-  expect(outcome("ready ready ready ready unreachable")).toBe("margin.one handOver");
-  expect(outcome("ready ready unreachable")).toBe("margin.none fragile");
-  expect(outcome("ready ready ready", { now: { decree_replies_held: 3 } })).toBe("margin.none fragile");
-  expect(outcome("ready ready ready", { report: { prepare_quorum: 3, vote_quorum: 1 } })).toBe("margin.none fragile");
-  expect(outcome("ready unreachable unreachable")).toBe("margin.stopped diagnose");
-});
-
-test("findings are joined by key, and a member that is cut off blames nobody", () => {
-  const finding = (kind: string, severity: Finding["severity"], since_at_ms?: string) => ({
-    kind,
-    key: kind,
-    severity,
-    text: "",
-    since_at_ms,
-  });
-  const diagnosis = (running: number, now_at_ms: string, ...findings: Finding[]) =>
-    ({ quorum: { running, needed: 2 }, now_at_ms, findings }) as Diagnosis;
-  const lone = diagnosis(1, "9000", finding("peer_lost", "warning"), finding("link", "warning", "8000"));
-  const other = diagnosis(2, "5000", finding("note", "notice"), finding("link", "notice", "2000"));
-  expect(mergeFindings([other, lone]).map(({ kind, severity, ageMs }) => `${kind} ${severity} ${ageMs}`)).toEqual([
-    "link warning 3000",
-    "note notice 0",
-  ]);
-  expect(mergeFindings([lone])).toHaveLength(2);
+  expect(outcome("ready ready ready ready ready", 5, 2)).toBe("margin.several good handOver");
+  expect(outcome("ready ready ready", 3, 1)).toBe("margin.one good handOver");
+  expect(outcome("ready ready ready", 3, 0)).toBe("margin.none bad fragile");
+  expect(outcome("ready unreachable unreachable", 1, 0)).toBe("margin.stopped bad diagnose");
+  expect(marginOf(see(answering(1, "ready ready ready")))).toBeUndefined();
 });
 
 test("members' rates are added, and a client that sends much comes before one that calls often", () => {
@@ -204,21 +199,21 @@ test("an event that several members remember is one, and a late report is no ele
   expect(leadersOf(events).map(({ at }) => at)).toEqual([20_000, 1100]);
 });
 
-const SYMPTOMS: [Figures, string, string][] = [
-  [{ decree_replies_held: 3 }, "stalled", "relieve stalled"],
-  [{ decree_window_slots: 3 }, "stuck", "stuck"],
-  [{ decree_trouble: 1 }, "troubled", "relieve troubled"],
-  [{ decree_trouble: 1, decree_repairing: 1 }, "repairing", "repairing"],
-  [{ decree_trouble: 1, etcd_server_snapshot_apply_in_progress_total: 1 }, "receiving", "receiving"],
-  [{ decree_disk_size_bytes: 1e10, decree_disk_available_bytes: 1e8 }, "disk", "disk"],
-  [{ etcd_server_quota_backend_bytes: 100, etcd_mvcc_db_total_size_in_use_in_bytes: 90 }, "quota", "delete"],
-  [{ decree_tls_certificate_expiry_timestamp_seconds: 86_400 }, "certificate", "certificate"],
-  [{ etcd_server_quota_backend_bytes: 0, etcd_mvcc_db_total_size_in_use_in_bytes: 90 }, "ready", ""],
+const SYMPTOMS: [Figures, string[], string, string][] = [
+  [{}, ["disk_stuck"], "stalled", "relieve stalled"],
+  [{}, ["undecided"], "stuck", "stuck"],
+  [{ decree_trouble: 1 }, [], "troubled", "relieve troubled"],
+  [{ decree_trouble: 1, decree_repairing: 1 }, [], "repairing", "repairing"],
+  [{ decree_trouble: 1, etcd_server_snapshot_apply_in_progress_total: 1 }, [], "receiving", "receiving"],
+  [{}, ["disk_near"], "disk", "disk"],
+  [{}, ["quota_near"], "quota", "delete"],
+  [{}, ["certificate"], "certificate", "certificate"],
+  [{ decree_tls_certificate_expiry_timestamp_seconds: 86_400 }, [], "ready", ""],
 ];
 
 test("each symptom has its sentence and its remedy", () => {
-  for (const [now, word, steps] of SYMPTOMS) {
-    const view = see(answering(1, "ready ready ready", { now }));
+  for (const [now, kinds, word, steps] of SYMPTOMS) {
+    const view = seeJudged([kinds], undefined, answering(1, "ready ready ready", { now }));
     expect([healthOf(view).word, remedies(view).join(" ")]).toEqual([`health.${word}`, steps]);
   }
 });
@@ -226,11 +221,13 @@ test("each symptom has its sentence and its remedy", () => {
 test("full or stalled disks of a majority are not taken for an election", () => {
   const member = (id: number, now: Figures) =>
     answering(id, "ready ready ready", { now, report: { leader_id: undefined } });
-  const full = member(1, { decree_replies_held: 3, decree_trouble: 1 });
-  const view = see(full, member(2, { decree_replies_held: 3 }));
+  const full = member(1, { decree_trouble: 1 });
+  const view = seeJudged([["disk_full"], ["disk_stuck"]], undefined, full, member(2, {}));
   expect(healthOf(view)).toMatchObject({ word: "health.disks", parts: { names: "n1, n2" } });
   expect(remedies(view)).toEqual(["disks", "troubled", "stalled"]);
-  expect(healthOf(see(full, member(2, { decree_trouble: 1 }))).word).toBe("health.noLeader");
+  expect(healthOf(seeJudged([["disk_full"]], undefined, full, member(2, { decree_trouble: 1 }))).word).toBe(
+    "health.noLeader",
+  );
 });
 
 test("a cause is named only if it was measured or reported", () => {

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: MIT */
+/* judgement_print.c -- see judgement_print.h. */
+#include "judgement_print.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+#include "message_json.h"
+
+#define INDENT 10 /* the width of the severity */
+
+struct shown shown_date(uint64_t at_ms)
+{
+    time_t seconds = (time_t)(at_ms / 1000);
+    struct shown date = {""};
+    struct tm parts;
+
+    if (gmtime_r(&seconds, &parts) != NULL)
+        (void)strftime(date.text, sizeof(date.text), "%Y-%m-%d %H:%M:%S", &parts);
+    return date;
+}
+
+void paragraph_print(FILE *stream, const char *label, const char *sentence, size_t width)
+{
+    size_t indent = label != NULL ? INDENT : 0;
+    size_t room = width > 2 * INDENT ? width - indent : SIZE_MAX;
+    char clean[SENTENCE_BYTES];
+    const char *text = clean;
+
+    shown_copy(clean, sizeof(clean), sentence);
+    do {
+        size_t size = strlen(text);
+
+        if (size > room) {
+            size = room;
+            while (size > 0 && text[size] != ' ')
+                size--;
+            size = size > 0 ? size : strcspn(text, " ");
+        }
+        fprintf(stream, "%-*s%.*s\n", (int)indent, label != NULL ? label : "", (int)size, text);
+        text += size + strspn(text + size, " ");
+        label = "";
+    } while (*text != '\0');
+}
+
+void judgement_print_margin(const struct judgement *judgement, FILE *stream, size_t width)
+{
+    if (judgement->best != NULL)
+        paragraph_print(stream, NULL, judgement->text, width);
+    if (judgement->assumption[0] != '\0')
+        paragraph_print(stream, NULL, judgement->assumption, width);
+}
+
+void judgement_print_findings(const struct judgement *judgement, FILE *stream,
+                              struct findings_style style)
+{
+    static const char *const LABELS[] = {"note:", "WARNING:", "CRITICAL:"};
+
+    for (size_t i = 0; i < judgement->count; i++) {
+        const struct judgement_finding *entry = &judgement->list[i];
+        char text[SENTENCE_BYTES];
+
+        if (judgement_gravity(entry) == 0 && !style.has_notices)
+            return;
+        if (style.limit > 0 && i == style.limit) {
+            fprintf(stream, "%*s`decree diagnose` has %zu more.\n", INDENT, "",
+                    judgement->count - i);
+            return;
+        }
+        if (entry->age_ms >= 1000)
+            (void)snprintf(text, sizeof(text), "%.1000s Since %.19s UTC, for %.16s.", entry->text,
+                           shown_date(entry->since_at_ms).text,
+                           shown_time(entry->age_ms * 1000).text);
+        paragraph_print(stream, LABELS[judgement_gravity(entry)],
+                        entry->age_ms >= 1000 ? text : entry->text, style.width);
+        if (style.has_advice && entry->advice[0] != '\0')
+            paragraph_print(stream, "", entry->advice, style.width);
+    }
+}
+
+void judgement_print_json(const struct judgement *judgement)
+{
+    const Decree__V1__Quorum *quorum = judgement->best->quorum;
+    char text[2 * JUDGEMENT_TEXT_BYTES];
+
+    (void)snprintf(text, sizeof(text), "%s%s%.100s", judgement->text,
+                   judgement->assumption[0] != '\0' ? " " : "", judgement->assumption);
+    printf("\"quorum\":{\"voters\":%u,\"running\":%u,\"needed\":%u,\"survives\":%u,\"text\":",
+           quorum->voters, judgement->margin.running, quorum->needed, judgement->margin.survives);
+    string_json_print(stdout, text);
+    printf("},\"findings\":[");
+    for (size_t i = 0; i < judgement->count; i++) {
+        const struct judgement_finding *entry = &judgement->list[i];
+        const char *const fields[][2] = {{"kind", entry->kind},
+                                         {"severity", entry->severity},
+                                         {"text", entry->text},
+                                         {"advice", entry->advice},
+                                         {"seen_by", entry->seen_by}};
+
+        printf("%s{", i > 0 ? "," : "");
+        for (size_t j = 0; j < sizeof(fields) / sizeof(fields[0]); j++) {
+            printf("\"%s\":", fields[j][0]);
+            string_json_print(stdout, fields[j][1]);
+            putchar(',');
+        }
+        printf("\"since_at_ms\":%" PRIu64 "}", entry->since_at_ms);
+    }
+    putchar(']');
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: MIT */
+/* judgement_print.h -- prints the margin of failures and the findings, for people and as JSON. */
+#ifndef DECREE_CMD_JUDGEMENT_PRINT_H
+#define DECREE_CMD_JUDGEMENT_PRINT_H
+
+#include "survey.h"
+
+struct findings_style {
+    size_t width; /* at which lines are broken; 0: they are not */
+    size_t limit; /* of findings; 0: all */
+    bool has_advice, has_notices;
+};
+
+void judgement_print_margin(const struct judgement *judgement, FILE *stream, size_t width);
+void judgement_print_findings(const struct judgement *judgement, FILE *stream,
+                              struct findings_style style);
+
+/* Prints the members "quorum" and "findings" of an object. */
+void judgement_print_json(const struct judgement *judgement);
+
+/* Breaks the sentence at the width, and indents its lines if there is a label. */
+void paragraph_print(FILE *stream, const char *label, const char *sentence, size_t width);
+
+/* "2026-03-01 17:02:11", in UTC as in the log. */
+struct shown shown_date(uint64_t at_ms);
+
+#endif

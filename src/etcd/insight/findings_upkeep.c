@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: MIT */
+/* findings_upkeep.c -- what needs an operator before it fails, in sentences: certificates, free space and leases. */
+#include <inttypes.h>
+
+#include "insight_inside.h"
+#include "kv_usage.h"
+
+/* A disk is nearly full with less than the journal and a copy of the store may need, or a fifth of a small disk. */
+#define JOURNAL_ROOM_BYTES (UINT64_C(350) << 20)
+#define DISK_FREE_BYTES_MIN (UINT64_C(16) << 20)
+
+#define LEASES_SAMPLED 512u
+#define KEYLESS_LEASES_MANY 1000u
+#define LEASES_NOTABLE 10000u
+
+/* ---- certificates ---- */
+
+/* Only an own certificate that others check stops something for sure. A file of CAs may have an old one that nobody uses. */
+static void find_in_tls_file(struct findings *findings, const struct tls_figures *tls,
+                             enum certificate_side side, enum certificate_file file)
+{
+    static const char *const NAMES[CERTIFICATE_FILES] = {"The certificate", "A CA certificate",
+                                                         "A revocation list"};
+    struct backend *backend = findings->insight->services->backend;
+    const struct roster *roster = backend->ops->roster(backend);
+    int64_t now = (int64_t)(etcd_wall_ms(findings->insight->services->ports) / 1000);
+    int64_t left = tls->ends[file] - now;
+    bool is_checked = side == CERTIFICATE_FOR_CLIENTS || (roster != NULL && roster->count > 1);
+    bool is_fatal = left <= 0 && file == CERTIFICATE_OWN && is_checked;
+
+    if (tls->ends[file] == 0 || now < tls->dues[file])
+        return;
+    findings_add(
+        findings,
+        &(struct finding){"certificate",
+                          "Replace the file, which the member's log names. That needs no "
+                          "restart. For decree's own files, see `decree cert --help`.",
+                          is_fatal ? SEVERITY_CRITICAL : SEVERITY_WARNING, backend->member_id,
+                          .other = (left <= 0 ? 0x100u : 0) | side << 4 | file},
+        "%s that %s uses for its %s %s %s%s.", NAMES[file], findings->self.text,
+        side == CERTIFICATE_FOR_CLIENTS ? "clients" : "peers", left > 0 ? "expires in" : "expired",
+        shown_time((uint64_t)(left > 0 ? left : 1 - left) * 1000000).text, left > 0 ? "" : " ago");
+}
+
+static void find_in_tls(struct findings *findings, const struct tls_figures *tls,
+                        enum certificate_side side)
+{
+    for (enum certificate_file file = CERTIFICATE_OWN; file < CERTIFICATE_FILES; file++)
+        find_in_tls_file(findings, tls, side, file);
+    if (tls->has_unusable_files)
+        findings_add(findings,
+                     &(struct finding){"certificate",
+                                       "The line tls_reload_refused in its log says why. Mend the "
+                                       "files before the member restarts.",
+                                       SEVERITY_WARNING,
+                                       findings->insight->services->backend->member_id,
+                                       .other = side << 4 | CERTIFICATE_FILES},
+                     "%s cannot use the new certificate files for its %s, and keeps the old ones.",
+                     findings->self.text, side == CERTIFICATE_FOR_CLIENTS ? "clients" : "peers");
+}
+
+/* ---- free space ---- */
+
+static void find_little_space(struct findings *findings, const struct machine_figures *machine,
+                              const struct backend_status *status)
+{
+    uint64_t wanted = JOURNAL_ROOM_BYTES + status->storage_in_use_bytes;
+
+    wanted = wanted < machine->disk_bytes / 5 ? wanted : machine->disk_bytes / 5;
+    wanted = wanted > DISK_FREE_BYTES_MIN ? wanted : DISK_FREE_BYTES_MIN;
+    if (machine->disk_bytes == 0 || machine->disk_free_bytes >= wanted || status->is_disk_full ||
+        status->is_disk_low)
+        return;
+    findings_add(findings,
+                 &(struct finding){
+                     "disk_near", "Free space on that disk, but delete nothing in the data folder.",
+                     SEVERITY_WARNING, .subject = findings->insight->services->backend->member_id},
+                 "The disk of %s is nearly full: it has %s free, of %s.", findings->self.text,
+                 shown_size(machine->disk_free_bytes).text, shown_size(machine->disk_bytes).text);
+}
+
+/* ---- leases ---- */
+
+/* Leases lie in the order of a hash, so the first ones are a fair sample. */
+static void find_leases(struct findings *findings, const struct kv *kv)
+{
+    uint64_t sampled = 0, keyless = 0;
+    struct kv_lease lease;
+    struct kv_stats stats;
+
+    kv_stats(kv, &stats);
+    if (stats.leases < KEYLESS_LEASES_MANY)
+        return;
+    for (size_t at = 0; sampled < LEASES_SAMPLED && kv_next_lease(kv, &at, &lease); sampled++)
+        keyless += !kv_lease_has_keys(kv, lease.id);
+    if (keyless * stats.leases >= KEYLESS_LEASES_MANY * sampled && keyless > 0)
+        findings_add(
+            findings,
+            &(struct finding){"leases",
+                              "A client may grant leases and forget them. `decree top` "
+                              "shows who calls LeaseGrant, and `decree lease list` the ids.",
+                              .severity = SEVERITY_WARNING},
+            "The store has %" PRIu64 " leases, and about %" PRIu64 " %% of them hold no key.",
+            stats.leases, (100 * keyless + sampled / 2) / sampled);
+    else if (stats.leases >= LEASES_NOTABLE)
+        findings_add(findings,
+                     &(struct finding){"leases", "Keys that should end together can share a lease.",
+                                       .severity = SEVERITY_NOTICE},
+                     "The store has %" PRIu64 " leases.", stats.leases);
+}
+
+void findings_of_upkeep(struct findings *findings, const struct backend_status *status)
+{
+    const struct insight *insight = findings->insight;
+    struct backend *backend = insight->services->backend;
+    struct machine_figures machine = {0};
+
+    if (insight->port.read_machine != NULL)
+        insight->port.read_machine(insight->port.machine, &machine);
+    find_in_tls(findings, &machine.tls[CERTIFICATE_FOR_CLIENTS], CERTIFICATE_FOR_CLIENTS);
+    find_in_tls(findings, &machine.tls[CERTIFICATE_FOR_PEERS], CERTIFICATE_FOR_PEERS);
+    find_little_space(findings, &machine, status);
+    find_leases(findings, backend->ops->kv(backend));
+}

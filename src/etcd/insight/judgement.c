@@ -1,0 +1,433 @@
+/* SPDX-License-Identifier: MIT */
+/* judgement.c -- see judgement.h. */
+#include "judgement.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* A voter whose write has waited this long for its disk counts as failed. */
+#define DISK_FAILED_MS 3000u
+
+#define BIT(place) (UINT32_C(1) << (place))
+
+/* What all members see. Places are those in the best diagnosis, and a set has a bit for each place. */
+struct views {
+    const Decree__V1__Diagnosis *best;
+    uint32_t count;
+    const Decree__V1__Diagnosis *own[MARGIN_MEMBERS_MAX]; /* NULL: that member has not answered */
+    uint32_t answered, alive, voters;
+    uint32_t counted[MARGIN_MEMBERS_MAX]; /* the voters that each member hears, and that can vote */
+    uint32_t missed[MARGIN_MEMBERS_MAX];  /* the members that each reports as lost */
+};
+
+void names_append(char names[SHOWN_BYTES], const char *name)
+{
+    size_t used = strlen(names);
+
+    if (used > 0 && used + 2 < SHOWN_BYTES)
+        names[used++] = ',';
+    shown_copy(names + used, SHOWN_BYTES - used, name);
+}
+
+int judgement_gravity(const struct judgement_finding *finding)
+{
+    if (strcmp(finding->severity, "critical") == 0)
+        return 2;
+    return strcmp(finding->severity, "warning") == 0;
+}
+
+bool judgement_is_grave(const struct judgement *judgement)
+{
+    return judgement->count > 0 && judgement_gravity(&judgement->list[0]) > 0;
+}
+
+/* ---- the views ---- */
+
+/* Ages count by each member's own clock, so a wrong clock changes none. */
+static uint64_t finding_age_ms(const Decree__V1__Diagnosis *diagnosis,
+                               const Decree__V1__Finding *finding)
+{
+    return finding->since_at_ms != 0 && finding->since_at_ms <= diagnosis->now_at_ms
+               ? diagnosis->now_at_ms - finding->since_at_ms + 1
+               : 0;
+}
+
+/* Returns views->count if no member has this id. */
+static uint32_t views_place(const struct views *views, uint64_t id)
+{
+    uint32_t place = 0;
+
+    while (place < views->count && views->best->members[place]->id != id)
+        place++;
+    return place;
+}
+
+/* Returns the member that a finding reports as lost, as a set. Its id is in the key, in all releases. */
+static uint32_t views_lost_in(const struct views *views, const Decree__V1__Finding *finding)
+{
+    char key[48];
+
+    for (uint32_t i = 0; i < views->count && strcmp(finding->kind, "peer_lost") == 0; i++) {
+        (void)snprintf(key, sizeof(key), "peer_lost-%" PRIx64 "-0", views->best->members[i]->id);
+        if (strcmp(finding->key, key) == 0)
+            return BIT(i);
+    }
+    return 0;
+}
+
+static void views_add(struct views *views, const Decree__V1__Diagnosis *diagnosis)
+{
+    uint32_t self = views_place(views, diagnosis->member_id);
+
+    if (self == views->count || views->own[self] != NULL ||
+        diagnosis->cluster_id != views->best->cluster_id)
+        return;
+    views->own[self] = diagnosis;
+    views->answered |= BIT(self);
+    views->alive |= BIT(self);
+    for (size_t i = 0; i < diagnosis->n_members; i++) {
+        uint32_t place = views_place(views, diagnosis->members[i]->id);
+
+        if (place < views->count && diagnosis->members[i]->is_heard)
+            views->alive |= BIT(place);
+        if (place < views->count && diagnosis->members[i]->is_counted)
+            views->counted[self] |= BIT(place) & views->voters;
+    }
+    for (size_t i = 0; i < diagnosis->n_findings; i++)
+        views->missed[self] |= views_lost_in(views, diagnosis->findings[i]) & ~BIT(self);
+}
+
+/* Returns the members that have had a finding of this kind for so long. */
+static uint32_t views_with(const struct views *views, const char *kind, uint64_t age_ms)
+{
+    uint32_t set = 0;
+
+    for (uint32_t i = 0; i < views->count; i++)
+        for (size_t j = 0; views->own[i] != NULL && j < views->own[i]->n_findings; j++)
+            if (strcmp(views->own[i]->findings[j]->kind, kind) == 0 &&
+                finding_age_ms(views->own[i], views->own[i]->findings[j]) >= age_ms)
+                set |= BIT(i);
+    return set;
+}
+
+/* "n1", "n1 and n2", "n1, n2 and n3" */
+static struct shown views_names(const struct views *views, uint32_t set, const char *last_joint)
+{
+    struct shown names = {""};
+
+    for (uint32_t i = 0; i < views->count; i++) {
+        size_t used = strlen(names.text);
+
+        if ((set & BIT(i)) == 0)
+            continue;
+        set &= ~BIT(i);
+        shown_copy(names.text + used, SHOWN_BYTES - used,
+                   used == 0  ? ""
+                   : set == 0 ? last_joint
+                              : ", ");
+        used = strlen(names.text);
+        shown_copy(names.text + used, SHOWN_BYTES - used, views->best->members[i]->name);
+    }
+    return names;
+}
+
+/* ---- the margin ---- */
+
+/* A member that has answered knows best whether it can vote. */
+static uint32_t views_voting(const struct views *views)
+{
+    uint32_t set = 0;
+
+    for (uint32_t i = 0; i < views->count; i++)
+        set |= views->counted[i] & (BIT(i) | ~views->answered);
+    return set;
+}
+
+/* A member that has not answered is taken to hear those that have. is_hopeful: it also hears the other silent ones. */
+static struct margin views_margin(const struct views *views, uint32_t voters, bool is_hopeful)
+{
+    uint32_t needed = views->best->quorum->needed;
+    struct margin_links links = {.needed = needed > 0 ? needed : 1, .voters = voters};
+
+    for (uint32_t i = 0; i < views->count; i++)
+        links.hears[i] = views->own[i] != NULL ? views->counted[i]
+                         : is_hopeful          ? UINT32_MAX
+                                               : views->answered;
+    return margin_of(&links);
+}
+
+static struct shown margin_outlook(const struct views *views, struct margin margin, uint32_t voters)
+{
+    struct shown outlook;
+
+    if (!margin.works)
+        return shown_text("the cluster takes no writes");
+    if (margin.survives > 0)
+        (void)snprintf(outlook.text, SHOWN_BYTES, "the cluster survives %u more failure%s",
+                       margin.survives, margin.survives > 1 ? "s" : "");
+    else if (margin.critical != 0 && margin.critical != voters &&
+             margin.running > views->best->quorum->needed)
+        (void)snprintf(outlook.text, SHOWN_BYTES, "the loss of %.120s stops the cluster",
+                       views_names(views, margin.critical, " or ").text);
+    else
+        return shown_text("one more failure stops the cluster");
+    return outlook;
+}
+
+/* Commands also wait if there is no quorum. So they count against a member only if nothing else explains them. */
+static void judgement_set_margin(struct judgement *judgement, const struct views *views)
+{
+    const Decree__V1__Quorum *quorum = views->best->quorum;
+    uint32_t voting = views_voting(views), cut = 0;
+    uint32_t with_space = voting & ~views_with(views, "disk_full", 0);
+    uint32_t voters = with_space & ~views_with(views, "disk_stuck", DISK_FAILED_MS);
+    uint32_t undecided = views_with(views, "undecided", 0);
+    uint32_t leader = views_place(views, views->best->leader_id);
+    struct margin margin = views_margin(views, voters, true);
+
+    if (margin.works && leader < views->count && (undecided & BIT(leader)) != 0) {
+        (void)snprintf(
+            judgement->text, sizeof(judgement->text),
+            "%u of %u voters run, but their leader decides nothing: the cluster takes no writes.",
+            margin_count(voting), quorum->voters);
+        return;
+    }
+    if (margin.works) {
+        voters &= ~undecided;
+        margin = views_margin(views, voters, true);
+    }
+    for (uint32_t i = 0; i < views->count; i++)
+        cut |= (voters & BIT(i)) != 0 ? views->missed[i] & voters : 0;
+    judgement->margin = margin;
+    if (margin.survives != views_margin(views, voters, false).survives)
+        judgement->assumption =
+            "This assumes that the voters that gave no answer reach each other.";
+    if (voters == voting && cut == 0 && margin.running == quorum->running)
+        shown_copy(judgement->text, sizeof(judgement->text), quorum->text);
+    else
+        (void)snprintf(judgement->text, sizeof(judgement->text), "%u of %u voters %s%s: %s.",
+                       margin_count(voters), quorum->voters,
+                       voters == voting       ? "run"
+                       : voters == with_space ? "run and have space on their disks"
+                                              : "work",
+                       cut != 0 ? ", but not all reach each other" : "",
+                       margin_outlook(views, margin, voters).text);
+}
+
+/* ---- findings ---- */
+
+/* Slow and failing calls follow from most other troubles, so they come last among their equals. */
+static int finding_rank(const struct judgement_finding *finding)
+{
+    return 2 * judgement_gravity(finding) - (strcmp(finding->kind, "slow_requests") == 0 ||
+                                             strcmp(finding->kind, "calls_fail") == 0);
+}
+
+/* Findings with one key become one, which has the gravest text and the earliest beginning. */
+static void judgement_add(struct judgement *judgement, struct judgement_finding entry,
+                          const char *seen_by)
+{
+    size_t at = 0;
+
+    while (at < judgement->count && strcmp(judgement->list[at].key, entry.key) != 0)
+        at++;
+    if (at < judgement->count) {
+        const struct judgement_finding known = judgement->list[at], fresh = entry;
+        const struct judgement_finding *older = fresh.age_ms > known.age_ms ? &fresh : &known;
+
+        entry = finding_rank(&fresh) > finding_rank(&known) ? fresh : known;
+        entry.age_ms = older->age_ms;
+        entry.since_at_ms = older->since_at_ms;
+        memcpy(entry.seen_by, known.seen_by, sizeof(entry.seen_by));
+    } else if (judgement->count < JUDGEMENT_FINDINGS_MAX) {
+        judgement->count++;
+    } else if (finding_rank(&judgement->list[--at]) >= finding_rank(&entry)) {
+        return;
+    }
+    names_append(entry.seen_by, seen_by);
+    for (; at > 0 && finding_rank(&judgement->list[at - 1]) < finding_rank(&entry); at--)
+        judgement->list[at] = judgement->list[at - 1];
+    judgement->list[at] = entry;
+}
+
+static struct judgement_finding finding_as_reported(const Decree__V1__Diagnosis *diagnosis,
+                                                    const Decree__V1__Finding *finding)
+{
+    uint64_t age_ms = finding_age_ms(diagnosis, finding);
+
+    return (struct judgement_finding){.kind = finding->kind,
+                                      .key = finding->key,
+                                      .severity = finding->severity,
+                                      .text = finding->text,
+                                      .advice = finding->advice,
+                                      .since_at_ms = age_ms > 0 ? finding->since_at_ms : 0,
+                                      .age_ms = age_ms};
+}
+
+static const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis)
+{
+    for (size_t i = 0; i < diagnosis->n_members; i++)
+        if (diagnosis->members[i]->id == diagnosis->member_id)
+            return diagnosis->members[i]->name;
+    return "";
+}
+
+/* A peer that runs is not lost, and the finding about its link says more. */
+static void judgement_add_reported(struct judgement *judgement, const struct views *views,
+                                   const Decree__V1__Diagnosis *diagnosis)
+{
+    for (size_t i = 0; i < diagnosis->n_findings; i++) {
+        struct judgement_finding entry = finding_as_reported(diagnosis, diagnosis->findings[i]);
+
+        if (judgement->margin.works && strcmp(entry.kind, "no_quorum") == 0)
+            entry.advice = "The other members have a quorum, so mend the links to them.";
+        if ((views_lost_in(views, diagnosis->findings[i]) & views->alive) == 0)
+            judgement_add(judgement, entry, diagnosis_own_name(diagnosis));
+    }
+}
+
+/* ---- cut links ---- */
+
+/* Links of one member that are cut in the same way. So one of the two sets has a single member. */
+struct cut {
+    uint32_t senders, receivers;
+    bool is_mutual;
+};
+
+static uint32_t cut_size(struct cut cut)
+{
+    return margin_count(cut.senders) * margin_count(cut.receivers);
+}
+
+/* deaf[i] is the set of the running members that member i does not hear. */
+static struct cut largest_cut(const uint32_t *deaf, uint32_t count)
+{
+    struct cut largest = {0, 0, false};
+
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t unreached = 0;
+
+        for (uint32_t j = 0; j < count; j++)
+            unreached |= (deaf[j] >> i & 1) << j;
+        const struct cut cuts[] = {{BIT(i), deaf[i] & unreached, true},
+                                   {deaf[i] & ~unreached, BIT(i), false},
+                                   {BIT(i), unreached & ~deaf[i], false}};
+
+        for (size_t j = 0; j < sizeof(cuts) / sizeof(cuts[0]); j++)
+            largest = cut_size(cuts[j]) > cut_size(largest) ? cuts[j] : largest;
+    }
+    return largest;
+}
+
+static void cut_describe(const struct views *views, struct cut cut, char *text, size_t size)
+{
+    struct shown senders = views_names(views, cut.senders, " and ");
+    struct shown receivers = views_names(views, cut.receivers, " and ");
+    bool is_one = cut_size(cut) == 1;
+
+    if (cut.is_mutual && is_one)
+        (void)snprintf(text, size,
+                       "The link between %s and %s is cut in both directions, although both run.",
+                       senders.text, receivers.text);
+    else if (cut.is_mutual)
+        (void)snprintf(text, size, "%s is cut off from %s in both directions, although all run.",
+                       senders.text, receivers.text);
+    else
+        (void)snprintf(text, size, "The %s from %s to %s %s cut, although %s run. %s",
+                       is_one ? "link" : "links", senders.text, receivers.text,
+                       is_one ? "is" : "are", is_one ? "both" : "all",
+                       (cut.senders & ~views->answered) == 0 ? "The other direction works."
+                                                             : "The other direction is unknown.");
+}
+
+/* The member at this place has reported the peers as lost. */
+static void judgement_add_cut(struct judgement *judgement, const struct views *views,
+                              uint32_t place, uint32_t peers)
+{
+    const Decree__V1__Diagnosis *own = views->own[place];
+    struct judgement_finding entry = {
+        .kind = "link_cut",
+        .key = judgement->cuts[judgement->cut_count].key,
+        .severity = "warning",
+        .text = judgement->cuts[judgement->cut_count].text,
+        .advice = "Check the routes, firewalls and proxies between these members, and look for "
+                  "refused certificates in their logs."};
+
+    for (size_t i = 0; i < own->n_findings; i++) {
+        struct judgement_finding lost = finding_as_reported(own, own->findings[i]);
+
+        if ((views_lost_in(views, own->findings[i]) & peers) != 0 && lost.age_ms > entry.age_ms) {
+            entry.age_ms = lost.age_ms;
+            entry.since_at_ms = lost.since_at_ms;
+        }
+    }
+    judgement_add(judgement, entry, views->best->members[place]->name);
+}
+
+static void judgement_add_cuts(struct judgement *judgement, const struct views *views)
+{
+    uint32_t deaf[MARGIN_MEMBERS_MAX] = {0};
+
+    for (uint32_t i = 0; i < views->count; i++)
+        deaf[i] = views->missed[i] & views->alive;
+    for (; judgement->cut_count < MARGIN_MEMBERS_MAX; judgement->cut_count++) {
+        struct cut cut = largest_cut(deaf, views->count);
+
+        if (cut_size(cut) == 0)
+            return;
+        (void)snprintf(judgement->cuts[judgement->cut_count].key, sizeof(judgement->cuts[0].key),
+                       "link_cut-%" PRIx32 "-%" PRIx32, cut.senders, cut.receivers);
+        cut_describe(views, cut, judgement->cuts[judgement->cut_count].text, JUDGEMENT_TEXT_BYTES);
+        for (uint32_t i = 0; i < views->count; i++) {
+            uint32_t peers = (cut.receivers & BIT(i)) != 0                  ? cut.senders
+                             : cut.is_mutual && (cut.senders & BIT(i)) != 0 ? cut.receivers
+                                                                            : 0;
+
+            if (peers != 0)
+                judgement_add_cut(judgement, views, i, peers);
+            deaf[i] &= ~peers;
+        }
+    }
+}
+
+/* ---- all together ---- */
+
+static bool diagnosis_is_usable(const Decree__V1__Diagnosis *diagnosis)
+{
+    return diagnosis != NULL && diagnosis->quorum != NULL;
+}
+
+static bool diagnosis_is_better(const Decree__V1__Diagnosis *view,
+                                const Decree__V1__Diagnosis *other)
+{
+    if (other == NULL || view->quorum->running != other->quorum->running)
+        return other == NULL || view->quorum->running > other->quorum->running;
+    return view->leader_id == view->member_id;
+}
+
+void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
+                  size_t count)
+{
+    struct views views = {.best = NULL};
+
+    memset(ret_judgement, 0, sizeof(*ret_judgement));
+    ret_judgement->assumption = "";
+    for (size_t i = 0; i < count; i++)
+        if (diagnosis_is_usable(diagnoses[i]) && diagnosis_is_better(diagnoses[i], views.best))
+            views.best = diagnoses[i];
+    if (views.best == NULL)
+        return;
+    for (; views.count < views.best->n_members && views.count < MARGIN_MEMBERS_MAX; views.count++)
+        views.voters |= views.best->members[views.count]->is_voter ? BIT(views.count) : 0;
+    for (size_t i = 0; i < count; i++)
+        if (diagnosis_is_usable(diagnoses[i]))
+            views_add(&views, diagnoses[i]);
+    ret_judgement->best = views.best;
+    ret_judgement->alive = views.alive;
+    judgement_set_margin(ret_judgement, &views);
+    judgement_add_cuts(ret_judgement, &views);
+    for (size_t i = 0; i < count; i++)
+        if (diagnosis_is_usable(diagnoses[i]))
+            judgement_add_reported(ret_judgement, &views, diagnoses[i]);
+}

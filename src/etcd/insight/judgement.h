@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: MIT */
+/* judgement.h -- joins the diagnoses of several members: the margin of failures, and one list of findings.
+ *
+ * A member cannot tell a peer that is down from a link that is cut, and does not know the links between its peers. All
+ * views together show both. The commands call this code themselves, and the console has a member run it (Insight.Judge).
+ * So the diagnoses may be anything.
+ */
+#ifndef DECREE_ETCD_JUDGEMENT_H
+#define DECREE_ETCD_JUDGEMENT_H
+
+#include "insight.pb-c.h"
+#include "margin.h"
+#include "shown.h"
+
+#define JUDGEMENT_FINDINGS_MAX 128u
+#define JUDGEMENT_TEXT_BYTES 768u
+
+struct judgement_finding {
+    const char *kind, *key, *severity, *text, *advice;
+    uint64_t since_at_ms, age_ms; /* the earliest of all members; 0: unknown */
+    char seen_by[SHOWN_BYTES];
+};
+
+/* It borrows from the diagnoses and points into itself, so it cannot be copied. */
+struct judgement {
+    /* The diagnosis of the member that reaches most, and among equals the leader's. NULL: there is none, and all is empty. */
+    const Decree__V1__Diagnosis *best;
+    uint32_t
+        alive; /* a bit for each of best->members that has answered, or that another one hears */
+    struct margin margin;
+    char text[JUDGEMENT_TEXT_BYTES]; /* the margin in a sentence */
+    const char *assumption; /* a sentence on what the margin takes for granted; may be empty */
+    size_t count;
+    struct judgement_finding list[JUDGEMENT_FINDINGS_MAX]; /* the gravest first */
+    size_t cut_count;
+    struct {
+        char key[48], text[JUDGEMENT_TEXT_BYTES];
+    } cuts[MARGIN_MEMBERS_MAX]; /* the texts of the findings about cut links */
+};
+
+/* Diagnoses that are NULL, or lack their quorum, are left out. */
+void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
+                  size_t count);
+
+/* 0 for a notice, 1 for a warning, 2 if it is critical. */
+int judgement_gravity(const struct judgement_finding *finding);
+
+/* Whether there is more than notices. */
+bool judgement_is_grave(const struct judgement *judgement);
+
+/* Appends a name to a list with commas, as far as it fits. */
+void names_append(char names[SHOWN_BYTES], const char *name);
+
+#endif

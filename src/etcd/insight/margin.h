@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: MIT */
+/* margin.h -- how many more voters may fail, whichever they are, given the links that work.
+ *
+ * A cluster decides while one voter reaches a quorum in both directions (election.h). The others need not reach each
+ * other. So a cut link may cost nothing, or it may make the cluster depend on a single member.
+ */
+#ifndef DECREE_ETCD_MARGIN_H
+#define DECREE_ETCD_MARGIN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define MARGIN_MEMBERS_MAX 32u
+
+/* A set of members has the bit 1 << i for the member at place i. */
+struct margin_links {
+    uint32_t needed;                    /* the size of a quorum; not 0 */
+    uint32_t voters;                    /* the set of those that run and can vote */
+    uint32_t hears[MARGIN_MEMBERS_MAX]; /* for each member, the set of those that it hears */
+};
+
+struct margin {
+    bool works;
+    uint32_t
+        running; /* voters that a possible leader reaches; without one, the most that any voter reaches */
+    uint32_t survives; /* further failures */
+    uint32_t critical; /* the set of the voters whose loss alone stops a working cluster */
+};
+
+/* If more than 14 voters have cut links, survives may be too low. It is never too high. */
+struct margin margin_of(const struct margin_links *links);
+
+static inline uint32_t margin_count(uint32_t set)
+{
+    uint32_t count = 0;
+
+    for (; set != 0; set &= set - 1)
+        count++;
+    return count;
+}
+
+#endif

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: MIT */
+/* test_judgement.c -- the margin of failures against real cores that are stopped, and the findings about cut links. */
+#include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "cores.h"
+#include "judgement.h"
+#include "prng.h"
+
+#define MEMBERS_MAX 5u
+
+/* ---- diagnoses, as members give them ---- */
+
+static struct {
+    uint32_t count;
+    uint32_t deaf[MEMBERS_MAX]; /* for each member, the set of those that it does not hear */
+    struct told {
+        Decree__V1__Diagnosis diagnosis;
+        Decree__V1__Quorum quorum;
+        Decree__V1__MemberView views[MEMBERS_MAX], *view_list[MEMBERS_MAX];
+        Decree__V1__Finding findings[MEMBERS_MAX], *finding_list[MEMBERS_MAX];
+        char keys[MEMBERS_MAX][32];
+    } told[MEMBERS_MAX];
+} world;
+
+static struct judgement judgement;
+
+static void tell_finding(uint32_t self, const char *kind, uint32_t subject, uint64_t age_ms)
+{
+    struct told *told = &world.told[self];
+    size_t at = told->diagnosis.n_findings++;
+    Decree__V1__Finding *finding = told->finding_list[at] = &told->findings[at];
+
+    decree__v1__finding__init(finding);
+    (void)snprintf(told->keys[at], sizeof(told->keys[at]), "%s-%x-0", kind, subject + 1);
+    finding->kind = finding->text = (char *)kind;
+    finding->key = told->keys[at];
+    finding->severity = (char *)"warning";
+    finding->since_at_ms = told->diagnosis.now_at_ms - age_ms;
+}
+
+static void tell(uint32_t self)
+{
+    static const char *const NAMES[] = {"n1", "n2", "n3", "n4", "n5"};
+    struct told *told = &world.told[self];
+
+    told->quorum = (Decree__V1__Quorum){.voters = world.count,
+                                        .running = world.count - margin_count(world.deaf[self]),
+                                        .needed = world.count / 2 + 1,
+                                        .text = (char *)"its own sentence"};
+    told->diagnosis = (Decree__V1__Diagnosis){.member_id = self + 1,
+                                              .now_at_ms = 100000 * (self + 1),
+                                              .quorum = &told->quorum,
+                                              .n_members = world.count,
+                                              .members = told->view_list,
+                                              .findings = told->finding_list};
+    for (uint32_t i = 0; i < world.count; i++) {
+        bool hears = (world.deaf[self] >> i & 1) == 0;
+
+        told->view_list[i] = &told->views[i];
+        told->views[i] = (Decree__V1__MemberView){.id = i + 1,
+                                                  .name = (char *)NAMES[i],
+                                                  .is_voter = true,
+                                                  .is_heard = hears,
+                                                  .is_counted = hears};
+        if (!hears)
+            tell_finding(self, "peer_lost", i, 1000 * (self + 1));
+    }
+}
+
+/* cuts has two digits for each: "23" means that nothing from n2 arrives at n3. */
+static void begin(uint32_t count, const char *cuts)
+{
+    memset(&world, 0, sizeof(world));
+    world.count = count;
+    for (; *cuts != '\0'; cuts += 2 + (cuts[2] == ' '))
+        world.deaf[cuts[1] - '1'] |= 1u << (cuts[0] - '1');
+    for (uint32_t i = 0; i < count; i++)
+        tell(i);
+}
+
+static void judge(uint32_t answering)
+{
+    Decree__V1__Diagnosis *diagnoses[MEMBERS_MAX] = {NULL};
+
+    for (uint32_t i = 0; i < world.count; i++)
+        diagnoses[i] = (answering >> i & 1) != 0 ? &world.told[i].diagnosis : NULL;
+    judgement_of(&judgement, diagnoses, world.count);
+}
+
+/* ---- the margin, against what happens ---- */
+
+/* Whether the cores decide a command after these members have stopped. The links are cut under a working leader. */
+static bool decides_without(uint32_t stopped)
+{
+    static struct cores cores;
+    bool decides;
+
+    cores_init(&cores, world.count, &(struct decree_config){0});
+    for (uint32_t i = 0; i < world.count; i++)
+        assert_int_equal(cores_start(&cores, i + 1), 0);
+    assert_int_not_equal(cores_elect(&cores, 5000 * CORES_MS), 0);
+    for (uint32_t i = 0; i < world.count; i++) {
+        for (uint32_t j = 0; j < world.count; j++)
+            cores.links[j][i].cut = (world.deaf[i] >> j & 1) != 0;
+        if ((stopped >> i & 1) != 0)
+            cores_crash(&cores, i + 1, 0);
+    }
+    cores_run(&cores, 4000 * CORES_MS);
+    decides = cores_leader(&cores) != 0;
+    if (decides) {
+        uint64_t before = cores.decided_count;
+
+        assert_int_equal(cores_propose(&cores, cores_leader(&cores), "x"), 0);
+        cores_run(&cores, 500 * CORES_MS);
+        decides = cores.decided_count > before;
+    }
+    assert_string_equal(cores.failure, "");
+    cores_release(&cores);
+    return decides;
+}
+
+static void expect_true_margin(void)
+{
+    bool is_stopped_by_one_more = false;
+
+    for (uint32_t i = 0; i < world.count; i++)
+        tell(i);
+    judge(UINT32_MAX);
+    assert_int_equal(judgement.margin.works, decides_without(0));
+    for (uint32_t set = 1; judgement.margin.works && set < 1u << world.count; set++) {
+        bool decides;
+
+        if (margin_count(set) > judgement.margin.survives + 1)
+            continue;
+        decides = decides_without(set);
+        assert_true(decides || margin_count(set) > judgement.margin.survives);
+        if (margin_count(set) == 1)
+            assert_int_equal(decides, (judgement.margin.critical & set) == 0);
+        is_stopped_by_one_more = is_stopped_by_one_more || !decides;
+    }
+    assert_int_equal(is_stopped_by_one_more, judgement.margin.works);
+}
+
+static void the_margin_of_three_is_true_for_all_cuts(void **state)
+{
+    (void)state;
+    for (uint32_t cuts = 0; cuts < 64; cuts++) {
+        begin(3, "");
+        for (uint32_t link = 0; link < 6; link++)
+            world.deaf[link / 2] |= (cuts >> link & 1) << (link / 2 + 1 + link % 2) % 3;
+        expect_true_margin();
+    }
+}
+
+static void the_margin_of_four_and_five_is_true_for_random_cuts(void **state)
+{
+    struct prng prng;
+
+    (void)state;
+    prng_init(&prng, 46);
+    for (uint32_t round = 0; round < 24; round++) {
+        begin(4 + (round % 3 != 0), "");
+        for (uint32_t i = 0; i <= round / 3; i++) {
+            uint32_t to = (uint32_t)prng_below(&prng, world.count);
+
+            world.deaf[to] |= 1u << prng_below(&prng, world.count) & ~(1u << to);
+        }
+        expect_true_margin();
+    }
+}
+
+static void a_large_cluster_is_never_promised_too_much(void **state)
+{
+    struct margin_links links = {.needed = 16, .voters = UINT32_MAX >> 1};
+
+    (void)state;
+    for (uint32_t i = 0; i < 31; i++)
+        links.hears[i] = UINT32_MAX;
+    links.hears[0] &= ~2u;
+    assert_int_equal(margin_of(&links).survives, 15);
+    for (uint32_t i = 0; i < 16; i++) /* these 16 are a quorum in which nobody reaches all */
+        links.hears[i] &= ~(1u << (i ^ 1));
+    assert_int_equal(margin_of(&links).survives, 14);
+}
+
+/* ---- sentences ---- */
+
+static void expect_only(const char *kind, const char *text, const char *seen_by)
+{
+    assert_int_equal(judgement.count, 1);
+    assert_string_equal(judgement.list[0].kind, kind);
+    assert_string_equal(judgement.list[0].text, text);
+    assert_string_equal(judgement.list[0].seen_by, seen_by);
+}
+
+static void a_cut_link_is_one_finding_with_its_direction(void **state)
+{
+    (void)state;
+    begin(3, "23 32");
+    judge(7);
+    assert_string_equal(
+        judgement.text,
+        "3 of 3 voters run, but not all reach each other: the loss of n1 stops the cluster.");
+    expect_only("link_cut",
+                "The link between n2 and n3 is cut in both directions, although both run.",
+                "n2,n3");
+    assert_int_equal(judgement.list[0].age_ms, 3001);
+    begin(3, "23");
+    judge(7);
+    expect_only("link_cut",
+                "The link from n2 to n3 is cut, although both run. The other direction works.",
+                "n3");
+    begin(3, "13 31 23 32");
+    judge(7);
+    assert_int_equal(judgement.margin.running, 2);
+    expect_only("link_cut", "n3 is cut off from n1 and n2 in both directions, although all run.",
+                "n1,n2,n3");
+}
+
+static void a_member_is_down_only_if_nobody_hears_it(void **state)
+{
+    (void)state;
+    begin(3, "31 32");
+    judge(3);
+    expect_only("peer_lost", "peer_lost", "n1,n2");
+    assert_string_equal(judgement.text, "its own sentence");
+    begin(3, "32");
+    judge(3);
+    expect_only("link_cut",
+                "The link from n3 to n2 is cut, although both run. The other direction is unknown.",
+                "n2");
+}
+
+static void a_margin_from_too_few_views_says_so(void **state)
+{
+    (void)state;
+    begin(3, "23 32");
+    judge(1);
+    assert_int_equal(judgement.margin.survives, 1);
+    assert_non_null(strstr(judgement.assumption, "assumes"));
+    judge(3);
+    assert_int_equal(judgement.margin.survives, 0);
+    assert_string_equal(judgement.assumption, "");
+}
+
+static void a_voter_that_is_heard_but_does_not_work_counts_as_failed(void **state)
+{
+    (void)state;
+    begin(3, "");
+    tell_finding(0, "disk_stuck", 0, 600);
+    judge(7);
+    assert_int_equal(judgement.margin.survives, 1);
+    tell_finding(1, "disk_stuck", 1, 5000);
+    judge(7);
+    assert_string_equal(judgement.text, "2 of 3 voters work: one more failure stops the cluster.");
+    tell_finding(2, "undecided", 2, 2000);
+    judge(7);
+    assert_string_equal(judgement.text, "1 of 3 voters work: the cluster takes no writes.");
+    begin(3, "");
+    tell_finding(0, "undecided", 0, 2000);
+    world.told[0].diagnosis.leader_id = 1;
+    judge(7);
+    assert_false(judgement.margin.works);
+    assert_non_null(strstr(judgement.text, "their leader decides nothing"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_margin_of_three_is_true_for_all_cuts),
+        cmocka_unit_test(the_margin_of_four_and_five_is_true_for_random_cuts),
+        cmocka_unit_test(a_large_cluster_is_never_promised_too_much),
+        cmocka_unit_test(a_cut_link_is_one_finding_with_its_direction),
+        cmocka_unit_test(a_member_is_down_only_if_nobody_hears_it),
+        cmocka_unit_test(a_margin_from_too_few_views_says_so),
+        cmocka_unit_test(a_voter_that_is_heard_but_does_not_work_counts_as_failed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
