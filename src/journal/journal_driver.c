@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "member_event.h"
 #include "value.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -72,6 +73,10 @@ static void log_trouble(const struct journal_driver *driver)
     else
         log_warn(logger, "journal_unstuck", "lsn=%" PRIu64,
                  disk_journal_written_lsn(driver->jobs.disk));
+    member_event_tell(logger, &(struct member_event){driver->schedule.trouble.is_stuck
+                                                         ? MEMBER_JOURNAL_STUCK
+                                                         : MEMBER_JOURNAL_UNSTUCK,
+                                                     .text = error->text});
 }
 
 uint64_t driver_work(struct journal_driver *driver, enum worker worker)
@@ -164,11 +169,15 @@ static uint64_t note_wait(struct journal_driver *driver, uint64_t began_ns)
 {
     uint64_t now_ns = driver_now_ns(driver);
 
-    if (schedule_note_wait(&driver->schedule, began_ns, now_ns))
-        log_warn(driver->jobs.options.logger, "journal_held_up",
-                 "ms=%" PRIu64
-                 " reason=\"a write has delayed the node; the journal's thread writes for 10 s\"",
-                 (now_ns - began_ns) / MS_NS);
+    if (!schedule_note_wait(&driver->schedule, began_ns, now_ns))
+        return now_ns;
+    log_warn(driver->jobs.options.logger, "journal_held_up",
+             "ms=%" PRIu64
+             " reason=\"a write has delayed the node; the journal's thread writes for 10 s\"",
+             (now_ns - began_ns) / MS_NS);
+    member_event_tell(
+        driver->jobs.options.logger,
+        &(struct member_event){MEMBER_JOURNAL_HELD_UP, .number = (now_ns - began_ns) / MS_NS});
     return now_ns;
 }
 

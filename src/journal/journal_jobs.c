@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "member_event.h"
 #include "members_file.h"
 
 static void log_failure(const struct journal_jobs *jobs, const char *event, const struct job *job)
@@ -305,6 +306,8 @@ static int run_checkpoint(struct journal_jobs *jobs, struct job *job)
     if (result != 0) {
         checkpoint_writer_abandon(writer);
         log_failure(jobs, "checkpoint_failed", job);
+        member_event_tell(jobs->options.logger, &(struct member_event){MEMBER_CHECKPOINT_FAILED,
+                                                                       .text = job->error.text});
         return result;
     }
     job->outcome = (struct job_outcome){.bytes = writer->header.bytes,

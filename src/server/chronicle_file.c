@@ -12,20 +12,15 @@
 
 #include <uv.h>
 
-#include <decree/version.h>
-
-#include "chronicle.h"
-#include "log_details.h"
+#include "chronicle_events.h"
 
 #define PAUSE_NS UINT64_C(50000000)   /* between two writes */
 #define RETRY_NS UINT64_C(5000000000) /* after a failed one */
 #define END_NS UINT64_C(500000000)
 #define STACK_BYTES ((size_t)256 << 10)
-#define DETAIL_BYTES CHRONICLE_TEXT_BYTES
 
 struct chronicle_file {
-    struct logger logger;
-    const struct logger *inner;
+    struct event_tap tap;
     char path[PATH_MAX];
     int descriptor; /* of the thread, like the next; -1: not open yet */
     bool has_failed;
@@ -34,7 +29,6 @@ struct chronicle_file {
     uv_cond_t changed, written;
     uv_mutex_t mutex; /* guards the rest */
     bool is_stopping, is_writing;
-    bool has_crashed;             /* the run before this one */
     char name[ROSTER_NAME_BYTES]; /* of the member, once it has started */
     struct chronicle chronicle;
 };
@@ -71,128 +65,21 @@ void chronicle_file_fill_port(struct chronicle_file *file, struct insight_port *
     port->context = file;
 }
 
-/* ---- from the log to the chronicle ---- */
+/* ---- events ---- */
 
-/* A word in braces stands for that detail of the line. Lines that clients can cause are not among these. */
-static const struct remembered {
-    const char *event, *subject, *text;
-} REMEMBERED[] = {
-    {"leader_changed", "{leader}", "{leader} leads, in round {round}."},
-    {"leader_lost", "", "{node} has lost its leader."},
-    {"resigned", "", "{node} has given up the lead: {reason}."},
-    {"members", "", "Configuration {configuration} is {state}; the voters are {voters}."},
-    {"removed", "", "{reason}."},
-    {"recovered", "", "{node} was recovered as a new cluster."},
-    {"checkpoint_begun", "", "{node} is far behind, and fetches the state from {from}."},
-    {"checkpoint_received", "", "{node} has loaded the state from {from}."},
-    {"checkpoint_refused", "", "{node} has refused the state from {from}: {reason}."},
-    {"checkpoint_failed", "", "A checkpoint has failed: {reason}."},
-    {"journal_stuck", "", "The journal cannot be written: {reason}."},
-    {"journal_unstuck", "", "The journal can be written again."},
-    {"journal_held_up", "", "A write of the journal has held the member up for {ms} ms."},
-    {"memory_full", "", "The memory is full: {effect}."},
-    {"memory_free", "", "The memory has room again."},
-    {"data_damaged", "", "The data of {node} are damaged: {reason}."},
-    {"state_damaged", "", "{reason}."},
-    {"diverged", "", "{reason}."},
-    {"folder_refused", "", "{reason}."},
-    {"repair_begun", "", "{node} repairs its data."},
-    {"repair_waits", "{peer}", "The repair of {node} waits for {peer}."},
-    {"repair_fails", "", "{node}: {reason}."},
-    {"repaired", "", "{node} is repaired, {how}."},
-    {"register_versions_lost", "", "{versions} versions of registers are lost."},
-    {"peer_diverged", "{peer}", "{peer} differs from the majority at slot {slot}."},
-    {"peer_emptied", "{peer}", "{peer} has returned without its data."},
-    {"peer_foreign", "{peer}", "{peer} has the data of another cluster."},
-    {"members_differ", "{peer}", "{node} and {peer} differ at slot {slot}."},
-    {"difference_gone", "", "The members agree again."},
-    {"migration", "{phase}", "The migration is in the phase {phase}."},
-    {"root_password_reset", "", "The password of root was reset."},
-};
-
-/* Returns an empty value if the line lacks the key. */
-static struct log_detail detail_find(const char *details, const char *key, size_t key_size)
-{
-    struct log_detail detail;
-
-    while ((details = log_detail_next(details, &detail)) != NULL)
-        if (detail.key_size == key_size && memcmp(detail.key, key, key_size) == 0)
-            return detail;
-    return (struct log_detail){.value = ""};
-}
-
-static void fill_in(const char *pattern, const char *details, char ret_text[DETAIL_BYTES])
-{
-    size_t used = 0;
-
-    ret_text[0] = '\0';
-    while (*pattern != '\0' && used < DETAIL_BYTES) {
-        size_t plain = strcspn(pattern, "{");
-        const char *key = pattern + plain + (pattern[plain] == '{');
-        size_t key_size = strcspn(key, "}");
-        struct log_detail detail = detail_find(details, key, key_size);
-
-        used += (size_t)snprintf(ret_text + used, DETAIL_BYTES - used, "%.*s%.*s", (int)plain,
-                                 pattern, key_size > 0 ? (int)detail.value_size : 0, detail.value);
-        pattern = key + key_size + (key[key_size] == '}');
-    }
-}
-
-static void record_start(struct chronicle_file *file, const char *details)
-{
-    struct chronicle *chronicle = file_lock(file);
-    char name[DETAIL_BYTES], text[2 * DETAIL_BYTES];
-
-    fill_in("{node}", details, name);
-    (void)snprintf(file->name, sizeof(file->name), "%.*s", (int)sizeof(file->name) - 1, name);
-    (void)snprintf(
-        text, sizeof(text), "%s has started, with decree " DECREE_VERSION_STRING ".%s", name,
-        file->has_crashed ? " Its last run ended without a stop: by a kill, a crash or a power cut."
-                          : "");
-    chronicle_add(chronicle, wall_ms(),
-                  &(struct chronicle_news){file->has_crashed ? DECREE_LOG_WARN : DECREE_LOG_INFO,
-                                           "started", "", text});
-    file->has_crashed = false;
-    file_unlock(file);
-}
-
-static void record_line(struct chronicle_file *file, enum decree_log_level level, const char *event,
-                        const char *details)
-{
-    char subject[DETAIL_BYTES], text[DETAIL_BYTES];
-
-    if (strcmp(event, "started") == 0) {
-        record_start(file, details);
-    } else if (strcmp(event, "link_down") == 0) {
-        fill_in("{peer}", details, subject);
-        file_lock(file)->link_breaks[strtoul(subject, NULL, 10) % ROSTER_SEATS]++;
-        file_unlock(file);
-    }
-    for (size_t i = 0; i < sizeof(REMEMBERED) / sizeof(REMEMBERED[0]); i++) {
-        if (strcmp(event, REMEMBERED[i].event) != 0)
-            continue;
-        fill_in(REMEMBERED[i].subject, details, subject);
-        fill_in(REMEMBERED[i].text, details, text);
-        chronicle_add(file_lock(file), wall_ms(),
-                      &(struct chronicle_news){level, event, subject, text});
-        file_unlock(file);
-    }
-}
-
-static void file_on_line(void *context, enum decree_log_level level, const char *event,
-                         const char *details)
+static void file_on_event(void *context, const struct member_event *event)
 {
     struct chronicle_file *file = context;
 
-    if (level >= DECREE_LOG_INFO)
-        record_line(file, level, event, details);
-    if (file->inner != NULL && level >= file->inner->level)
-        file->inner->write(file->inner->context, level, event, details);
+    chronicle_tell(file_lock(file), wall_ms(), event);
+    if (event->kind == MEMBER_STARTED)
+        (void)snprintf(file->name, sizeof(file->name), "%s", event->node);
+    file_unlock(file);
 }
 
 const struct logger *chronicle_file_logger(struct chronicle_file *file)
 {
-    return &file->logger;
+    return &file->tap.logger;
 }
 
 /* ---- the thread ---- */
@@ -228,7 +115,7 @@ static bool file_write_pages(struct chronicle_file *file)
         uv_mutex_unlock(&file->mutex);
         error = page_store(file, page, bytes);
         if (error != 0 && !file->has_failed)
-            log_warn(file->inner, "events_not_stored",
+            log_warn(file->tap.inner, "events_not_stored",
                      "path=\"%.700s\" reason=\"%s\" effect=\"a restart loses the latest events\"",
                      file->path, uv_strerror(uv_translate_sys_error(error)));
         file->has_failed = error != 0;
@@ -269,7 +156,7 @@ void chronicle_file_begin(struct chronicle_file *file)
         return;
     file->has_thread = uv_thread_create_ex(&file->thread, &options, file_run, file) == 0;
     if (!file->has_thread)
-        log_warn(file->inner, "events_not_stored", "reason=\"cannot start a thread\"");
+        log_warn(file->tap.inner, "events_not_stored", "reason=\"cannot start a thread\"");
 }
 
 /* ---- opening and closing ---- */
@@ -287,19 +174,18 @@ static void file_load(struct chronicle_file *file)
         close(descriptor);
     started = chronicle_latest(&file->chronicle, "started");
     stopped = chronicle_latest(&file->chronicle, "stopped");
-    file->has_crashed = started != NULL && (stopped == NULL || stopped->number < started->number);
+    file->chronicle.has_crashed = started != NULL &&
+                                  (stopped == NULL || stopped->number < started->number);
 }
 
 struct chronicle_file *chronicle_file_open(const char *directory, const struct logger *logger)
 {
     struct chronicle_file *file = calloc(1, sizeof(*file));
-    bool is_debugging = logger != NULL && logger->level == DECREE_LOG_DEBUG;
 
     if (file == NULL)
         return NULL;
-    file->logger = (struct logger){file, is_debugging ? DECREE_LOG_DEBUG : DECREE_LOG_INFO,
-                                   file_on_line};
-    file->inner = logger;
+    file->tap = (struct event_tap){.inner = logger, .on_event = file_on_event, .context = file};
+    event_tap_init(&file->tap);
     file->descriptor = -1;
     if (snprintf(file->path, sizeof(file->path), "%s/events", directory) >= (int)sizeof(file->path))
         file->path[0] = '\0'; /* the journal refuses such a folder */
@@ -313,7 +199,7 @@ struct chronicle_file *chronicle_file_open(const char *directory, const struct l
 /* Called with the mutex. */
 static void record_stop(struct chronicle_file *file, const char *reason)
 {
-    char text[2 * DETAIL_BYTES];
+    char text[2 * CHRONICLE_TEXT_BYTES];
 
     (void)snprintf(text, sizeof(text), "%s has stopped%s%.400s.", file->name,
                    reason != NULL ? ": " : "", reason != NULL ? reason : "");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* chronicle_file.h -- keeps a member's chronicle in the file "events" of its data folder, and feeds it from the log.
+/* chronicle_file.h -- keeps a member's chronicle in the file "events" of its data folder, and feeds it with its events.
  *
  * A thread writes the pages that have changed, and holds the mutex only to copy one. It does not sync: the kernel's
  * cache outlasts the process, and a sync would compete with the journal for the disk.
@@ -15,7 +15,7 @@ struct chronicle_file;
 /* Reads the file, if there is one. logger is borrowed. Returns NULL when out of memory. */
 struct chronicle_file *chronicle_file_open(const char *directory, const struct logger *logger);
 
-/* A logger that passes all on to that one, and records the events that an operator asks for later. */
+/* A logger that passes lines on to that one, and records the events of member_event.h. */
 const struct logger *chronicle_file_logger(struct chronicle_file *file);
 
 /* Sets the lock and its context. */

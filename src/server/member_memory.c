@@ -13,6 +13,7 @@
 #include <decree/error.h>
 
 #include "arithmetic.h"
+#include "member_event.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define MESSAGE_BYTES_MIN (2 * MIB)
@@ -144,21 +145,24 @@ void member_memory_log(const struct member_memory *memory)
 
 static void memory_log_change(const struct member_memory *memory, uint64_t mapped_bytes)
 {
-    if (!memory->is_full) {
-        log_info(memory->logger, "memory_free", "state_bytes=%" PRIu64, memory->state_bytes);
-        return;
-    }
-    log_warn(
-        memory->logger, "memory_full",
-        "state_bytes=%" PRIu64 " state_bytes_max=%" PRIu64 " mapped_bytes=%" PRIu64
-        " limit=%" PRIu64 " source=%s effect=\"%s\""
-        " hint=\"%sdelete keys and compact, or restart the member with a higher limit\"",
-        memory->state_bytes, memory->budget.state, mapped_bytes, memory->limit.bytes,
-        memory->limit.source,
+    const char *effect =
         memory->is_in_danger
             ? "files cannot take the rest, so the alarm NOSPACE stops the writes of all members"
-            : "this member refuses writes that add data",
-        memory->is_in_danger ? "if the disk is full, free space on it; else " : "");
+            : "this member refuses writes that add data";
+
+    if (!memory->is_full) {
+        log_info(memory->logger, "memory_free", "state_bytes=%" PRIu64, memory->state_bytes);
+        member_event_tell(memory->logger, &(struct member_event){.kind = MEMBER_MEMORY_FREE});
+        return;
+    }
+    log_warn(memory->logger, "memory_full",
+             "state_bytes=%" PRIu64 " state_bytes_max=%" PRIu64 " mapped_bytes=%" PRIu64
+             " limit=%" PRIu64 " source=%s effect=\"%s\""
+             " hint=\"%sdelete keys and compact, or restart the member with a higher limit\"",
+             memory->state_bytes, memory->budget.state, mapped_bytes, memory->limit.bytes,
+             memory->limit.source, effect,
+             memory->is_in_danger ? "if the disk is full, free space on it; else " : "");
+    member_event_tell(memory->logger, &(struct member_event){MEMBER_MEMORY_FULL, .text = effect});
 }
 
 /* Slabs above their part count as state: their files could not be written. A full member takes writes

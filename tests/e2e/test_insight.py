@@ -2,6 +2,7 @@
 """test_insight.py -- hidden troubles, which diagnose, top, du and events must name; who may see what; what a kill leaves."""
 import json
 import os
+import signal
 import subprocess
 
 import pytest
@@ -126,6 +127,26 @@ def test_writes_that_time_out_are_named(troubled, tmp_path):
         return (now := warnings(leader, "--no-probe")).keys() >= {"calls_fail", "undecided"} and now
     assert "calls of KV/Put" in wait_until(found, 60, "both are named")["calls_fail"]
     assert "the cluster takes no writes" in Commands("--endpoints", leader.endpoint)("top")
+
+
+def test_one_stall_is_one_event_at_any_level_of_the_log(make_cluster):
+    cluster = make_cluster(3, ["--log-level", "error", "--election-ms", "2500"])
+    cluster.start()
+    leader = wait_until(cluster.leader, 60, "there is a leader")
+    stalled = next(node for node in cluster.nodes if node is not leader)
+    decree = Commands("--endpoints", leader.endpoint)
+
+    def kinds(*options):
+        events = json.loads(decree("events", "--json", *options))["events"]
+        return [each["kind"] for each in events if each.get("subject") == stalled.name and each["kind"] != "leader_changed"]
+    wait_until(lambda: "survives 1 more" in decree("top") and "peer_lost" not in kinds()[-1:], 60, "all hear each other")
+    before = len(kinds("--only-endpoints"))
+    stalled.signal(signal.SIGSTOP)
+    wait_until(lambda: kinds("--only-endpoints")[before:] == ["peer_lost"], 60, "the leader misses it", pause=0.3)
+    stalled.signal(signal.SIGCONT)
+    wait_until(lambda: kinds("--only-endpoints")[-1] == "peer_back", 60, "the leader hears it again", pause=0.3)
+    wait_until(lambda: kinds()[-1] == "stalled", 60, "the stall stands for the events of the peers", pause=0.3)
+    assert f"{leader.name} leads" in decree("events")
 
 
 def test_events_outlast_a_kill_and_name_what_filled_the_store(make_cluster):

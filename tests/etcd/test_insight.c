@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "call_failures.h"
-#include "chronicle.h"
+#include "chronicle_events.h"
 #include "hitters.h"
 #include "prng.h"
 #include "request_keys.h"
@@ -391,6 +391,34 @@ static void a_flood_of_events_pushes_out_no_other_kind(void **state)
     assert_string_equal(events[0]->kind, "rare");
 }
 
+static void each_kind_of_event_has_a_sentence(void **state)
+{
+    struct member_event event = {.node = "n1", .peer = "n \"2\"", .text = "a=$b", .number = 7};
+
+    (void)state;
+    for (event.kind = MEMBER_STARTED; event.kind < MEMBER_EVENT_KINDS; event.kind++) {
+        memset(&written, 0, sizeof(written));
+        chronicle_tell(&written, 1, &event);
+        assert_int_equal(chronicle_list(&written, events) + written.link_breaks[7], 1);
+        if (event.kind == MEMBER_CHECKPOINT_REFUSED)
+            assert_string_equal(events[0]->text, "n1 has refused the state from n \"2\": a=$b.");
+    }
+}
+
+static void a_leader_that_is_found_again_is_news_only_after_a_loss(void **state)
+{
+    const struct member_event leads = {MEMBER_LEADER_CHANGED, .peer = "n2", .number = 2};
+
+    (void)state;
+    memset(&written, 0, sizeof(written));
+    chronicle_tell(&written, 1, &leads);
+    chronicle_tell(&written, 2, &leads);
+    assert_int_equal(chronicle_list(&written, events), 1);
+    remember("leader_lost", 0, 3);
+    chronicle_tell(&written, 4, &leads);
+    assert_int_equal(chronicle_list(&written, events), 3);
+}
+
 /* ---- links and disks ---- */
 
 static struct vitals vitals;
@@ -425,8 +453,11 @@ static void short_silences_count_as_breaks_but_an_own_stall_does_not(void **stat
         .peers[1] = 1, .heard = 2, .has_leader = true, .has_quorum = true};
     pass(50, true, 1);
     reading.now_ms += 5000;
+    reading.has_leader = false;
     pass(1, false, 1);
+    reading.has_leader = true;
     pass(10, true, 1);
+    assert_int_equal(changes[VITALS_LEADER_LOST], 0);
     assert_int_equal(changes[VITALS_STALLED], 1);
     assert_int_equal(vitals.peers[1].breaks.count, 0);
     for (unsigned i = 0; i < 3; i++) {
@@ -442,6 +473,9 @@ static void short_silences_count_as_breaks_but_an_own_stall_does_not(void **stat
     pass(50, true, 1);
     assert_int_equal(vitals.disk_slow_ms, 0);
     assert_int_equal(changes[VITALS_DISK_RECOVERED], 1);
+    reading.has_leader = false;
+    pass(20, true, 1);
+    assert_int_equal(changes[VITALS_LEADER_LOST], 1);
 }
 
 static void commands_are_undecided_only_under_a_leader(void **state)
@@ -511,6 +545,8 @@ int main(void)
         WITH_MODEL(pages_list_each_name_of_a_level_once),
         cmocka_unit_test(damage_costs_only_the_places_that_it_hits),
         cmocka_unit_test(a_flood_of_events_pushes_out_no_other_kind),
+        cmocka_unit_test(each_kind_of_event_has_a_sentence),
+        cmocka_unit_test(a_leader_that_is_found_again_is_news_only_after_a_loss),
         cmocka_unit_test(short_silences_count_as_breaks_but_an_own_stall_does_not),
         cmocka_unit_test(commands_are_undecided_only_under_a_leader),
         cmocka_unit_test(failures_are_grave_until_calls_are_served_again),

@@ -29,7 +29,8 @@ struct events_arguments {
 struct timeline_entry {
     const Decree__V1__MemberEvent *event;
     const struct survey_member *member;
-    size_t order; /* among equal times */
+    size_t order;     /* among equal times */
+    uint64_t members; /* a bit for each member of the survey that has this event */
     char seen_by[SHOWN_BYTES];
 };
 
@@ -96,17 +97,60 @@ static int compare_entries(const void *a, const void *b)
     return (first->order > second->order) - (first->order < second->order);
 }
 
-/* The earlier entry of another member for the same event; NULL: there is none. */
+static bool entry_is(const struct timeline_entry *entry, const char *kind, const char *subject)
+{
+    return entry->event != NULL && strcmp(entry->event->kind, kind) == 0 &&
+           (subject == NULL || strcmp(entry->event->subject, subject) == 0);
+}
+
+/* Drops the peer's loss of the member that is back in this entry, if it has one. */
+static void entries_drop_loss(struct timeline_entry *entries, size_t back)
+{
+    for (size_t i = back; i-- > 0;) {
+        if (entries[i].member == entries[back].member &&
+            entry_is(&entries[i], "peer_lost", entries[back].event->subject)) {
+            entries[i].event = NULL;
+            return;
+        }
+    }
+}
+
+/* The peers of a member that stalls lose it, and find it again when the stall ends. Only the member knows the cause, so its
+ * event stands for theirs. Dropped entries have no event. */
+static void entries_fold_stall(struct timeline_entry *entries, size_t count, size_t at)
+{
+    const Decree__V1__MemberEvent *stall = entries[at].event;
+
+    for (size_t i = 0; i < count; i++) {
+        bool is_back = entry_is(&entries[i], "peer_back", stall->subject);
+        bool is_own = entries[i].member == entries[at].member &&
+                      entry_is(&entries[i], "journal_held_up", NULL);
+
+        if ((!is_back && !is_own) || entries[i].event->count > stall->count ||
+            entries[i].event->last_at_ms + SAME_EVENT_MS - stall->last_at_ms > 2 * SAME_EVENT_MS)
+            continue;
+        if (is_back) {
+            entries_drop_loss(entries, i);
+            names_append(entries[at].seen_by, entries[i].member->name.text);
+        }
+        entries[i].event = NULL;
+    }
+}
+
+/* The earlier entry of another member for the same event; NULL: there is none. A member that was away learns of a leader long
+ * after its election. */
 static struct timeline_entry *timeline_find_same(const struct timeline *timeline,
                                                  const struct timeline_entry *entry)
 {
     for (size_t i = timeline->count; i-- > 0;) {
         struct timeline_entry *other = &timeline->entries[i];
 
-        if (entry->event->last_at_ms - other->event->last_at_ms > SAME_EVENT_MS)
+        if (entry->event->last_at_ms - other->event->last_at_ms > SAME_EVENT_MS &&
+            !entry_is(entry, "leader_changed", NULL))
             break;
         if (strcmp(other->event->text, entry->event->text) == 0)
-            return other->member != entry->member && other->event->count == entry->event->count
+            return (other->members & entry->members) == 0 &&
+                           other->event->count == entry->event->count
                        ? other
                        : NULL;
     }
@@ -127,15 +171,25 @@ static struct timeline timeline_of(const struct survey *survey, size_t limit)
     for (size_t i = 0, at = 0; i < survey->count; i++)
         for (size_t j = 0; j < report_of(&survey->members[i])->n_events; j++, at++)
             timeline.entries[at] = (struct timeline_entry){
-                report_of(&survey->members[i])->events[j], &survey->members[i], at, ""};
+                report_of(&survey->members[i])->events[j], &survey->members[i], at,
+                UINT64_C(1) << i % 64, ""};
     qsort(timeline.entries, all, sizeof(*timeline.entries), compare_entries);
+    for (size_t i = 0; i < all; i++)
+        names_append(timeline.entries[i].seen_by, timeline.entries[i].member->name.text);
+    for (size_t i = 0; i < all; i++)
+        if (entry_is(&timeline.entries[i], "stalled", NULL))
+            entries_fold_stall(timeline.entries, all, i);
     for (size_t i = 0; i < all; i++) {
         struct timeline_entry entry = timeline.entries[i];
-        struct timeline_entry *same = timeline_find_same(&timeline, &entry);
+        struct timeline_entry *same = entry.event != NULL ? timeline_find_same(&timeline, &entry)
+                                                          : NULL;
 
-        if (same == NULL)
-            *(same = &timeline.entries[timeline.count++]) = entry;
-        names_append(same->seen_by, entry.member->name.text);
+        if (same != NULL) {
+            same->members |= entry.members;
+            names_append(same->seen_by, entry.seen_by);
+        } else if (entry.event != NULL) {
+            timeline.entries[timeline.count++] = entry;
+        }
     }
     timeline.first = limit > 0 && timeline.count > limit ? timeline.count - limit : 0;
     return timeline;

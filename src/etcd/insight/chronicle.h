@@ -63,6 +63,7 @@ struct chronicle { /* all zero at first */
     uint64_t last_number;
     uint64_t changed_pages; /* a bit for each page that differs from the file */
     bool is_due;            /* they should be written now; new figures alone can wait */
+    bool has_crashed; /* the last run ended without a stop, and the next start has to say so */
     uint32_t next_figures;
     uint32_t link_breaks[ROSTER_SEATS]; /* connections to each peer that have ended; not stored */
     struct chronicle_event events[CHRONICLE_PLACES];

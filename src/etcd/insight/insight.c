@@ -40,6 +40,7 @@ static void insight_on_change(void *context, enum vitals_change change, uint32_t
         [VITALS_PEER_BACK] = {"peer_back", "answers again, after ", false, true},
         [VITALS_QUORUM_LOST] = {"quorum_lost", "has no quorum", true, false},
         [VITALS_QUORUM_BACK] = {"quorum_back", "has a quorum again, after ", false, true},
+        [VITALS_LEADER_LOST] = {"leader_lost", "has lost its leader", true, false},
         [VITALS_DISK_RECOVERED] = {"disk_recovered", "has a quick disk again, after ", false, true},
         [VITALS_STALLED] = {"stalled", "has stalled for ", true, true},
     };

@@ -180,11 +180,18 @@ static void follow_quorum(struct vitals *vitals, bool has_quorum)
     }
 }
 
-/* The elections of a start do not count. */
+/* The elections of a start do not count. A quick election is one event, the new leader, so a loss is reported only if it lasts. */
 static void follow_leader(struct vitals *vitals, const struct vitals_reading *reading)
 {
     if (reading->has_leader || vitals->leaderless_ms == 0)
         vitals->leaderless_ms = reading->has_leader ? 0 : vitals->now_ms;
+    if (reading->has_leader) {
+        vitals->was_led = true;
+    } else if (vitals->was_led && vitals->now_ms - vitals->leaderless_ms >= SETTLE_MS &&
+               vitals->now_ms >= vitals->blind_until_ms) {
+        vitals->was_led = false;
+        vitals->on_change(vitals->context, VITALS_LEADER_LOST, 0, 0);
+    }
     if (reading->node.leader_changes != vitals->last.leader_changes &&
         vitals->now_ms - vitals->began_ms >= vitals->grace_ms)
         occasions_add(&vitals->leaders, vitals->now_ms);

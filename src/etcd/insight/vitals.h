@@ -52,6 +52,7 @@ enum vitals_change {
     VITALS_PEER_BACK,
     VITALS_QUORUM_LOST,
     VITALS_QUORUM_BACK,
+    VITALS_LEADER_LOST,
     VITALS_DISK_RECOVERED,
     VITALS_STALLED
 };
@@ -64,6 +65,7 @@ struct vitals {
     uint64_t began_ms, now_ms, period_ms, blind_until_ms;
     uint64_t leaderless_ms, quorumless_ms; /* since when; 0: it has one */
     bool is_quorum_reported;
+    bool was_led; /* it has had a leader, and has not reported its loss yet */
     uint64_t disk_slow_ms, disk_waits_ms; /* likewise */
     uint64_t
         undecided_ms;  /* since when own commands wait while no slot is decided; 0: they do not */

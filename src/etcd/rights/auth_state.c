@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* auth_state.c -- see auth_state.h. */
 #include "auth_state.h"
+#include "member_event.h"
 
 #define SWEEP_MS 5000u
 #define ROOT_RESET_MS 50u
@@ -19,6 +20,7 @@ static void root_reset_on_applied(void *argument, int error, decree_slot slot, v
         log_warn(
             auth->logger, "root_password_reset",
             "advice=\"remove --reset-root-password and its file; each start with them sets the password again\"");
+        member_event_tell(auth->logger, &(struct member_event){.kind = MEMBER_ROOT_PASSWORD_RESET});
     } else {
         entry.outcome = error != 0 ? AUDIT_UNKNOWN : AUDIT_REFUSED;
         entry.reason = error != 0 ? decree_error_text(error) : kv_error_text(outcome->error);

@@ -6,6 +6,7 @@
 
 #include "engine_machine.h"
 #include "host_inside.h"
+#include "member_event.h"
 
 #define NAMES_BYTES (DECREE_MEMBERS_MAX * ROSTER_NAME_BYTES)
 
@@ -38,6 +39,10 @@ static void log_roster(const struct host *host)
              roster_is_at_rest(roster) ? "settled" : "changing",
              names_of_set(host, roster_set(roster, ROSTER_VOTER), voters),
              names_of_set(host, ~roster_set(roster, ROSTER_VOTER | ROSTER_REMOVED), learners));
+    member_event_tell(host->logger,
+                      &(struct member_event){roster_is_at_rest(roster) ? MEMBER_VOTERS_SETTLED
+                                                                       : MEMBER_VOTERS_CHANGING,
+                                             .text = voters, .number = roster->epoch});
 }
 
 /* ---- comparisons ---- */
@@ -71,6 +76,8 @@ static void note_dispute(struct host *host, const char *peer, decree_slot slot)
                    text);
     log_error(host->logger, "members_differ", "node=%s peer=%s slot=%" PRIu64 " reason=\"%s\"",
               host->name, peer, slot, text);
+    member_event_tell(host->logger, &(struct member_event){MEMBER_DISPUTE, .node = host->name,
+                                                           .peer = peer, .number = slot});
 }
 
 static void note_dispute_ends(struct host *host, decree_slot slot)
@@ -80,6 +87,7 @@ static void note_dispute_ends(struct host *host, decree_slot slot)
              "node=%s slot=%" PRIu64
              " reason=\"a majority agrees with this member, or the peer that differed is gone\"",
              host->name, slot);
+    member_event_tell(host->logger, &(struct member_event){.kind = MEMBER_DISPUTE_ENDED});
 }
 
 /* ---- machines on disk ---- */
@@ -140,6 +148,12 @@ static void note_fate(struct host *host, const char *witness)
                   "node=%s slot=%" PRIu64 " reason=\"%s\"", host->name, slot, host->fate);
     else
         log_error(host->logger, "folder_refused", "node=%s reason=\"%s\"", host->name, host->fate);
+    member_event_tell(host->logger,
+                      &(struct member_event){fate == ENGINE_FATE_REMOVED    ? MEMBER_REMOVED
+                                             : fate == ENGINE_FATE_DIVERGED ? MEMBER_DIVERGED
+                                             : is_rotten                    ? MEMBER_STATE_DAMAGED
+                                                                            : MEMBER_FOLDER_REFUSED,
+                                             .text = host->fate});
 }
 
 static void note_repair_waits(struct host *host, const char *peer)
@@ -151,6 +165,8 @@ static void note_repair_waits(struct host *host, const char *peer)
         peer);
     log_warn(host->logger, "repair_waits", "node=%s peer=%s reason=\"%s\"", host->name, peer,
              host->repair);
+    member_event_tell(host->logger, &(struct member_event){MEMBER_REPAIR_WAITS, .node = host->name,
+                                                           .peer = peer});
 }
 
 static void note_repair_fails(struct host *host, decree_slot slot)
@@ -161,6 +177,8 @@ static void note_repair_fails(struct host *host, decree_slot slot)
                    slot);
     log_error(host->logger, "repair_fails", "node=%s slot=%" PRIu64 " reason=\"%s\"", host->name,
               slot, host->repair);
+    member_event_tell(host->logger, &(struct member_event){MEMBER_REPAIR_FAILS, .node = host->name,
+                                                           .text = host->repair});
 }
 
 static void note_repaired(struct host *host, decree_slot slot, const char *how)
@@ -168,6 +186,8 @@ static void note_repaired(struct host *host, decree_slot slot, const char *how)
     host->repair[0] = '\0';
     log_info(host->logger, "repaired", "node=%s slot=%" PRIu64 " how=\"%s\"", host->name, slot,
              how);
+    member_event_tell(host->logger,
+                      &(struct member_event){MEMBER_REPAIRED, .node = host->name, .text = how});
 }
 
 static void note_recovered(struct host *host)
@@ -182,6 +202,7 @@ static void note_recovered(struct host *host)
              "it are lost\"",
              host->name, host_roster(host)->identity, report.decided, report.kept, report.missing,
              report.damaged ? "yes" : "no");
+    member_event_tell(host->logger, &(struct member_event){MEMBER_RECOVERED, .node = host->name});
 }
 
 static void log_wrong_folder(const struct host *host, const char *event, const char *peer,
@@ -195,6 +216,17 @@ static void log_wrong_folder(const struct host *host, const char *event, const c
         host->name, peer, reason, start_replace_command(host->members.wording), peer);
 }
 
+static void note_peer_differs(const struct host *host, const char *peer,
+                              const struct engine_event *event)
+{
+    log_warn(host->logger, "peer_diverged",
+             "node=%s peer=%s slot=%" PRIu64
+             " reason=\"the peer %s than a majority of the voters; it stops, and needs a repair\"",
+             host->name, peer, event->slot, difference_text(event->part));
+    member_event_tell(host->logger, &(struct member_event){MEMBER_PEER_DIVERGED, .peer = peer,
+                                                           .number = event->slot});
+}
+
 static void note_versions_lost(const struct host *host, uint64_t count)
 {
     log_error(host->logger, "register_versions_lost",
@@ -202,6 +234,7 @@ static void note_versions_lost(const struct host *host, uint64_t count)
               " reason=\"their values were damaged at all members; requests for"
               " them fail until they are compacted or deleted\"",
               host->name, count);
+    member_event_tell(host->logger, &(struct member_event){MEMBER_VERSIONS_LOST, .number = count});
 }
 
 void host_on_event(void *context, const struct engine_event *event)
@@ -220,11 +253,13 @@ void host_on_event(void *context, const struct engine_event *event)
     case ENGINE_EVENT_PEER_FOREIGN:
         log_wrong_folder(host, "peer_foreign", peer,
                          "the peer does not have the same cluster as this member");
+        member_event_tell(host->logger, &(struct member_event){MEMBER_PEER_FOREIGN, .peer = peer});
         break;
     case ENGINE_EVENT_PEER_EMPTIED:
         log_wrong_folder(host, "peer_emptied", peer,
                          host->data_dir != NULL ? "the peer has an unexpected data directory"
                                                 : "the peer has returned without its data");
+        member_event_tell(host->logger, &(struct member_event){MEMBER_PEER_EMPTIED, .peer = peer});
         break;
     case ENGINE_EVENT_PEER_OLD_RELEASE:
         log_warn(
@@ -255,11 +290,7 @@ void host_on_event(void *context, const struct engine_event *event)
         log_info(host->logger, "lead_returns", "node=%s to=%s", host->name, peer);
         break;
     case ENGINE_EVENT_PEER_DIFFERS:
-        log_warn(
-            host->logger, "peer_diverged",
-            "node=%s peer=%s slot=%" PRIu64
-            " reason=\"the peer %s than a majority of the voters; it stops, and needs a repair\"",
-            host->name, peer, event->slot, difference_text(event->part));
+        note_peer_differs(host, peer, event);
         break;
     case ENGINE_EVENT_DISPUTE:
         note_dispute(host, peer, event->slot);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "host_inside.h"
+#include "member_event.h"
 
 #define MS_NS UINT64_C(1000000)
 
@@ -14,6 +15,20 @@ static void log_leader(struct host *host, const struct decree_trace *trace)
 
     log_info(host->logger, "leader_changed", "node=%s leader=%s round=%" PRIu64, host->name,
              host_name_of(host, leader), trace->ballot.round);
+    member_event_tell(host->logger, &(struct member_event){MEMBER_LEADER_CHANGED,
+                                                           .peer = host_name_of(host, leader),
+                                                           .number = trace->ballot.round});
+}
+
+static void note_resigned(const struct host *host, uint64_t cause)
+{
+    const char *reason = cause == DECREE_RESIGNED_JOURNAL    ? "the journal is stuck"
+                         : cause == DECREE_RESIGNED_CATCH_UP ? "no member has the missing slots"
+                                                             : "a checkpoint was loaded";
+
+    log_warn(host->logger, "resigned", "node=%s reason=\"%s\"", host->name, reason);
+    member_event_tell(host->logger,
+                      &(struct member_event){MEMBER_RESIGNED, .node = host->name, .text = reason});
 }
 
 void host_on_trace(void *context, const struct decree_trace *trace)
@@ -25,6 +40,7 @@ void host_on_trace(void *context, const struct decree_trace *trace)
     switch (trace->type) {
     case DECREE_TRACE_BOOTED:
         log_info(host->logger, "started", "node=%s incarnation=%" PRIu64, self, trace->count);
+        member_event_tell(host->logger, &(struct member_event){MEMBER_STARTED, .node = self});
         break;
     case DECREE_TRACE_SCOUTING:
         log_info(host->logger, "election_started", "node=%s round=%" PRIu64, self,
@@ -39,10 +55,7 @@ void host_on_trace(void *context, const struct decree_trace *trace)
                  host_name_of(host, trace->ballot.node), trace->ballot.round);
         break;
     case DECREE_TRACE_RESIGNED:
-        log_warn(host->logger, "resigned", "node=%s reason=\"%s\"", self,
-                 trace->count == DECREE_RESIGNED_JOURNAL    ? "the journal is stuck"
-                 : trace->count == DECREE_RESIGNED_CATCH_UP ? "no member has the missing slots"
-                                                            : "a checkpoint was loaded");
+        note_resigned(host, trace->count);
         break;
     case DECREE_TRACE_LEADERLESS:
         log_warn(host->logger, "leader_lost", "node=%s", self);
@@ -155,6 +168,9 @@ void host_on_transfer_begin(void *context, decree_node_id from, uint64_t bytes)
 
     log_info(host->logger, "checkpoint_begun", "node=%s from=%s bytes=%" PRIu64, host->name,
              host_name_of(host, from), bytes);
+    member_event_tell(host->logger,
+                      &(struct member_event){MEMBER_CHECKPOINT_BEGUN, .node = host->name,
+                                             .peer = host_name_of(host, from)});
 }
 
 void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint64_t bytes,
@@ -170,6 +186,11 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
         log_warn(host->logger, "checkpoint_refused",
                  "node=%s from=%s bytes=%" PRIu64 " reason=\"%s\"", host->name,
                  host_name_of(host, from), bytes, decree_error_text(error));
+    member_event_tell(
+        host->logger,
+        &(struct member_event){error == 0 ? MEMBER_CHECKPOINT_RECEIVED : MEMBER_CHECKPOINT_REFUSED,
+                               .node = host->name, .peer = host_name_of(host, from),
+                               .text = decree_error_text(error)});
 }
 
 /* A new member takes part when it has applied the slot that has added it. */

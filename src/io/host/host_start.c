@@ -8,6 +8,7 @@
 
 #include "host_inside.h"
 #include "loader.h"
+#include "member_event.h"
 #include "roster_fetch.h"
 #include "spill_heap.h"
 
@@ -210,12 +211,17 @@ static void host_on_start_event(void *context, enum start_event event, uint64_t 
             "records, and %s\"",
             host->name, start->run.failure.text,
             host->is_recovering ? "makes the new cluster of them" : "gets the rest from its peers");
+        member_event_tell(host->logger,
+                          &(struct member_event){MEMBER_DATA_DAMAGED, .node = host->name,
+                                                 .text = start->run.failure.text});
         break;
     case START_SALVAGED:
         (void)snprintf(host->repair, sizeof(host->repair),
                        "the member has lost records, and does not vote until it is repaired");
         log_warn(host->logger, "repair_begun", "node=%s whole_records=%" PRIu64 " reason=\"%s\"",
                  host->name, count, host->repair);
+        member_event_tell(host->logger,
+                          &(struct member_event){MEMBER_REPAIR_BEGUN, .node = host->name});
         break;
     case START_LOADED:
         log_info(host->logger, "loaded", "node=%s slot=%" PRIu64 " bytes=%" PRIu64 " ms=%" PRIu64,

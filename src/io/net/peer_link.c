@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "arithmetic.h"
+#include "member_event.h"
 #include "peer_links_parts.h"
 #include "socket_progress.h"
 
@@ -222,12 +223,14 @@ static void log_end(const struct peer_link *link, bool was_up, const char *reaso
 {
     const struct logger *logger = link->links->config.logger;
 
-    if (link->is_urgent && (link->is_renewing ? !was_up : link->has_answered))
+    if (link->is_urgent && (link->is_renewing ? !was_up : link->has_answered)) {
         log_info(logger, "link_down", "peer=%u transport=%s reason=\"%s\"", link->peer,
                  link->links->wire->name, reason);
-    else
+        member_event_tell(logger, &(struct member_event){MEMBER_LINK_DOWN, .number = link->peer});
+    } else {
         log_debug(logger, "dial_failed", "peer=%u transport=%s reason=\"%s\"", link->peer,
                   link->links->wire->name, reason);
+    }
 }
 
 static void free_when_closed(struct peer_link *link)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "checksum.h"
+#include "member_event.h"
 #include "method_table.h"
 #include "migration.h"
 #include "unnamed_file.h"
@@ -238,9 +239,13 @@ static void host_follow(void *context)
 
     if (!host->is_started || host->part.is_closing)
         return;
-    if (migration->phase != host->phase)
+    if (migration->phase != host->phase) {
         log_info(host->options.logger, "migration", "phase=%s attempt=%" PRIu64,
                  migration_phase_name(migration), migration->attempt);
+        member_event_tell(
+            host->options.logger,
+            &(struct member_event){MEMBER_MIGRATION, .text = migration_phase_name(migration)});
+    }
     host->phase = migration->phase;
     take_source(host, migration->source);
     loop_part_set_timer(&host->part, 0, TICK_MS);

@@ -7,6 +7,8 @@ import type { Tone } from "./view";
 
 /** Members that report the same within this time mean one event. */
 const SAME_MS = 5000;
+/** Peers hear a member again within this time of the end of its stall. */
+const STALL_END_MS = 2000;
 const TONES: Record<MemberEvent["level"], Tone> = { info: "plain", warn: "warn", error: "bad" };
 
 export interface Remembered {
@@ -16,6 +18,7 @@ export interface Remembered {
   count: number;
   tone: Tone;
   kind: string;
+  subject?: string;
   text: string;
   /** The ids of the members that remember it. */
   witnesses: string[];
@@ -31,23 +34,39 @@ export function mergeEvents(reports: ReadonlyMap<string, EventsReport>): Remembe
       count,
       tone: TONES[level],
       kind,
+      subject,
       text,
       witnesses: [witness],
     })),
   );
   const latest = new Map<string, Remembered>();
-  return all
-    .sort((a, b) => b.at - a.at)
-    .filter((event) => {
-      const twin = latest.get(event.text);
-      const isTwin = twin && twin.at - event.at < SAME_MS && !event.witnesses.some((id) => twin.witnesses.includes(id));
-      if (isTwin) {
-        twin.witnesses.push(...event.witnesses);
-        twin.count = Math.max(twin.count, event.count);
-        twin.firstAt = Math.min(twin.firstAt, event.firstAt);
-      } else latest.set(event.text, event);
-      return !isTwin;
-    });
+  return foldStalls(all.sort((a, b) => b.at - a.at)).filter((event) => {
+    const twin = latest.get(event.text);
+    const isTwin = twin && twin.at - event.at < SAME_MS && !event.witnesses.some((id) => twin.witnesses.includes(id));
+    if (isTwin) {
+      twin.witnesses.push(...event.witnesses);
+      twin.count = Math.max(twin.count, event.count);
+      twin.firstAt = Math.min(twin.firstAt, event.firstAt);
+    } else latest.set(event.text, event);
+    return !isTwin;
+  });
+}
+
+/** The peers of a member that stalls lose it and find it again. Only the member knows the cause, so its event stands for theirs. */
+function foldStalls(newestFirst: Remembered[]): Remembered[] {
+  const folded = new Set<Remembered | undefined>();
+  for (const stall of newestFirst.filter(({ kind }) => kind === "stalled")) {
+    const about = (kind: string) =>
+      newestFirst.filter((event) => event.kind === kind && event.subject === stall.subject);
+    for (const back of about("peer_back")) {
+      if (Math.abs(back.at - stall.at) > STALL_END_MS || back.count > stall.count) continue;
+      folded
+        .add(back)
+        .add(about("peer_lost").find(({ at, witnesses }) => at <= back.at && witnesses[0] === back.witnesses[0]));
+      stall.witnesses.push(...back.witnesses);
+    }
+  }
+  return newestFirst.filter((event) => !folded.has(event));
 }
 
 /** A member that returns learns of a leader long after its election, so only the first report of each counts. */

@@ -199,6 +199,34 @@ test("an event that several members remember is one, and a late report is no ele
   expect(leadersOf(events).map(({ at }) => at)).toEqual([20_000, 1100]);
 });
 
+test("a stall is one event, and a loss that it does not explain stays", () => {
+  const event = (kind: string, at: number): MemberEvent => ({
+    kind,
+    subject: "n1",
+    level: "warn",
+    text: kind,
+    first_at_ms: `${at}`,
+    last_at_ms: `${at}`,
+  });
+  const peer = [
+    event("peer_lost", 1000),
+    event("peer_back", 4100),
+    event("peer_lost", 20_000),
+    event("peer_back", 30_000),
+  ];
+  const events = mergeEvents(
+    new Map([
+      ["1", { events: [event("stalled", 4000)] }],
+      ["2", { events: peer }],
+    ]),
+  );
+  expect(events.map(({ kind, witnesses }) => `${kind} ${witnesses}`)).toEqual([
+    "peer_back 2",
+    "peer_lost 2",
+    "stalled 1,2",
+  ]);
+});
+
 const SYMPTOMS: [Figures, string[], string, string][] = [
   [{}, ["disk_stuck"], "stalled", "relieve stalled"],
   [{}, ["undecided"], "stuck", "stuck"],
