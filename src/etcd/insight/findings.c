@@ -82,6 +82,9 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
     const struct vitals *vitals = &findings->insight->vitals;
     struct quorum_view quorum = insight_quorum(backend);
     uint64_t undecided_ms = vitals_undecided_ms(vitals);
+    /* A probe shows it sooner than the stall that makes a member unready. */
+    bool is_undecided = status->stall != NULL ||
+                        (undecided_ms != 0 && vitals->now_ms - undecided_ms >= UNDECIDED_MS);
     char text[2 * SHOWN_BYTES];
 
     quorum_describe(quorum, findings->self.text, text, sizeof(text));
@@ -101,8 +104,7 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                                        SEVERITY_CRITICAL, backend->member_id,
                                        .since_ms = vitals->leaderless_ms},
                      "%s knows no leader, although it reaches a quorum.", findings->self.text);
-    else if (undecided_ms != 0 && vitals->now_ms - undecided_ms >= UNDECIDED_MS &&
-             status->catching_up == NULL && !status->is_disk_full)
+    else if (is_undecided && status->catching_up == NULL && !status->is_disk_full)
         findings_add(
             findings,
             &(struct finding){"undecided",
@@ -245,7 +247,7 @@ static void find_in_process(struct findings *findings, uint64_t self_id)
 static void find_trouble(struct findings *findings, struct backend *backend,
                          const struct backend_status *status)
 {
-    if (status->trouble != NULL)
+    if (status->trouble != NULL && status->trouble != status->stall)
         findings_add(findings,
                      &(struct finding){"trouble", "The member's log has more.", SEVERITY_WARNING,
                                        .subject = backend->member_id},
