@@ -8,7 +8,7 @@
  *     a note            HEARTBEAT_ACK                     0                           its bytes
  *     heartbeat_extra   HEARTBEAT                greets              0, 1 or 2
  *     stamp             P2A, P2B, DECISION       lsn                                  age_ns: run
- *     a hand-over       HAND_OVER                                    is_requested     see preference.h; from 0.4.0
+ *     a hand-over       HAND_OVER                                    is_requested     see preference.h; from commit 89cd0750
  *     slots_ask         CATCH_UP         first   2^63-1              is_repeated      decided: first - 1
  *     journal_piece     CHECKPOINT       bytes   offset   digest                      its bytes
  *     stream_message    CHECKPOINT       0       index                                its bytes
@@ -26,7 +26,7 @@
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
  *                   is behind, the sender's roster (roster.h). Flags: 1 asks, 2 can_load, 4 has_registers, 8 is_fresh,
  *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises, 2048 can_exchange,
- *                   4096 leads_first, 8192 leads_last, 16384 is_stalled (from 0.4.0); and 64, 256 and 512 for the levels
+ *                   4096 leads_first, 8192 leads_last, 16384 is_stalled (from commit 89cd0750); and 64, 256 and 512 for the levels
  *                   from FEATURES_USERS up to the sender's
  *     3 samples     run, epoch, base, kind, the number of samples. Then, for each sample in the order of slots: slot,
  *                   backed, and 8 bytes, little-endian, for each of its digests. Later releases may add bytes at the

@@ -4,8 +4,8 @@
     member --TCP--> Line, so many bytes a second, in turn --TCP--> member
 
 Each connection gets its turn after a piece of another one, as on a router that is fair, and next to nothing waits on the way: what is
-too much waits at the sender. A line can also lose all that a connection carries, and go on acknowledging it, as a proxy before a
-firewall does.
+too much waits at the sender. A line can also lose all that a connection carries, and still acknowledge it, as a
+proxy before a firewall does.
 """
 import asyncio
 import socket
@@ -41,7 +41,8 @@ class Line:
             writer.close()
             return
         self.working.add(reader)
-        await asyncio.wait({asyncio.create_task(self.pour(reader, forth, reader)), asyncio.create_task(self.pour(back, writer, reader))})
+        await asyncio.wait({asyncio.create_task(self.pour(reader, forth, reader)),
+                            asyncio.create_task(self.pour(back, writer, reader))})
 
     async def pour(self, reader, writer, connection):
         is_slow = reader is connection

@@ -27,7 +27,7 @@
  * two varints, round and node.
  *
  * PROBE      and RECEIPT, see peer_links.h: a p2b with slot 1 and no other field. It is a vote in no ballot, which every release
- *            ignores. Release 0.4.0 is the first that sends it
+ *            ignores. Commit b8cccf0d, of release 0.4.0, is the first that sends it, and bit 2 of the hello
  *
  * PAXOS MESSAGE
  *    1       the fields that are not zero, from bit 0: ballot, slot, last, decided, round, age_ns, count, pvalues
