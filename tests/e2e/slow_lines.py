@@ -3,9 +3,9 @@
 
     member --TCP--> Line, so many bytes a second, in turn --TCP--> member
 
-Each connection gets its turn after a piece of another one, as on a router that is fair, and next to nothing waits on the way: what is
-too much waits at the sender. A line can also lose all that a connection carries, and still acknowledge it, as a
-proxy before a firewall does.
+Each connection gets its turn after a piece of another one, as on a router that is fair, and next to nothing waits on the way:
+what is too much waits at the sender. A line can also lose all that a connection carries, and still acknowledge it, as a proxy
+before a firewall does.
 """
 import asyncio
 import socket
