@@ -6,6 +6,7 @@ import { type Lane, laneBetween, type RingLayout } from "./ring-layout";
 import type { RingMessage } from "./ring-model";
 
 const SPACING = 27;
+const TOKEN_RADIUS = 13;
 const TOKENS_MAX = 80;
 const SPREAD_ROUNDS = 16;
 /** A narrower ring has the whole label on only one of several equal messages. */
@@ -33,7 +34,18 @@ function repel(point: Point, other: Point, wanted: number, share: number): boole
   return true;
 }
 
-function spread(tokens: Token[], layout: RingLayout): void {
+/** Moves `point` out of the box and its margin, by the shortest way. */
+function leave(point: Point, box: Box): void {
+  const dx = point.x - box.x - box.width / 2;
+  const dy = point.y - box.y - box.height / 2;
+  const depthX = box.width / 2 + TOKEN_RADIUS - Math.abs(dx);
+  const depthY = box.height / 2 + TOKEN_RADIUS - Math.abs(dy);
+  if (depthX <= 0 || depthY <= 0) return;
+  if (depthX < depthY) point.x += dx < 0 ? -depthX : depthX;
+  else point.y += dy < 0 ? -depthY : depthY;
+}
+
+function spread(tokens: Token[], layout: RingLayout, plate?: Box): void {
   // Messages at the same place queue up in their order, slightly askew, so that a long queue can fold.
   tokens.forEach((token, index) => {
     token.x -= token.lane.right.y * index * 0.01 + (index % 2) * 0.001;
@@ -44,6 +56,8 @@ function spread(tokens: Token[], layout: RingLayout): void {
     for (const token of tokens) {
       for (const other of tokens) if (other !== token && repel(token, other, SPACING, 0.5)) hasMoved = true;
       for (const seat of layout.seats) repel(token, seat, layout.radius + 11, 1);
+      // A moving message soon leaves the plate by itself, and would jump here.
+      if (plate && token.message.isHeld) leave(token, plate);
       token.x = clamp(token.x, 14, layout.width - 14);
       token.y = clamp(token.y, 14, layout.height - 14);
     }
@@ -57,6 +71,7 @@ export function placeTokens(
   messages: readonly RingMessage[],
   seatOf: (id: number) => Point | undefined,
   layout: RingLayout,
+  plate?: Box,
 ): Token[] {
   const tokens = messages.flatMap((message): Token[] => {
     const [sender, receiver] = [seatOf(message.from), seatOf(message.to)];
@@ -65,7 +80,7 @@ export function placeTokens(
     return [{ ...between(lane.from, lane.to, message.progress), message, lane, receiver }];
   });
   const important = tokens.filter((token) => !isRoutine(token)).slice(-TOKENS_MAX);
-  spread(important, layout);
+  spread(important, layout, plate);
   for (const token of important)
     token.isAlone = important.every((other) => other === token || distance(token, other) > 38);
   return [...tokens.filter(isRoutine), ...important].slice(-TOKENS_MAX);

@@ -127,7 +127,7 @@ function useScenery(ring: RingProps, layout: RingLayout, focused: Target | undef
         <RingNodes ring={ring} layout={layout} focused={focused} />
       </g>
     );
-    return { obstacles: [...captions, ...signs.map(({ box }) => box), ...(plate ? [plate] : [])], scenery };
+    return { obstacles: [...captions, ...signs.map(({ box }) => box), ...(plate ? [plate] : [])], plate, scenery };
   }, [ring.nodes, ring.cuts, ring.groups, ring.shared, ring.plate, layout, ...pointing]);
 }
 
@@ -136,11 +136,12 @@ export function Ring(ring: RingProps) {
   const lines = Math.max(0, ...ring.nodes.map((node) => captionTexts(node).length));
   const layout = useMemo(() => layOutRing(size, ring.nodes.length, lines), [size, ring.nodes.length, lines]);
   const { focused, listeners } = useTargets(ring);
-  const { obstacles, scenery } = useScenery(ring, layout, focused);
+  const { obstacles, plate, scenery } = useScenery(ring, layout, focused);
   const tokens = placeTokens(
     ring.messages,
     (id) => layout.seats[ring.nodes.findIndex((node) => node.id === id)],
     layout,
+    plate,
   );
   const lastFrame = useRef<Token[]>([]);
   labelTokens(tokens, lastFrame.current, layout, obstacles, textWidth);

@@ -23,12 +23,9 @@ type WorkerFixtures = {
   labUrl: string;
 };
 
-/** The console tests idle disks with a lease that never exists. */
-const DISK_PROBE = /status of 404.*lease\/revoke/;
-
 export const test = base.extend<TestFixtures, WorkerFixtures>({
   // biome-ignore lint/correctness/noEmptyPattern: Playwright reads a fixture's needs from this pattern.
-  expectedErrors: ({}, use) => use([DISK_PROBE]),
+  expectedErrors: ({}, use) => use([]),
 
   context: async ({ context, expectedErrors }, use) => {
     const errors: string[] = [];

@@ -32,6 +32,14 @@ export function valueText({ value, special }: Pick<Vote, "value" | "special">, l
   return say("value.text", { value: bareValue(value, lettersMax) });
 }
 
+/** Shortens a list of members for a small box: "n1 n2 n3 (n4)" becomes "n1–n3 (n4)". Learners are in parentheses. */
+export function membersText(list: string): string {
+  const names = list.split(" ");
+  const follows = (at: number) => names[at] === nodeName(Number(names[at - 1]?.slice(1)) + 1);
+  const short = names.map((name, at) => (follows(at) && follows(at + 1) ? "–" : name)).join(" ");
+  return short.replace(/( –)+ /g, "–");
+}
+
 /** Without quotes. */
 export function bareValue(value: string, lettersMax: number): string {
   const letters = [...value];

@@ -6,7 +6,7 @@ import { clamp } from "../../pictures/plane";
 import { lookClass, ValueIcon } from "../../pictures/signs";
 import type { Vote } from "../run/events";
 import type { Moment } from "../run/recording";
-import { bareValue, nodeName, type Protocol, valueText, voteText } from "./format";
+import { bareValue, membersText, nodeName, type Protocol, valueText, voteText } from "./format";
 import { type LogCell, type LogTable, logTable, SLOTS_MAX } from "./log-model";
 import { type Looks, looksOf } from "./looks";
 import { conditions, isLeader } from "./node-text";
@@ -32,12 +32,14 @@ function Entry({
   state: Exclude<LogCell["state"], "empty"> | "chosen";
   looks: Looks;
 }) {
+  // Under a list of members, a ballot such as 1.n1 would read as a part of the list.
+  const list = vote.special === "members" && vote.value && membersText(vote.value);
   return (
     <div class={`log-entry is-${state} ${lookClass(looks(vote))}`} title={voteText(vote)}>
-      <bdi>{vote.special ? valueText(vote, 12) : bareValue(vote.value, 12)}</bdi>{" "}
+      <bdi>{list || (vote.special ? valueText(vote, 12) : bareValue(vote.value, 12))}</bdi>{" "}
       <small>
         <ValueIcon look={looks(vote)} />
-        {vote.ballot}
+        {list ? say("value.members") : vote.ballot}
       </small>
       <span class="unseen"> {say(`log.${state}`)}</span>
     </div>

@@ -3,6 +3,7 @@
 import { placeLabels } from "../../lab/views/diagram/labels";
 import { buildScene } from "../../lab/views/diagram/scene";
 import { timeAxis } from "../../lab/views/diagram/time-axis";
+import { membersText } from "../../lab/views/format";
 import { boxAround, distance, isInside, overlap } from "../../pictures/plane";
 import { layOutRing } from "../../pictures/ring-layout";
 import type { RingMessage } from "../../pictures/ring-model";
@@ -45,6 +46,39 @@ test("eight messages at one spot move far enough apart for a finger", () => {
     expect(tokens).toHaveLength(8);
     expect(Math.min(...pairs(tokens).map(([a, b]) => distance(a, b)))).toBeGreaterThan(24);
   }
+});
+
+test("held messages between four nodes leave the plate in the middle free", () => {
+  const layout = layOutRing(WIDE, 4, 3);
+  const mean = (axis: "x" | "y") => layout.seats.reduce((sum, seat) => sum + seat[axis], 0) / 4;
+  const plate = boxAround({ x: mean("x"), y: mean("y") }, 80, 36);
+  const messages = [1, 2, 3, 4].map(
+    (from): RingMessage => ({
+      id: from,
+      from,
+      to: ((from + 1) % 4) + 1,
+      progress: 0.5,
+      kind: "phase1",
+      isHeld: true,
+      label: "",
+      description: "",
+    }),
+  );
+  const covering = (box?: typeof plate) =>
+    placeTokens(messages, (id) => layout.seats[id - 1], layout, box).filter((token) =>
+      overlap(boxAround(token, 24), plate),
+    );
+  expect(covering()).not.toEqual([]);
+  expect(covering(plate)).toEqual([]);
+});
+
+test("a list of members is shortened to its ranges", () => {
+  expect(["n1 n2 n3 (n4)", "n1 n2 n3 n4 n5", "n1 n2 n4", "n1 (n2) n3"].map(membersText)).toEqual([
+    "n1–n3 (n4)",
+    "n1–n5",
+    "n1 n2 n4",
+    "n1 (n2) n3",
+  ]);
 });
 
 test("the axis shows a burst and a minute of silence together, and can be read backwards", () => {
