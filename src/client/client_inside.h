@@ -63,6 +63,12 @@ enum grpc_status client_stream(struct client *client, const char *path,
                                bool (*take)(void *context, const uint8_t *message, size_t size),
                                void *context);
 
+/* The same for one request on a stream that has two directions. The client closes its side only after the first answer, because
+ * etcd's gRPC proxy ends the whole call as soon as it does. */
+enum grpc_status client_stream_once(
+    struct client *client, const char *path, const ProtobufCMessage *request, uint64_t timeout_ms,
+    bool (*take)(void *context, const uint8_t *message, size_t size), void *context);
+
 /* A stream on which the client says more than one thing. */
 struct client_talk {
     uint64_t silence_ms;                                              /* after this, ask() */

@@ -57,8 +57,8 @@ enum grpc_status client_renew(struct client *client, int64_t lease, uint64_t tim
 
     assert(timeout_ms > 0);
     request.id = lease;
-    code = client_stream(client, "/etcdserverpb.Lease/LeaseKeepAlive", &request.base, timeout_ms,
-                         take_renewal, &response);
+    code = client_stream_once(client, "/etcdserverpb.Lease/LeaseKeepAlive", &request.base,
+                              timeout_ms, take_renewal, &response);
     if (response != NULL) {
         *ret_response = response;
         return GRPC_OK;

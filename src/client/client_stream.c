@@ -14,6 +14,7 @@ struct stream {
     void *context;
     bool stirred; /* something came, or it is over */
     bool has_delivered;
+    bool closes_after_answer; /* and not right after the request */
 };
 
 static void on_stream_message(struct grpc_client_call *call, const uint8_t *message, size_t size)
@@ -21,6 +22,8 @@ static void on_stream_message(struct grpc_client_call *call, const uint8_t *mess
     struct stream *stream = call->context;
 
     stream->stirred = true;
+    if (stream->closes_after_answer && !stream->has_delivered)
+        grpc_client_half_close(stream->client->connection, call);
     stream->has_delivered = true;
     if (!stream->take(stream->context, message, size))
         grpc_client_cancel(stream->client->connection, call, GRPC_CANCELLED,
@@ -67,7 +70,7 @@ static void run_stream(struct client *client, struct stream *stream, uint64_t fi
 {
     client->call_is_done = false;
     grpc_client_start(client->connection, &stream->call);
-    if (!client->call_is_done && stream->ask == NULL)
+    if (!client->call_is_done && stream->ask == NULL && !stream->closes_after_answer)
         grpc_client_half_close(client->connection, &stream->call);
     client->wakeup.data = stream;
     for (uint64_t wait_ms = first_ms; !client->call_is_done; wait_ms = silence_ms) {
@@ -128,6 +131,19 @@ enum grpc_status client_stream(struct client *client, const char *path,
                                void *context)
 {
     struct stream stream = {.client = client, .take = take, .context = context, .call.path = path};
+
+    return open_stream(client, request, timeout_ms, &stream);
+}
+
+enum grpc_status client_stream_once(
+    struct client *client, const char *path, const ProtobufCMessage *request, uint64_t timeout_ms,
+    bool (*take)(void *context, const uint8_t *message, size_t size), void *context)
+{
+    struct stream stream = {.client = client,
+                            .take = take,
+                            .context = context,
+                            .closes_after_answer = true,
+                            .call.path = path};
 
     return open_stream(client, request, timeout_ms, &stream);
 }

@@ -14,7 +14,7 @@ import pytest
 
 import rpc
 from concurrency import Concurrency
-from nodes import DECREE, WITH_PARENT
+from nodes import DECREE, WITH_PARENT, free_ports
 from wait import holds_for, wait_until
 
 SECONDS = 60
@@ -217,3 +217,20 @@ def test_a_waiter_wins_only_with_the_oldest_key(single):
     end(held, signal.SIGTERM, 0)
     output, errors = last.communicate(timeout=SECONDS)
     assert (last.returncode, output) == (1, "") and "session is expired" in errors
+
+
+def test_a_lease_is_renewed_behind_the_proxy_of_etcd(single):
+    """The proxy ends a stream of renewals as soon as the client closes its side."""
+    proxy = f"127.0.0.1:{free_ports(1)[0]}"
+    with subprocess.Popen([*WITH_PARENT, "etcd", "grpc-proxy", "start", "--endpoints", single.endpoints, "--listen-addr",
+                           proxy], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        def run(*words):
+            return subprocess.run([DECREE, *words, "--endpoints", proxy, "--timeout", "60s"], capture_output=True, text=True,
+                                  check=False)
+
+        try:
+            wait_until(lambda: run("get", "a").returncode == 0, SECONDS, "the proxy serves")
+            lease = run("lease", "grant", "600").stdout.split()[1]
+            assert run("lease", "keep-alive", "--once", lease).stdout == f"lease {lease} keepalived with TTL(600)\n"
+        finally:
+            process.kill()
