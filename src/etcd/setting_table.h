@@ -165,6 +165,15 @@
       .group = GROUP_LIMITS, .sharing = SHARED_AS_USED, .help = "Limit of the number of a request's headers") \
     X(request_read_ms, NUMBER, 30000, .own = "request-read-ms", .word = "MS", .least = 1, .most = 1000000, \
       .group = GROUP_LIMITS, .sharing = SHARED_AS_USED, .help = "Milliseconds that a client may take to send a request") \
+    X(ping_interval_ms, TIME, 7200000, .etcd = "grpc-keepalive-interval", .word = "TIME", .cap = INT32_MAX, \
+      .sharing = SHARED_AS_GIVEN, \
+      .help = "Ping a client that has been silent so long, which keeps its connection open in proxies; 0: never (default 2h)") \
+    X(ping_timeout_ms, TIME, 20000, .etcd = "grpc-keepalive-timeout", .word = "TIME", .cap = INT32_MAX, \
+      .sharing = SHARED_AS_GIVEN, \
+      .help = "Close the connection of a client that does not answer a ping in this time; 0: send no pings (default 20s)") \
+    X(ping_gap_ms_min, TIME, 0, .etcd = "grpc-keepalive-min-time", .word = "TIME", .cap = INT32_MAX, \
+      .sharing = SHARED_AS_GIVEN, \
+      .help = "Close the connection of a client that keeps pinging more often than this, or without a call (default 0: never)") \
     X(learners_max, NUMBER, 1, .etcd = "max-learners", .older = "experimental-max-learners", .word = "N", .most = INT32_MAX, \
       .zero_is_default = true, .sharing = SHARED_AS_USED, .help = "Limit of learners in the cluster") \
     X(watch_progress_ms, TIME, 600000, .etcd = "watch-progress-notify-interval", \

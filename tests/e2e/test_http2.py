@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import socket
 import subprocess
 
 import pytest
@@ -83,3 +84,21 @@ def test_the_gateway_takes_no_common_name(make_cluster):
     status, text = curl.ask("/v3/kv/range", body=json.dumps({"key": KEY}))
     assert status == 400 and text.startswith("CommonName of client")
     assert curl.ask("/health")[0] == 200
+
+
+def test_silent_clients_are_pinged_and_dropped_unless_they_answer(make_cluster):
+    node = make_cluster(1, ["--grpc-keepalive-interval", "1s", "--grpc-keepalive-timeout", "3s"]).started().nodes[0]
+    host, port = node.endpoint.split(":")
+    with socket.create_connection((host, int(port)), 60) as client, client.makefile("rb") as frames:
+        def await_ping():
+            while head := frames.read(9):
+                payload = frames.read(int.from_bytes(head[:3], "big"))
+                if head[3:5] == b"\x06\x00":
+                    return payload
+            return None
+
+        client.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0\0\0\x04\0\0\0\0\0")
+        client.sendall(b"\0\0\x08\x06\x01\0\0\0\0" + await_ping())
+        assert await_ping() is not None
+        assert await_ping() is None
+    assert "has not answered a ping" in node.text_of_log()

@@ -15,7 +15,6 @@
 #define JOURNAL_KEPT "decree keeps a part of the journal for members that are behind"
 #define NO_BBOLT "decree does not use bbolt"
 #define COMPACTS_BETWEEN "compaction runs between requests"
-#define NO_KEEPALIVE "clients may ping at any rate, and TCP detects dead clients"
 #define USUAL_SOCKETS "decree opens its sockets with the usual options"
 #define NO_RAFT "decree has its own protocol between members"
 #define ONE_LOGGER "decree has one logger"
@@ -64,9 +63,6 @@ const struct flag_row flag_rows[FLAG_ROWS] = {
     {IDLE("compaction-batch-limit", NUMBER, COMPACTS_BETWEEN), .older = "experimental-compaction-batch-limit"},
     {IDLE("compaction-sleep-interval", TIME, COMPACTS_BETWEEN), .older = "experimental-compaction-sleep-interval"},
     {IDLE("memory-mlock", SWITCH, "decree does not lock memory"), .older = "experimental-memory-mlock"},
-    {IDLE("grpc-keepalive-min-time", TIME, NO_KEEPALIVE)},
-    {IDLE("grpc-keepalive-interval", TIME, NO_KEEPALIVE)},
-    {IDLE("grpc-keepalive-timeout", TIME, NO_KEEPALIVE)},
     {IDLE("enable-grpc-gateway", SWITCH, "the gateway is always on")},
     {IDLE("socket-reuse-port", SWITCH, USUAL_SOCKETS)},
     {IDLE("socket-reuse-address", SWITCH, USUAL_SOCKETS)},

@@ -148,6 +148,7 @@ static int open_grpc(struct rpc_server *server, char **argv)
         .header_bytes_max = (uint32_t)option(argv, "header", 0),
         .header_count_max = (uint32_t)option(argv, "fields", 0),
         .request_ms = (uint32_t)option(argv, "request", 0),
+        .ping_gap_ms_min = (uint32_t)option(argv, "gap", 0),
     };
     struct grpc_options options = {.context = server,
                                    .services = rpc_server_services,

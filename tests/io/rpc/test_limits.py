@@ -198,3 +198,22 @@ def test_a_large_answer_gives_way_to_a_later_small_one(server):
         connection.wait_for(lambda kind, _, stream, __: kind == HEADERS and stream == 3)
         connection.send(frame(h2.WINDOW_UPDATE, 0, 0, (1000).to_bytes(4, "big")))
         assert [connection.wait_for(lambda kind, *_: kind == DATA)[-1][2] for _ in range(2)] == [3, 1]
+
+
+def ping(connection):
+    connection.send(frame(h2.PING, 0, 0, bytes(8)))
+    connection.wait_for(lambda kind, *_: kind == h2.PING)
+
+
+@pytest.mark.parametrize("options", [[], ["gap=3600000"]])
+def test_pings_that_come_too_often(start, options):
+    with Connection(start(*options).port) as connection:
+        for stream in (1, 3, 5):  # each answer forgives the pings before it
+            say(connection, stream)
+            for _ in range(3):
+                ping(connection)
+        ping(connection)
+        if options:
+            assert reason_of_end(connection) == "too_many_pings"
+        else:
+            say(connection, 7)

@@ -115,6 +115,11 @@ struct http2_limits {                   /* 0 takes the default */
     uint32_t control_frames_max;        /* in a second that nothing was asked in; default 10,000 */
     uint32_t greeting_ms;               /* for the client's preface to arrive; default 10,000 */
     uint32_t request_ms; /* for headers, and a body that is not in pieces; default 30,000 */
+    /* A client that is silent for the interval gets a ping, and must answer within the timeout. Both count in whole
+     * seconds. Without one of them, the server sends no pings. */
+    uint32_t ping_interval_ms, ping_timeout_ms;
+    uint32_t
+        ping_gap_ms_min; /* between the pings of a client; by default it may ping at any rate */
 };
 
 struct http2_counters {

@@ -151,6 +151,7 @@ static void http2_connection_take_in(struct http2_connection *connection, const 
 {
     /* The turn may have begun before these bytes were sent, and the deadlines of calls would end too early. */
     uv_update_time(connection->server->loop);
+    connection->pings.silent_ticks = 0;
     http2_receive(connection, bytes, size);
     if (connection->has_wider_windows)
         http2_send_unblock(connection);

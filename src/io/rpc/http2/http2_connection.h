@@ -9,6 +9,7 @@
  *     http2_answer.c      answers, in one piece and in many
  *     http2_flow.c        bodies, and the windows that keep them within the budget
  *     http2_limits.c      limits on frames, headers and time
+ *     http2_pings.c       pings to silent clients, and the limit on the pings of clients
  *     http2_web*.c        requests for the routes of HTTP/1.1, see http2_web.h
  *
  * A connection is never closed while its frames are read or collected. An error there sets failed or broken, and
@@ -35,6 +36,7 @@
 #define HTTP2_CHARGED_BYTES_PER_TURN ((size_t)256 << 10)
 #define HTTP2_WRITES_PER_TURN 8u /* of one connection, then the others get theirs */
 #define HTTP2_FIRST_BUCKETS 8u
+#define HTTP2_TICK_MS 1000u /* of the timer that checks all connections */
 
 enum http2_send_list { /* by their rank */
                        HTTP2_SEND_ENDING,
@@ -76,6 +78,14 @@ struct http2_server {
     uint8_t write_bytes[HTTP2_WRITE_BYTES];
 };
 
+/* Silence is counted in ticks and not by the clock, so that a stall of the server does not count against its clients. */
+struct http2_pings {
+    uint32_t silent_ticks;   /* since the last byte from the client */
+    uint32_t strikes;        /* early pings of the client since it last got a part of an answer */
+    uint64_t client_ping_ms; /* when the client last pinged; 0: never */
+    bool has_sent_answer;    /* since that ping */
+};
+
 struct http2_connection {
     struct channel *channel; /* allocated by the port; the connection frees it */
     uv_write_t write;
@@ -98,6 +108,7 @@ struct http2_connection {
     struct budget_account account;
     struct budget_claim burst;
     struct http_delivery delivery;
+    struct http2_pings pings;
     size_t answer_bytes;
     size_t charged_bytes; /* since the last flush; see http2_charge() */
     size_t unconsumed;    /* received bytes, not returned to the client's window yet */
@@ -163,6 +174,10 @@ void http2_limit_reset(struct http2_stream *stream);
 bool http2_limit_streams(struct http2_connection *connection); /* false: no further one */
 void http2_limit_header(struct http2_stream *stream, size_t size);
 void http2_limit_time(struct http2_server *server, uint64_t now_ms);
+
+/* http2_pings.c */
+void http2_pings_tick(struct http2_connection *connection);
+void http2_pings_answer(struct http2_connection *connection, const uint8_t *payload);
 
 /* http2_receive.c */
 void http2_receive(struct http2_connection *connection, const uint8_t *bytes, size_t size);

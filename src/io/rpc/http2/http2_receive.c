@@ -264,8 +264,7 @@ static void on_control(struct http2_connection *connection, const uint8_t *paylo
         break;
     case NGHTTP2_PING:
         if ((frame->flags & NGHTTP2_FLAG_ACK) == 0)
-            http2_write_frame(&connection->writer, NGHTTP2_PING, NGHTTP2_FLAG_ACK, 0, payload,
-                              HTTP2_PING_BYTES);
+            http2_pings_answer(connection, payload);
         break;
     case NGHTTP2_GOAWAY:
         connection->is_told_to_go = true;

@@ -113,6 +113,7 @@ static void count_sent(struct http2_stream *stream, size_t size)
     struct http2_connection *connection = stream->connection;
 
     http2_limit_earn_frames(connection, size);
+    connection->pings.has_sent_answer = true;
     if (stream->claim.bytes > 0)
         connection->account.moved_bytes += size;
     stream->out_sent += size;

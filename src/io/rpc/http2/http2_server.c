@@ -18,7 +18,6 @@
 
 #include "prng.h"
 
-#define TIMER_MS 1000u
 #define CLOSING_TIMER_MS 50u
 #define FREE_STREAMS_MAX 16384u
 
@@ -321,6 +320,7 @@ static void http2_server_on_timer(void *context)
         return;
     }
     visit_all(&server->connections, http2_flow_check);
+    visit_all(&server->connections, http2_pings_tick);
     http2_limit_time(server, now_ms);
     http2_web_limit_time(server, now_ms);
     for (struct list_link *link = server->newcomers.next; link != &server->newcomers;
@@ -370,7 +370,7 @@ int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
     http_port_init(&server->port, loop, &sink, logger, server->limits.connections_max,
                    server->limits.greeting_ms);
     loop_part_start(&server->part, loop, &calls, server);
-    loop_part_set_timer(&server->part, TIMER_MS, TIMER_MS);
+    loop_part_set_timer(&server->part, HTTP2_TICK_MS, HTTP2_TICK_MS);
     *ret_server = server;
     return 0;
 }

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: MIT */
+/* http2_pings.c -- pings in both directions, by the rules of gRPC's servers.
+ *
+ * The probes of TCP end at a proxy, but a ping goes through to the client. So it keeps an idle connection open in the proxy, and
+ * finds a client that has vanished behind it.
+ */
+#include "http2_connection.h"
+
+/* A client may ping too early this often. */
+#define STRIKES_MAX 2u
+
+/* A client without a call may ping only at this interval, which is TCP's usual one for probes. */
+#define IDLE_GAP_MS (2u * 3600 * 1000)
+
+static uint32_t pings_ticks(uint32_t ms)
+{
+    return (ms - 1) / HTTP2_TICK_MS + 1;
+}
+
+void http2_pings_tick(struct http2_connection *connection)
+{
+    static const uint8_t payload[HTTP2_PING_BYTES];
+    struct http2_server *server = connection->server;
+    const struct http2_limits *limits = &server->limits;
+    uint32_t ticks, ping_at;
+
+    if (limits->ping_interval_ms == 0 || limits->ping_timeout_ms == 0 || connection->closing ||
+        connection->failed)
+        return;
+    if (!connection->reading) { /* the server holds the client back, and would not see an answer */
+        connection->pings.silent_ticks = 0;
+        return;
+    }
+    ticks = ++connection->pings.silent_ticks;
+    ping_at = pings_ticks(limits->ping_interval_ms);
+    if (ticks == ping_at) {
+        http2_write_frame(&connection->writer, NGHTTP2_PING, NGHTTP2_FLAG_NONE, 0, payload,
+                          sizeof(payload));
+        http2_server_note_dirty(server, connection);
+    } else if (ticks == ping_at + pings_ticks(limits->ping_timeout_ms)) {
+        http_port_log_dropped(&server->port, &connection->peer,
+                              "the client has not answered a ping within --grpc-keepalive-timeout");
+        http2_server_note_gone(server, connection);
+    }
+}
+
+/* gRPC's clients measure the link with a ping whenever data arrive, so a ping after a part of an answer is never early. */
+static void pings_count_strike(struct http2_connection *connection)
+{
+    struct http2_pings *pings = &connection->pings;
+    uint64_t now_ms = uv_now(connection->server->loop);
+    uint32_t gap_ms = connection->stream_count > 0 ? connection->server->limits.ping_gap_ms_min
+                                                   : IDLE_GAP_MS;
+
+    if (pings->has_sent_answer)
+        pings->strikes = 0;
+    else if (pings->client_ping_ms != 0 && now_ms - pings->client_ping_ms < gap_ms)
+        pings->strikes++;
+    pings->client_ping_ms = now_ms;
+    pings->has_sent_answer = false;
+}
+
+void http2_pings_answer(struct http2_connection *connection, const uint8_t *payload)
+{
+    http2_write_frame(&connection->writer, NGHTTP2_PING, NGHTTP2_FLAG_ACK, 0, payload,
+                      HTTP2_PING_BYTES);
+    if (connection->server->limits.ping_gap_ms_min == 0)
+        return;
+    pings_count_strike(connection);
+    if (connection->pings.strikes > STRIKES_MAX) /* clients know this text, and ping less often */
+        http2_connection_break(connection, NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
+}
