@@ -100,6 +100,7 @@ static int grpc_counters_init(struct grpc_counters *counters, const struct grpc_
         counters->methods[i].is_stream = method->stream != NULL && !method->stream->answers_once;
         histogram_init_bounds(&counters->methods[i].handling_ms, BOUNDS_MS,
                               sizeof(BOUNDS_MS) / sizeof(BOUNDS_MS[0]));
+        counters->methods[i].failed_ms = counters->methods[i].handling_ms;
     }
     return 0;
 }
@@ -164,6 +165,8 @@ static void grpc_count_handled(struct grpc_call *call, enum grpc_status status)
     counters->handled[status]++;
     ms = tasks_now_ms(call->server->tasks) - call->started_ms;
     histogram_add(&counters->handling_ms, ms);
+    if (status != GRPC_OK)
+        histogram_add(&counters->failed_ms, ms);
     if (call->method->stream == NULL)
         grpc_measure(call, status, ms);
     if (call->head != NULL) {

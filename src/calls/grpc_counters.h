@@ -26,6 +26,7 @@ struct grpc_method_counters {
     uint64_t started, received, sent; /* calls, messages, messages */
     uint64_t handled[GRPC_STATUSES];  /* by status */
     struct histogram handling_ms;
+    struct histogram failed_ms; /* the part of those whose status is not OK */
 };
 
 /* The version of the API that clients say they speak, in the header client-api-version. */

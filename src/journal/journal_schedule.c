@@ -327,6 +327,7 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
         note_written(schedule, outcome, now_ns);
         schedule->is_direct = outcome->is_direct;
         schedule->segment.journal_bytes += outcome->bytes;
+        schedule->written_bytes += outcome->bytes;
         schedule->trouble.error.code = 0;
         schedule->trouble.again_ns = schedule->trouble.pause_ns = 0;
         set_stuck(schedule, false);

@@ -185,6 +185,7 @@ struct journal_schedule {
     decree_lsn write_wanted;         /* without a sync; see schedule_write() */
     uint64_t queued_ns, unsynced_ns; /* the arrival of the oldest queued and unsynced record */
     uint64_t batch_ns, synced_ns;
+    uint64_t written_bytes; /* of all frames since the start */
     bool is_unsealed;
     struct {
         decree_lsn lsn; /* was synced ... */

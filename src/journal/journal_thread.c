@@ -190,6 +190,7 @@ void journal_thread_metrics(struct journal_thread *thread, struct journal_metric
 {
     pthread_mutex_lock(&thread->mutex);
     *ret_metrics = thread->driver.metrics;
+    ret_metrics->written_bytes = thread->driver.schedule.written_bytes;
     pthread_mutex_unlock(&thread->mutex);
     ret_metrics->replay_bytes = thread->driver.schedule.policy.state.sizes.replay_bytes;
     journal_thread_sizes(thread, &ret_metrics->journal_bytes, &ret_metrics->checkpoint_bytes);

@@ -60,6 +60,7 @@ struct journal_metrics {
     struct histogram batch_ns;      /* writing and sync */
     struct histogram batch_records; /* how many records a sync made durable */
     uint64_t direct_batches;        /* those that did not need the thread */
+    uint64_t written_bytes;         /* of all frames since the start */
     uint64_t journal_bytes;         /* of all segments in use */
     uint64_t replay_bytes;          /* of these, what a restart reads */
     uint64_t checkpoint_bytes; /* of the latest checkpoint that this run has written or loaded */

@@ -17,7 +17,7 @@ server_lib = static_library('server',
   'migration/etcd_link.c', 'migration/migration_host.c', 'migration/mover_thread.c', 'migration/source_tls.c',
   'web/console.c', 'web/gateway.c', 'web/gateway_large.c', 'web/gateway_pieces.c', 'web/gateway_stream.c', 'web/gateway_wait.c',
   'web/health.c', 'web/json_pieces.c', 'web/metrics.c', 'web/metrics_grpc.c',
-  'web/metrics_node.c', 'web/metrics_process.c', 'web/metrics_space.c', 'web/metrics_text.c',
+  'web/metrics_node.c', 'web/metrics_process.c', 'web/metrics_requests.c', 'web/metrics_space.c', 'web/metrics_text.c',
   'web/page.c', 'web/web.c', 'web/web_access.c',
   include_directories: server_rooms, dependencies: server_needs, pic: true, c_args: cold_args)
 server_dep = declare_dependency(link_with: server_lib, include_directories: server_rooms, dependencies: server_needs)

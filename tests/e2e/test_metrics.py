@@ -10,6 +10,7 @@ import urllib.request
 import pytest
 
 import prometheus
+from nodes import DECREE
 from wait import wait_until
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), os.pardir))
@@ -23,11 +24,13 @@ MOVE_UNDER_LOAD = [
     "etcd_network_peer_received_bytes_total", "grpc_server_started_total", "grpc_server_handled_total",
     "grpc_server_msg_received_total", "grpc_server_msg_sent_total", "etcd_mvcc_put_total", "etcd_mvcc_range_total",
     "etcd_debugging_mvcc_keys_total", "etcd_server_client_requests_total", "decree_votes_total", "decree_slots_decided_total",
-    "decree_records_total", "decree_proposals_total", "decree_messages_sent_total", "decree_messages_received_total"]
+    "decree_records_total", "decree_proposals_total", "decree_messages_sent_total", "decree_messages_received_total",
+    "etcd_disk_wal_write_bytes_total"]
 HISTOGRAMS_UNDER_LOAD = [
     "etcd_disk_wal_fsync_duration_seconds", "etcd_disk_backend_commit_duration_seconds",
     "etcd_network_peer_round_trip_time_seconds", "grpc_server_handling_seconds", "decree_journal_batch_records",
-    "decree_turn_seconds"]
+    "decree_turn_seconds", "etcd_server_request_duration_seconds", "etcd_server_apply_duration_seconds",
+    "etcd_server_range_duration_seconds"]
 THERE = [
     "etcd_server_has_leader", "etcd_server_is_leader", "etcd_server_leader_changes_seen_total",
     "etcd_server_proposals_pending", "etcd_server_proposals_failed_total", "etcd_server_quota_backend_bytes",
@@ -40,7 +43,7 @@ THERE = [
     "etcd_debugging_mvcc_events_total", "etcd_debugging_mvcc_pending_events_total", "etcd_debugging_lease_granted_total",
     "etcd_debugging_lease_revoked_total", "etcd_debugging_lease_renewed_total", "etcd_disk_defrag_inflight",
     "decree_ballots_total", "decree_promises_total", "decree_window_slots", "decree_records_held",
-    "decree_replies_held"]
+    "decree_replies_held", "os_fd_used", "os_fd_limit"]
 
 
 def read(endpoint):
@@ -112,6 +115,23 @@ def test_a_lost_leader_is_counted(cluster):
         wait_until(lambda: read(node.endpoint)[name].value() > before[node][name].value(), 60, "the new leader is counted")
     assert sum(read(node.endpoint)["decree_ballots_adopted_total"].value() -
                before[node]["decree_ballots_adopted_total"].value() for node in others) >= 1
+
+
+def test_requests_are_counted_by_type_and_success(single):
+    node = single.nodes[0]
+    for words in ["put a b", "put a b", "put a b --lease 1", "role add r", "compact 2", "hash"]:
+        subprocess.run([DECREE, *words.split(), "--endpoints", node.endpoint], capture_output=True, check=False)
+    alarm = b'{"action": "ACTIVATE", "memberID": "171", "alarm": "NOSPACE"}'
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    opener.open(f"http://{node.endpoint}/v3/maintenance/alarm", alarm).close()
+    lines = fetch(node.endpoint).splitlines()
+    for line in ['etcd_server_request_duration_seconds_count{type="Put",success="true"} 2',
+                 'etcd_server_request_duration_seconds_count{type="Put",success="false"} 1',
+                 'etcd_server_request_duration_seconds_count{type="AuthRoleAdd",success="true"} 1',
+                 'etcd_server_apply_duration_seconds_count{op="Compaction",version="v3",success="true"} 1',
+                 'etcd_debugging_server_alarms{alarm_type="NOSPACE",server_id="ab"} 1',
+                 "etcd_mvcc_hash_rev_duration_seconds_count 1"]:
+        assert line in lines
 
 
 # ---- beside etcd ----

@@ -112,6 +112,21 @@ static void metrics_members_put(struct backend *backend, struct byte_buffer *out
         emptied);
 }
 
+static void metrics_alarms_put(struct backend *backend, struct byte_buffer *out)
+{
+    static const char NAME[] = "etcd_debugging_server_alarms";
+    char labels[METRICS_LABELS_BYTES];
+    size_t count;
+    const struct kv_alarm *alarms = kv_alarms(backend->ops->kv(backend), &count);
+
+    metrics_family(out, NAME, "gauge", "1 for each active alarm of the cluster.");
+    for (size_t i = 0; i < count; i++) {
+        (void)snprintf(labels, sizeof(labels), "alarm_type=\"%s\",server_id=\"%" PRIx64 "\"",
+                       alarms[i].type == ALARM_NOSPACE ? "NOSPACE" : "CORRUPT", alarms[i].member);
+        metrics_number(out, NAME, labels, 1);
+    }
+}
+
 /* ---- the member's limit of memory, and how much of its part the state takes ---- */
 
 static void metrics_memory_put(const struct member_memory *memory, struct byte_buffer *out)
@@ -412,6 +427,9 @@ void metrics(struct http_call *call)
     metrics_memory_put(web->backend->memory, &out);
     metrics_space_put(web->space, &out);
     metrics_grpc_put(&web->calls, web->grpc, is_brief, &out);
+    if (!is_brief)
+        metrics_requests_put(web->grpc, &out);
+    metrics_alarms_put(web->backend, &out);
     metrics_tls_put(web->client_tls, web->peer_tls, &out);
     metrics_process_put(&out);
     if (out.failed)

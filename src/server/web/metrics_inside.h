@@ -25,6 +25,7 @@ void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_serv
 void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum);
 
+void metrics_requests_put(const struct grpc_server *grpc, struct byte_buffer *out);
 void metrics_node_put(struct backend *backend, struct byte_buffer *out);
 void metrics_process_put(struct byte_buffer *out);
 

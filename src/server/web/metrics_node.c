@@ -131,6 +131,9 @@ static void put_disk(const struct journal_metrics *journal, struct byte_buffer *
                    "Durations of the journal's commits: a batch is written and synced.");
     metrics_histogram(out, "etcd_disk_backend_commit_duration_seconds", NULL, &journal->batch_ns,
                       NS_PER_SECOND);
+    metrics_single(out, "etcd_disk_wal_write_bytes_total", "gauge",
+                   "Total number of bytes of records written to the journal.",
+                   journal->written_bytes);
     metrics_family(out, "decree_journal_batch_records", "histogram",
                    "Number of records that each sync of the journal made durable.");
     metrics_histogram(out, "decree_journal_batch_records", NULL, &journal->batch_records, 1);

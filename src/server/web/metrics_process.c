@@ -103,11 +103,15 @@ static uint64_t descriptors_max(void)
 void metrics_process_put(struct byte_buffer *out)
 {
     double ticks = (double)sysconf(_SC_CLK_TCK);
+    uint64_t descriptors = open_descriptors();
     struct process process;
 
     metrics_single(out, "process_open_fds", "gauge", "Number of open file descriptors.",
-                   open_descriptors());
+                   descriptors);
     metrics_single(out, "process_max_fds", "gauge", "Largest number of open file descriptors.",
+                   descriptors_max());
+    metrics_single(out, "os_fd_used", "gauge", "etcd's name for process_open_fds.", descriptors);
+    metrics_single(out, "os_fd_limit", "gauge", "etcd's name for process_max_fds.",
                    descriptors_max());
     if (!read_process(&process))
         return;

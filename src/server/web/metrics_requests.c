@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: MIT */
+/* metrics_requests.c -- the durations of requests, under the names of etcd's histograms.
+ *
+ * All are views of the durations that each method of gRPC has anyway. The store has no clock, and to read one for each command
+ * would slow every write down. So the time to apply a request includes the time to decide it.
+ */
+#include <stdio.h>
+
+#include "metrics_inside.h"
+
+#define MS_PER_SECOND 1e3
+#define NAME_BYTES 48u
+
+/* Families of one maintenance method each, without labels. */
+static const struct {
+    const char *path, *name, *help;
+} MAINTENANCE[] = {
+    {"/etcdserverpb.Maintenance/Hash", "etcd_mvcc_hash_duration_seconds",
+     "Durations of Hash calls."},
+    {"/etcdserverpb.Maintenance/HashKV", "etcd_mvcc_hash_rev_duration_seconds",
+     "Durations of HashKV calls."},
+    {"/etcdserverpb.Maintenance/Snapshot", "etcd_disk_backend_snapshot_duration_seconds",
+     "Durations of snapshots that clients have saved."},
+    {"/etcdserverpb.Maintenance/Defragment", "etcd_disk_backend_defrag_duration_seconds",
+     "Durations of Defragment calls."},
+};
+
+static bool text_begins_with(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+/* Returns false unless etcd counts the method as a request to its store. */
+static bool request_name(const char *path, char ret_name[static NAME_BYTES])
+{
+    static const char *const others[] = {"Range",      "Put",         "DeleteRange", "Txn",
+                                         "LeaseGrant", "LeaseRevoke", "Alarm"};
+    const char *method = strrchr(path, '/') + 1;
+
+    if (!text_begins_with(path, "/etcdserverpb."))
+        return false;
+    if (text_begins_with(path, "/etcdserverpb.Auth/"))
+        return snprintf(ret_name, NAME_BYTES, "%s%s",
+                        text_begins_with(method, "Auth") ? "" : "Auth", method) > 0;
+    if (strcmp(method, "Compact") == 0)
+        return snprintf(ret_name, NAME_BYTES, "Compaction") > 0;
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+        if (strcmp(method, others[i]) == 0)
+            return snprintf(ret_name, NAME_BYTES, "%s", method) > 0;
+    return false;
+}
+
+static struct histogram times_of_successes(const struct grpc_method_counters *counters)
+{
+    struct histogram times = counters->handling_ms;
+
+    for (uint32_t i = 0; i <= times.bound_count; i++)
+        times.counts[i] -= counters->failed_ms.counts[i];
+    times.sum -= counters->failed_ms.sum;
+    return times;
+}
+
+/* Adds the label success to labels that are empty or end with a comma. As in etcd, a series begins with its first request. */
+static void put_by_success(struct byte_buffer *out, const char *name, const char *labels,
+                           const struct grpc_method_counters *counters)
+{
+    const struct histogram times[] = {counters->failed_ms, times_of_successes(counters)};
+    char all[METRICS_LABELS_BYTES];
+
+    for (size_t is_success = 0; is_success < 2; is_success++) {
+        (void)snprintf(all, sizeof(all), "%ssuccess=\"%s\"", labels, is_success ? "true" : "false");
+        if (histogram_count(&times[is_success]) > 0)
+            metrics_histogram(out, name, all, &times[is_success], MS_PER_SECOND);
+    }
+}
+
+static void put_requests(const struct grpc_server *grpc, struct byte_buffer *out)
+{
+    static const char NAME[] = "etcd_server_request_duration_seconds";
+    const struct grpc_method_counters *counters;
+    char request[NAME_BYTES], labels[2 * NAME_BYTES];
+
+    metrics_family(out, NAME, "histogram",
+                   "Durations of the requests of this member's clients, by type.");
+    for (size_t i = 0; (counters = grpc_method_counters(grpc, i)) != NULL; i++) {
+        if (!request_name(counters->path, request))
+            continue;
+        (void)snprintf(labels, sizeof(labels), "type=\"%s\",", request);
+        put_by_success(out, NAME, labels, counters);
+    }
+}
+
+/* A range is not applied, and has a family of its own. */
+static void put_applies(const struct grpc_server *grpc, struct byte_buffer *out)
+{
+    static const char NAME[] = "etcd_server_apply_duration_seconds";
+    const struct grpc_method_counters *counters;
+    char request[NAME_BYTES], labels[2 * NAME_BYTES];
+
+    metrics_family(
+        out, NAME, "histogram",
+        "Durations of the writes of this member's clients, from their arrival until they are applied.");
+    for (size_t i = 0; (counters = grpc_method_counters(grpc, i)) != NULL; i++) {
+        if (!request_name(counters->path, request) || strcmp(request, "Range") == 0)
+            continue;
+        (void)snprintf(labels, sizeof(labels), "op=\"%s\",version=\"v3\",", request);
+        put_by_success(out, NAME, labels, counters);
+    }
+}
+
+static const struct grpc_method_counters *counters_of_path(const struct grpc_server *grpc,
+                                                           const char *path)
+{
+    const struct grpc_method_counters *counters;
+    size_t i = 0;
+
+    do
+        counters = grpc_method_counters(grpc, i++);
+    while (counters != NULL && strcmp(counters->path, path) != 0);
+    assert(counters != NULL);
+    return counters;
+}
+
+void metrics_requests_put(const struct grpc_server *grpc, struct byte_buffer *out)
+{
+    static const char RANGES[] = "etcd_server_range_duration_seconds";
+
+    put_requests(grpc, out);
+    put_applies(grpc, out);
+    metrics_family(out, RANGES, "histogram", "Durations of Range calls.");
+    put_by_success(out, RANGES, "", counters_of_path(grpc, "/etcdserverpb.KV/Range"));
+    for (size_t i = 0; i < sizeof(MAINTENANCE) / sizeof(MAINTENANCE[0]); i++) {
+        struct histogram times = times_of_successes(counters_of_path(grpc, MAINTENANCE[i].path));
+
+        metrics_family(out, MAINTENANCE[i].name, "histogram", MAINTENANCE[i].help);
+        metrics_histogram(out, MAINTENANCE[i].name, NULL, &times, MS_PER_SECOND);
+    }
+}
