@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
 """test_users_certificates.py -- files with which etcd works, and the system's policy for OpenSSL. Runs in sandbox.py."""
 import base64
+import http.client
 import pathlib
 import socket
 import ssl
 import subprocess
+import urllib.request
 
 import pytest
 from cryptography import x509
@@ -131,10 +133,25 @@ def test_an_expired_certificate_opens_no_peer_port(etcd, ca, flags):
     old = ca.issue("old", days=(-9, -1))
     peers = ["--peer-cert-file", old.cert, "--peer-key-file", old.key, "--peer-trusted-ca-file", ca.cert,
              "--peer-client-cert-auth", flags]
-    member = etcd(1, *peers).says("expired at")
-    assert "certificate_unused" not in member.log and member.refusal()
+    member = etcd(1, *peers).serves().says("tls_expired")
+    assert "certificate_unused" not in member.log
+    if "plaintext" not in flags:
+        with pytest.raises((OSError, http.client.HTTPException)):
+            urllib.request.build_opener(urllib.request.ProxyHandler({})).open("http://127.0.0.1:7001/roster", timeout=60)
+    member.stop()
     if "urls" in flags:
         etcd(2, *peers, "--listen-peer-urls=http://127.0.0.1:7003").serves().says("certificate_unused")
+
+
+def test_only_a_member_that_is_alone_starts_with_an_expired_peer_certificate(etcd, etcdctl, ca):
+    old = ca.issue("old", days=(-9, -1))
+    peers = ["--peer-cert-file", old.cert, "--peer-key-file", old.key, "--peer-trusted-ca-file", ca.cert,
+             "--initial-advertise-peer-urls=https://127.0.0.1:7001"]
+    assert "expired at" in etcd(1, *peers, "--initial-cluster=m1=https://127.0.0.1:7001,m2=https://127.0.0.1:7002").refusal()
+    for _ in ("the first start", "a restart"):
+        member = etcd(1, *peers, "--data-dir=alone").serves().says("tls_expired")
+        assert etcdctl("put", "a", "b").stdout == "OK\n"
+        member.stop()
 
 
 def test_an_expired_certificate_opens_no_client_port(etcd, ca):

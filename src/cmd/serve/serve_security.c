@@ -86,6 +86,17 @@ static bool is_alone_on_loopback(const struct serve_options *options)
              listen_address_is_loopback(known.cluster.members[0].host)));
 }
 
+/* No peer needs the certificate of a member that is alone. Its peer port still demands TLS. */
+static bool is_alone(const struct serve_options *options)
+{
+    struct folder_members known;
+
+    if (options->join || options->replicas.count != 0)
+        return false;
+    return data_folder_read_members(options->data_dir, &known) ? known.cluster.count == 1
+                                                               : options->cluster.count == 1;
+}
+
 /* A side can do without its files only if that opens no port to others: all its addresses to listen on have http://, and
  * so admit plaintext anyway. Without such an address the peer port demands TLS, so then it must be on loopback. */
 static void find_spare_sides(struct serve_options *options, const struct serve_flags *flags)
@@ -155,6 +166,8 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
     if (error != 0)
         return error;
     find_spare_sides(options, flags);
+    tls->peers.opens_expired = serve_tls_is_on(&tls->peers) && !tls->peers_are_spare &&
+                               is_alone(options);
     /* As in etcd: DNS has named the hosts, so a certificate of a public CA for one of them proves nothing. */
     if (tls->peers.ca_file == NULL)
         tls->peers.server_name = security->discovered_domain;

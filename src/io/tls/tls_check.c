@@ -86,8 +86,10 @@ static void check_renew(struct tls_check *check, struct tls_files *files)
 static void check_build(struct tls_check *check, const struct tls_files *files)
 {
     struct tls_set *set;
+    bool takes_expired = check->number == 0 && check->rules->settings.opens_expired;
 
-    check->error = tls_set_new(check->rules, files, check->now, check->error_text, &set);
+    check->error = tls_set_new(check->rules, files, takes_expired ? 0 : check->now,
+                               check->error_text, &set);
     if (check->error != 0)
         return;
     /* At the start there is no better set, and the clock may not be set yet. */

@@ -29,6 +29,7 @@ struct tls_settings {  /* strings are copied; 0, NULL and empty strings take the
     const char *crl_file;
     bool client_cert_auth;   /* accepting demands a certificate; a ca_file alone does so too */
     bool skip_verify;        /* connecting accepts any certificate */
+    bool opens_expired;      /* expired certificates and CAs only cause a warning at the start */
     const char *server_name; /* connecting demands a certificate for it; default: for the host */
     /* Lists with commas. The certificate of an accepted connection must match one entry. */
     const char *allowed_common_names, *allowed_hostnames;

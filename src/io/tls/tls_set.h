@@ -29,7 +29,7 @@ struct tls_set {
     char flaw[SENTENCE_BYTES]; /* of a file in which a block was skipped; mostly empty */
 };
 
-/* Returns a set with one reference. Errors: INVALID, NOMEM. */
+/* Returns a set with one reference. It refuses certificates that have expired at the time now. Errors: INVALID, NOMEM. */
 int tls_set_new(const struct tls_rules *rules, const struct tls_files *files, int64_t now,
                 char *error_text, struct tls_set **ret_set);
 
