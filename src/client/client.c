@@ -3,6 +3,7 @@
 #include "client_inside.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -87,6 +88,10 @@ int client_new(struct client **ret_client, const struct client_options *options,
                                                               : client->timeout_ms;
     client->own_tls = options->owns_tls ? options->tls.context : NULL;
     client->login = options->login;
+    if (options->login == NULL && options->token != NULL)
+        snprintf(client->token, sizeof(client->token), "%s", options->token);
+    client->request_bytes_max = options->request_bytes_max;
+    client->answer_bytes_max = options->answer_bytes_max;
     *ret_client = client;
     return 0;
 }
@@ -98,7 +103,8 @@ int client_new_probe(struct client **ret_client, const struct client *model, uin
                                            .timeout_ms = timeout_ms,
                                            .tls.context = endpoint->tls,
                                            .tls_host = endpoint->tls_host,
-                                           .login = model->login};
+                                           .login = model->login,
+                                           .token = model->token};
     const char *reason;
 
     return client_new(ret_client, &options, &reason);
@@ -311,6 +317,33 @@ void client_await_server(struct client *client)
     client->await_ms = 0;
 }
 
+/* Both texts begin with the words of gRPC, for which scripts look. */
+static bool client_may_send(const struct client *client, struct grpc_client_call *call)
+{
+    size_t size = call->body_size > REPLY_HEAD_BYTES ? call->body_size - REPLY_HEAD_BYTES : 0;
+    char text[REPLY_TEXT_BYTES];
+
+    if (client->request_bytes_max == 0 || size <= client->request_bytes_max)
+        return true;
+    snprintf(text, sizeof(text),
+             "trying to send message larger than max (%zu vs. %" PRIu64
+             "); raise --max-request-bytes",
+             size, client->request_bytes_max);
+    reply_fail(&call->reply, GRPC_RESOURCE_EXHAUSTED, text);
+    return false;
+}
+
+bool client_accepts_size(const struct client *client, size_t size,
+                         char ret_text[static REPLY_TEXT_BYTES])
+{
+    if (client->answer_bytes_max == 0 || size <= client->answer_bytes_max)
+        return true;
+    snprintf(ret_text, REPLY_TEXT_BYTES,
+             "grpc: received message larger than max (%zu vs. %" PRIu64 "); raise --max-recv-bytes",
+             size, client->answer_bytes_max);
+    return false;
+}
+
 bool client_prepare(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
 {
     uint64_t start_ns = uv_hrtime();
@@ -325,7 +358,8 @@ bool client_prepare(struct client *client, struct grpc_client_call *call, uint64
                    client->text);
         return false;
     }
-    if (!client_find_token(client, client_left_ms(start_ns, timeout_ms), &call->reply))
+    if (!client_may_send(client, call) ||
+        !client_find_token(client, client_left_ms(start_ns, timeout_ms), &call->reply))
         return false;
     if (client->connection == NULL) {
         reply_fail(&call->reply, GRPC_UNAVAILABLE, "the connection has closed after the login");
@@ -499,9 +533,13 @@ enum grpc_status client_call(struct client *client, const struct method *method,
     if (call.reply.code == GRPC_OK) {
         size_t size;
         const uint8_t *message = reply_message(&call.reply, &size);
+        bool is_accepted = client_accepts_size(client, size, client->text);
 
-        response = protobuf_c_message_unpack(method->response, NULL, size, message);
-        if (response == NULL)
+        response = is_accepted ? protobuf_c_message_unpack(method->response, NULL, size, message)
+                               : NULL;
+        if (!is_accepted)
+            reply_fail(&call.reply, GRPC_RESOURCE_EXHAUSTED, client->text);
+        else if (response == NULL)
             reply_fail(&call.reply, GRPC_INTERNAL, "the server's answer is malformed");
     }
     code = call.reply.code;

@@ -41,7 +41,9 @@ struct client_options {                          /* 0 takes the default */
     /* With a context, all endpoints use TLS; with allows_plain, only those that begin with https://. */
     struct tls_policy tls;
     bool owns_tls; /* the client reloads the context before it connects again, and frees it */
-    struct client_login *login; /* borrowed; NULL: calls carry no token */
+    struct client_login *login; /* borrowed; NULL: there is no user */
+    const char *token;          /* copied; without a login, calls carry this one; default none */
+    uint64_t request_bytes_max, answer_bytes_max; /* of one message; default any size */
 };
 
 /* Opens no connection yet. 0, or INVALID or NOMEM (also for descriptors) with a static sentence in ret_reason. The process

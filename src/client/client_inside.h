@@ -24,6 +24,7 @@ struct client {
     size_t about; /* ... text says something of */
     bool reached; /* the last attempt found a server there */
     uint64_t timeout_ms, dial_timeout_ms, keepalive_ms, keepalive_timeout_ms;
+    uint64_t request_bytes_max, answer_bytes_max;
     bool time_is_up;
     bool call_is_done;
     struct grpc_client *connection; /* NULL: none */
@@ -87,6 +88,10 @@ void client_next(struct client *client);
 void client_set_error(struct client *client, const char *text);
 
 /* ---- the steps of a call ---- */
+
+/* Returns false, with the reason in ret_text, if the message is larger than the options allow. */
+bool client_accepts_size(const struct client *client, size_t size,
+                         char ret_text[static REPLY_TEXT_BYTES]);
 
 /* Returns the message after its 5-byte head, for free(); NULL when out of memory. */
 uint8_t *client_frame(const ProtobufCMessage *request, size_t *ret_size);

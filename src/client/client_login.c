@@ -22,8 +22,7 @@ const char *client_user(const struct client *client)
     return client->login != NULL && !client->needs_no_token ? client->login->user : NULL;
 }
 
-/* A token must fit into a header field. */
-static bool login_token_is_usable(const char *token)
+bool client_token_is_usable(const char *token)
 {
     size_t size = 0;
 
@@ -45,7 +44,7 @@ static bool login_keep_token(struct client *client, const struct reply *reply)
     const uint8_t *message = reply_message(reply, &size);
     Etcdserverpb__AuthenticateResponse *response = etcdserverpb__authenticate_response__unpack(
         NULL, size, message);
-    bool is_usable = response != NULL && login_token_is_usable(response->token);
+    bool is_usable = response != NULL && client_token_is_usable(response->token);
 
     if (is_usable) {
         snprintf(client->token, sizeof(client->token), "%s", response->token);

@@ -11,6 +11,7 @@
 #define DECREE_CLIENT_CLIENT_LOGIN_H
 
 #include <pthread.h>
+#include <stdbool.h>
 
 #define CLIENT_TOKEN_BYTES 8192u
 #define CLIENT_LOGIN_REPEATS_MAX 5u /* of one call */
@@ -23,5 +24,8 @@ struct client_login {
 };
 
 void client_login_init(struct client_login *login, const char *user, const char *password);
+
+/* A token must fit into a header field. */
+bool client_token_is_usable(const char *token);
 
 #endif

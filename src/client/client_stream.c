@@ -20,8 +20,13 @@ struct stream {
 static void on_stream_message(struct grpc_client_call *call, const uint8_t *message, size_t size)
 {
     struct stream *stream = call->context;
+    char text[REPLY_TEXT_BYTES];
 
     stream->stirred = true;
+    if (!client_accepts_size(stream->client, size, text)) {
+        grpc_client_cancel(stream->client->connection, call, GRPC_RESOURCE_EXHAUSTED, text);
+        return;
+    }
     if (stream->closes_after_answer && !stream->has_delivered)
         grpc_client_half_close(stream->client->connection, call);
     stream->has_delivered = true;

@@ -116,8 +116,8 @@ void command_hint_print(const char *word)
     const char *command = command_hint_find(word);
     char quote = command != NULL && strchr(command, '\'') != NULL ? '"' : '\'';
 
-    fprintf(stderr, "decree: there is no %s '%.*s'", word[0] == '-' ? "option" : "command",
-            (int)strcspn(word, "="), word); /* a value may be a password */
+    command_error("decree: there is no %s '%.*s'", word[0] == '-' ? "option" : "command",
+                  (int)strcspn(word, "="), word); /* a value may be a password */
     if (word[0] == '-')
         fprintf(stderr, " before the command; `decree help` lists the commands\n");
     else if (command != NULL)

@@ -10,6 +10,8 @@
 
 #include <decree/error.h>
 
+static const char *error_prefix = "";
+
 int exit_status(int error)
 {
     switch ((enum decree_error)error) {
@@ -40,12 +42,32 @@ int exit_status(int error)
     return EX_IOERR;
 }
 
+void command_set_error_prefix(const char *prefix)
+{
+    error_prefix = prefix;
+}
+
+static void command_print_error(const char *format, va_list arguments)
+{
+    fputs(error_prefix, stderr);
+    vfprintf(stderr, format, arguments);
+}
+
+void command_error(const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    command_print_error(format, arguments);
+    va_end(arguments);
+}
+
 int command_fail(int status, const char *format, ...)
 {
     va_list arguments;
 
     va_start(arguments, format);
-    vfprintf(stderr, format, arguments);
+    command_print_error(format, arguments);
     va_end(arguments);
     return status;
 }

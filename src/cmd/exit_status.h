@@ -12,7 +12,13 @@
  * what is worth another try. */
 int exit_status(int error);
 
-/* Prints the text to stderr, and returns the status. */
+/* Borrows the prefix for ever. Call this before other threads exist. */
+void command_set_error_prefix(const char *prefix);
+
+/* Prints that prefix and the text of an error to stderr. */
+__attribute__((format(printf, 1, 2))) void command_error(const char *format, ...);
+
+/* Prints such a text, and returns the status. */
 __attribute__((format(printf, 2, 3))) int command_fail(int status, const char *format, ...);
 
 /* From now on, SIGINT and SIGTERM end the process at once, as a success. For a command that has no state to save. */

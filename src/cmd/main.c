@@ -151,7 +151,7 @@ static bool main_check_api(void)
 
     if (version == NULL || strcmp(version, "3") == 0)
         return true;
-    fprintf(stderr, "decree: only the v3 API is supported; unset ETCDCTL_API, or set it to 3\n");
+    command_error("decree: only the v3 API is supported; unset ETCDCTL_API, or set it to 3\n");
     return false;
 }
 
@@ -187,6 +187,8 @@ int main(int argc, char **argv)
     fill_standard_descriptors();
     take_signals_as_init();
     survive_file_size_limit();
+    if (etcdctl_is_name()) /* scripts look for this word */
+        command_set_error_prefix("Error: ");
     if (etcdutl_is_name())
         return etcdutl_run(argc - 1, argv + 1);
     if (main_is_server(argc, argv))

@@ -201,8 +201,8 @@
     /* ---- the log ---- */ \
     X(log_level, TEXT, "info", .etcd = "log-level", .word = "debug|info|warn|error", .group = GROUP_LOG, \
       .help = "Least severe level to log") \
-    X(log_format, TEXT, "text", .etcd = "log-format", .word = "FORMAT", .group = GROUP_LOG, \
-      .help = "text or json, one line for each event") \
+    X(log_format, TEXT, "text", .etcd = "log-format", .word = "FORMAT", .group = GROUP_LOG, .as_etcd = "json", \
+      .help = "text or json, one line for each event (default text, and json in the place of etcd)") \
     X(log_outputs, TEXT, "stderr", .etcd = "log-outputs", .older = "log-output", .word = "PLACE,...", .group = GROUP_LOG, \
       .help = "Places of the log: stderr, stdout, systemd/journal, or paths of files") \
     X(log_rotates, SWITCH, false, .etcd = "enable-log-rotation", .group = GROUP_LOG, \

@@ -63,6 +63,7 @@ struct serve_options { /* borrowed until serve_run() returns */
     uint64_t cluster_id;
     const char *shared_flags; /* see etcd.h */
     const struct logger *logger;
+    void (*print_ready)(const char *text); /* gets the line `ready`; NULL: puts() does */
 };
 
 #endif

@@ -35,7 +35,7 @@ class Member(Node):
                  "--listen-client-urls", f"{scheme}://{self.endpoint}", "--advertise-client-urls", f"{scheme}://{self.endpoint}",
                  "--listen-peer-urls", f"{scheme}://{self.peer}", "--initial-advertise-peer-urls", f"{scheme}://{self.peer}",
                  "--initial-cluster-token", "clients", "--initial-cluster-state", "new", "--initial-cluster", cluster,
-                 *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENVIRONMENT)
+                 "--log-format", "text", *arguments], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENVIRONMENT)
 
 
 class Members(Cluster):

@@ -17,7 +17,8 @@ class Member:
     def __init__(self, folder, i, flags, variables):
         self.i, self.endpoint, self.path = i, f"127.0.0.1:400{i}", folder / f"out{i}"
         usual = ["--name", f"m{i}", "--listen-client-urls", f"http://{self.endpoint}", "--heartbeat-interval=20",
-                 "--election-timeout=200", "--initial-advertise-peer-urls", f"http://127.0.0.1:700{i}"]
+                 "--election-timeout=200", "--log-format=text",
+                 "--initial-advertise-peer-urls", f"http://127.0.0.1:700{i}"]
         with open(self.path, "wb") as file:
             self.process = subprocess.Popen([*WITH_PARENT, folder / "etcd", *usual, *flags], cwd=folder, stdin=subprocess.DEVNULL,
                                             stdout=file, stderr=file, env=dict(os.environ, **variables))

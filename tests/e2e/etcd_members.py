@@ -36,7 +36,7 @@ class Member:
         return self.start(program("etcd"), *more)
 
     def as_decree(self, *more):
-        return self.start(DECREE, *more)
+        return self.start(DECREE, "--log-format=text", *more)
 
     def says(self, words):
         wait_until(lambda: self.process.poll() is not None or words in self.text(), 60, f"{self.name} logs '{words}'")

@@ -159,7 +159,7 @@ def test_the_version_that_is_spoken(etcd):
 
 def test_flags_alone_start_an_etcd(start):
     member = start([DECREE, "--name", "solo", "-data-dir=solo.data", "--pre-vote", "--enable-v2=false", "-logger", "zap"],
-                   ETCD_NAME="other", ETCD_SNAPSHOT_COUNT="10", ETCD_NONSENSE="1")
+                   ETCD_NAME="other", ETCD_SNAPSHOT_COUNT="10", ETCD_NONSENSE="1", ETCD_LOG_FORMAT="text")
     ready(member)
     assert etcdctl("127.0.0.1:2379", "put", "a", "b") == "OK\n"
     wait_until(lambda: "ready to serve client requests" in member.log.read_text(), TIMEOUT, "the cluster works")
@@ -197,7 +197,8 @@ def test_a_configuration_file(etcd, start, tmp_path):
                                        "client-transport-security:\n"
                                        "  cert-file:\n"
                                        "  client-cert-auth: false\n"
-                                       "log-outputs: [stderr]\n")
+                                       "log-outputs: [stderr]\n"
+                                       "log-format: text\n")
     member = start([etcd, "--config-file", "etcd.yml", "--name", "by-flag"], ETCD_DATA_DIR="by-variable", ETCD_PROXY="on")
     ready(member)
     for line in ("flag_without_effect flag=--name", "variable_ignored variable=ETCD_DATA_DIR"):

@@ -138,8 +138,8 @@ def test_doubtful_settings_cause_warnings(servers):
     Path("c").write_text("name: a\nname: b\ndata-dir: ${DATA}\nmax-txn-ops: 1e5\n"
                          "initial-advertise-peer-urls: http://192.0.2.1:2380\n")
     log = servers.start("./etcd", "--config-file", "c")
-    for words in ("config_key_repeated key=name line=2", "value_not_expanded flag=--data-dir", "ready name=b ",
-                  "flag_adjusted flag=--max-txn-ops", "flag_adjusted flag=--listen-peer-urls"):
+    for words in ('config_key_repeated","key":"name","line":2', 'value_not_expanded","flag":"--data-dir', "ready name=b ",
+                  'flag_adjusted","flag":"--max-txn-ops', 'flag_adjusted","flag":"--listen-peer-urls'):
         assert words in log
 
 
@@ -156,8 +156,9 @@ def test_settings_that_etcd_starts_with(servers):
     Path("c").write_text("name: a\nmax-txn-ops: 0\nmax-request-bytes: 0\nconfig-file: other\n"
                          "initial-cluster-token: “t”\n--- {}\n---\nname: b\n", "utf-8")
     log = servers.start("./etcd", "--config-file", "c")
-    for words in ("flag_adjusted flag=--max-txn-ops", "flag_adjusted flag=--max-request-bytes", 'key="config-file" line=4',
-                  "value_doubtful flag=--initial-cluster-token", "config_document_ignored line=8", "ready name=a "):
+    for words in ('flag_adjusted","flag":"--max-txn-ops', 'flag_adjusted","flag":"--max-request-bytes',
+                  '"key":"config-file","line":4', 'value_doubtful","flag":"--initial-cluster-token',
+                  'config_document_ignored","line":8', "ready name=a "):
         assert words in log
     assert "SUCCESS" in decree("txn", stdin=b"\nput k v\n\n\n")
 

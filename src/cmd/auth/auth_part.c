@@ -113,6 +113,6 @@ bool auth_task_ask(struct auth_task *task, const ProtobufCMessage *request)
 
 void auth_task_reject(struct auth_task *task, const char *reason)
 {
-    fprintf(stderr, "%s: %s\n", task->part->command, reason);
+    command_error("%s: %s\n", task->part->command, reason);
     task->status = EXIT_USAGE;
 }

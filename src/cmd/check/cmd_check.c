@@ -120,7 +120,7 @@ static void *check_write(void *context)
 
 static int check_load_fail(const char *reason)
 {
-    fprintf(stderr, "decree check: %s\n", reason);
+    command_error("decree check: %s\n", reason);
     return EXIT_FAILED;
 }
 

@@ -106,7 +106,7 @@ static int put_read_value(struct key_request *request)
     if (status != EXIT_OK)
         return status;
     if (value->len == 0 && etcdctl_is_name()) {
-        fprintf(stderr, "decree put: the value is missing, and standard input is empty\n");
+        command_error("decree put: the value is missing, and standard input is empty\n");
         free(value->data);
         return EXIT_USAGE;
     }

@@ -381,7 +381,7 @@ static int txn_read(struct txn_lines *txn, const struct txn_arguments *arguments
     if (lines.problem[0] != '\0')
         problem = lines.problem;
     if (problem != NULL)
-        fprintf(stderr, "decree txn: line %u: %s\n", lines.number, problem);
+        command_error("decree txn: line %u: %s\n", lines.number, problem);
     text_lines_release(&lines);
     return problem == NULL ? EXIT_OK : etcdctl_status(EXIT_USAGE, ETCDCTL_EXIT_INPUT);
 }

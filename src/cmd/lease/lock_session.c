@@ -37,7 +37,7 @@ static void lock_session_on_signal(struct lock_session *session, int number)
     } else if (atomic_load(&session->held)) {
         revoke_and_exit(session->client, session->lease, EXIT_OK);
     } else {
-        fprintf(stderr, "%s: a signal has ended the wait\n", session->command);
+        command_error("%s: a signal has ended the wait\n", session->command);
         revoke_and_exit(session->client, session->lease, EXIT_FAILED);
     }
 }
@@ -54,9 +54,10 @@ static void on_lost(struct lock_session *session, enum grpc_status code)
 {
     int program = atomic_load(&session->program);
 
-    fprintf(stderr, "%s: %s\n", session->command,
-            lock_session_is_denied(code) ? "the lease's renewal was refused"
-                                         : "the lease has ended: no server renewed it in time");
+    command_error("%s: %s\n", session->command,
+                  lock_session_is_denied(code)
+                      ? "the lease's renewal was refused"
+                      : "the lease has ended: no server renewed it in time");
     if (code != GRPC_OK)
         (void)client_print_error(session->client, code);
     if (program > 0)

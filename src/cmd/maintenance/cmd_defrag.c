@@ -80,6 +80,6 @@ int cmd_defrag(int argc, char **argv)
     if (arguments.data_dir != NULL)
         return defrag_check_folder(arguments.data_dir);
     if (etcdutl_is_name())
-        return command_fail(EXIT_FAILED, "Error: required flag(s) \"data-dir\" not set\n");
+        return command_fail(EXIT_FAILED, "required flag(s) \"data-dir\" not set\n");
     return each_endpoint_run(&arguments.settings, defrag_ask, NULL);
 }

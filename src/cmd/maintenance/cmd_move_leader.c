@@ -89,12 +89,13 @@ static const Etcdserverpb__Member *find_member(const Etcdserverpb__MemberListRes
 
 static int complain_of_target(const struct move *move, const char *target)
 {
-    fprintf(stderr, "decree move-leader: no member has the name or the id '%s'; the members are",
-            target);
+    command_error("decree move-leader: no member has the name or the id '%s'; the members are",
+                  target);
     for (size_t i = 0; i < move->members->n_members; i++)
         fprintf(stderr, "%s %s (%" PRIx64 ")", i > 0 ? "," : "", move->members->members[i]->name,
                 move->members->members[i]->id);
-    return command_fail(EXIT_FAILED, "\n");
+    fputc('\n', stderr);
+    return EXIT_FAILED;
 }
 
 /* Who the members are, and which of them leads. */

@@ -98,7 +98,7 @@ static int hashkv_of_store(const struct kv *kv, const struct hashkv_arguments *a
     uint32_t hash;
 
     if (hasher == NULL)
-        return command_fail(EXIT_FAILED, "Error: %s\n",
+        return command_fail(EXIT_FAILED, "%s\n",
                             error != KV_OK ? kv_error_text(error) : "out of memory");
     while (etcd_hasher_step(hasher)) {}
     hash = etcd_hasher_sum(hasher);
@@ -122,7 +122,7 @@ static int etcdutl_hashkv(int argc, char **argv)
         return client_options_refuse_protobuf();
     status = file_store_open(&store, arguments.file, arguments.file, sentence) == 0
                  ? hashkv_of_store(store.kv, &arguments)
-                 : command_fail(EXIT_FAILED, "Error: %s\n", sentence);
+                 : command_fail(EXIT_FAILED, "%s\n", sentence);
     file_store_close(&store);
     return status;
 }
@@ -194,17 +194,16 @@ int etcdutl_run(int argc, char **argv)
     if (!command_word_move_forward(words, argc, argv)) {
         index = client_options_count(argc, argv);
         if (index < argc && !command_asks_for_help(argv[index]))
-            return command_fail(EXIT_FAILED, "Error: a command is missing; see etcdutl --help\n");
+            return command_fail(EXIT_FAILED, "a command is missing; see etcdutl --help\n");
         return etcdutl_help(argc, argv);
     }
     index = command_word_find(words, argv[0]);
     if (index < 0)
-        return command_fail(
-            EXIT_FAILED, "Error: unknown command \"%.60s\" for \"etcdutl\"; see etcdutl --help\n",
-            argv[0]);
-    if (etcdutl_commands[index].run == NULL)
         return command_fail(EXIT_FAILED,
-                            "Error: this etcdutl is decree, and has no command %s: %s\n",
+                            "unknown command \"%.60s\" for \"etcdutl\"; see etcdutl --help\n",
+                            argv[0]);
+    if (etcdutl_commands[index].run == NULL)
+        return command_fail(EXIT_FAILED, "this etcdutl is decree, and has no command %s: %s\n",
                             words[index], etcdutl_commands[index].why_not);
     status = etcdutl_commands[index].run(argc, argv);
     return status == EXIT_OK ? output_finish() : etcdctl_usual_status(status);

@@ -169,6 +169,6 @@ void restore_arguments_parse(struct restore_arguments *arguments, int argc, char
     serve_arguments_parse(&arguments->serve, COMMAND, argc, argv);
     if (arguments->serve.snapshot != NULL)
         return;
-    fprintf(stderr, COMMAND ": the file is missing: " COMMAND " FILE --name ... --data ...\n");
+    command_error(COMMAND ": the file is missing: " COMMAND " FILE --name ... --data ...\n");
     exit(etcdctl_usual_status(EXIT_USAGE));
 }

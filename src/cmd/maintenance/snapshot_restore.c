@@ -477,8 +477,9 @@ int snapshot_restore(int argc, char **argv)
     if (restoring.may_unmark)
         unmark_directory(&restoring);
     if (error != 0) {
-        fprintf(stderr, "decree snapshot restore: %s\n",
-                restoring.sentence[0] != '\0' ? restoring.sentence : decree_error_text(error));
+        command_error("decree snapshot restore: %s\n", restoring.sentence[0] != '\0'
+                                                           ? restoring.sentence
+                                                           : decree_error_text(error));
         return etcdctl_status(exit_status(error), EXIT_FAILED);
     }
     fprintf(arguments.client.native ? stdout : stderr,

@@ -231,7 +231,7 @@ int snapshot_status(int argc, char **argv)
     command_line_parse(&argp, "decree snapshot status", argc, argv, &arguments);
     error = check_file(arguments.file, &row, sentence);
     if (error != 0) {
-        fprintf(stderr, "decree snapshot status: %s\n", sentence);
+        command_error("decree snapshot status: %s\n", sentence);
         return etcdctl_status(exit_status(error), EXIT_FAILED);
     }
     snapshot_annex_warn(&row.annex);

@@ -224,7 +224,7 @@ static void member_parse_argument(struct member_arguments *arguments, char *text
     char error_text[SENTENCE_BYTES];
 
     if (part == &list_part) {
-        argp_failure(state, 0, 0, "the argument '%s' is ignored, as in etcdctl", text);
+        fprintf(stderr, "%s: the argument '%s' is ignored, as in etcdctl\n", state->name, text);
         return;
     }
     if (state->arg_num >= part->arguments_max)

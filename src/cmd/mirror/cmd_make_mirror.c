@@ -60,7 +60,7 @@ struct mirror {
 
 static bool mirror_fail(struct mirror *mirror, const char *reason)
 {
-    fprintf(stderr, "decree make-mirror: %s\n", reason);
+    command_error("decree make-mirror: %s\n", reason);
     mirror->status = EXIT_FAILED;
     return false;
 }
@@ -525,6 +525,8 @@ int cmd_make_mirror(int argc, char **argv)
     arguments.destination.dial_timeout_ms = arguments.source.dial_timeout_ms;
     arguments.destination.keepalive_ms = arguments.source.keepalive_ms;
     arguments.destination.keepalive_timeout_ms = arguments.source.keepalive_timeout_ms;
+    arguments.destination.request_bytes_max = arguments.source.request_bytes_max;
+    arguments.destination.answer_bytes_max = arguments.source.answer_bytes_max;
     arguments.destination.debug = arguments.source.debug;
     status = client_connect(&arguments.source, &source);
     if (status == EXIT_OK)

@@ -76,7 +76,7 @@ static bool has_roster(const struct endpoint *endpoint)
     return found;
 }
 
-static void print_kind(const struct endpoint *endpoint)
+static void print_kind(FILE *stream, const struct endpoint *endpoint)
 {
     static const char key[] = "\"etcdserver\":\"";
     struct http_answer answer;
@@ -85,20 +85,20 @@ static void print_kind(const struct endpoint *endpoint)
     http_get(endpoint, "/version", ANSWER_MS, &answer);
     version = answer.body != NULL ? strstr(answer.body, key) : NULL;
     if (version != NULL && has_metrics_of_decree(endpoint))
-        fprintf(stderr, "a decree serves there already");
+        fprintf(stream, "a decree serves there already");
     else if (version != NULL)
-        fprintf(stderr, "an etcd %.*s serves there",
+        fprintf(stream, "an etcd %.*s serves there",
                 (int)strcspn(version + sizeof(key) - 1, "\"\\\n\x1b"), version + sizeof(key) - 1);
     else if (answer.status == 404 && has_roster(endpoint))
-        fprintf(stderr, "a decree listens there for its members");
+        fprintf(stream, "a decree listens there for its members");
     else if (answer.status != 0)
-        fprintf(stderr, "a program that speaks HTTP, and is no etcd, listens there");
+        fprintf(stream, "a program that speaks HTTP, and is no etcd, listens there");
     else
-        fprintf(stderr, "another program listens there");
+        fprintf(stream, "another program listens there");
     http_answer_release(&answer);
 }
 
-bool busy_port_explain(const char *host, uint16_t port, const char *option)
+bool busy_port_explain_to(FILE *stream, const char *host, uint16_t port, const char *option)
 {
     struct sockaddr_storage address;
     struct endpoints endpoints;
@@ -107,9 +107,14 @@ bool busy_port_explain(const char *host, uint16_t port, const char *option)
         !is_held(&address) || !busy_port_find_endpoint(&address, port, &endpoints))
         return false;
     output_keep_sigpipe();
-    fprintf(stderr, "%s: ", endpoints.items[0].name);
-    print_kind(&endpoints.items[0]);
-    fprintf(stderr, ". Stop it, or choose another address with %s.\n", option);
-    fprintf(stderr, "A server that was stopped just now may need some seconds to end.\n");
+    fprintf(stream, "%s: ", endpoints.items[0].name);
+    print_kind(stream, &endpoints.items[0]);
+    fprintf(stream, ". Stop it, or choose another address with %s.\n", option);
+    fprintf(stream, "A server that was stopped just now may need some seconds to end.\n");
     return true;
+}
+
+bool busy_port_explain(const char *host, uint16_t port, const char *option)
+{
+    return busy_port_explain_to(stderr, host, port, option);
 }

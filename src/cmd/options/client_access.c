@@ -28,7 +28,9 @@
       "Accept any server's certificate. An impostor can then read passwords")                     \
     X(USER, "user", "NAME[:PASSWORD]", 0,                                                         \
       "Log in as this user. Without a password, the terminal asks for it")                        \
-    X(PASSWORD, "password", "PASSWORD", 0, "The user's password. All of --user is then the name")
+    X(PASSWORD, "password", "PASSWORD", 0, "The user's password. All of --user is then the name") \
+    X(AUTH_JWT_TOKEN, "auth-jwt-token", "TOKEN", 0,                                               \
+      "Send this token in place of a login. It may also come from `decree auth token`")
 
 #define ACCESS_ENUM(name, option, argument, flags, help) ACCESS_##name,
 #define ACCESS_VARIABLES(name, option, argument, flags, help) {"DECREE_" #name, "ETCDCTL_" #name},
@@ -80,6 +82,7 @@ static struct {
     struct tls_folder folder;
     const char *cert_file, *key_file;
     char user[PASSWORD_INPUT_BYTES], password[PASSWORD_INPUT_BYTES];
+    char token[CLIENT_TOKEN_BYTES];
     struct client_login login;
 } given;
 
@@ -100,6 +103,15 @@ static void access_set(int index, const char *text, enum access_source source)
         given.values[index] = (struct access_value){text[0] != '\0' ? text : NULL, source};
 }
 
+/* Blanks the word, so that `ps` does not show it. */
+static void access_take_token(char *argument, struct argp_state *state)
+{
+    if (snprintf(given.token, sizeof(given.token), "%s", argument) >= (int)sizeof(given.token))
+        argp_error(state, "the value of --auth-jwt-token is too long");
+    memset(argument, 0, strlen(argument));
+    access_set(ACCESS_AUTH_JWT_TOKEN, given.token, FROM_OPTION);
+}
+
 static void access_take_option(int index, char *argument, struct argp_state *state)
 {
     char *copy = index == ACCESS_USER ? given.user : given.password;
@@ -108,6 +120,8 @@ static void access_take_option(int index, char *argument, struct argp_state *sta
         access_set(index, "true", FROM_OPTION);
     else if (argument[0] == '\0' && index <= ACCESS_KEY && etcdctl_is_name())
         argp_error(state, "--%s is empty", shown_options[index].name);
+    else if (index == ACCESS_AUTH_JWT_TOKEN)
+        access_take_token(argument, state);
     else if (index != ACCESS_USER && index != ACCESS_PASSWORD)
         access_set(index, argument, FROM_OPTION);
     else if (password_input_argument(argument, copy) == NULL)
@@ -209,7 +223,15 @@ static const char *access_find_password(struct argp_state *state)
 static void access_settle_user(struct client_access *settled, struct argp_state *state)
 {
     const struct access_value *user = &given.values[ACCESS_USER];
+    const struct access_value *token = &given.values[ACCESS_AUTH_JWT_TOKEN];
 
+    if (token->text != NULL && (user->text == NULL || token->source >= user->source)) {
+        if (!client_token_is_usable(token->text))
+            argp_error(state,
+                       "the token is too long, or has a blank or a character outside of ASCII");
+        settled->token = token->text;
+        return;
+    }
     if (user->text == NULL) {
         if (given.values[ACCESS_PASSWORD].text == given.password && !etcdctl_is_name())
             argp_error(state, "--password needs --user");

@@ -25,6 +25,7 @@ struct client_access {
     bool only_skips_verify; /* ... and no other option asks for TLS */
     struct tls_settings tls;
     struct client_login *login; /* NULL: there is no user */
+    const char *token;          /* replaces the login; NULL: there is none */
 };
 
 /* Its input is a struct client_access. */

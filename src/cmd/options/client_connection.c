@@ -34,9 +34,9 @@ static const char *endpoints_text(const struct client_settings *settings)
 static int bad_endpoints(const char *text, const char *reason)
 {
     if (strchr(text, '@') != NULL) /* the text may hold a password */
-        fprintf(stderr, "decree: an endpoint cannot name a user; use --user\n");
+        command_error("decree: an endpoint cannot name a user; use --user\n");
     else
-        fprintf(stderr, "decree: %s: %s\n", text, reason);
+        command_error("decree: %s: %s\n", text, reason);
     return EXIT_USAGE;
 }
 
@@ -134,6 +134,9 @@ int client_connect(const struct client_settings *settings, struct client **ret_c
                                      .await_ms = client_await_ms(settings),
                                      .trace = settings->debug ? stderr : NULL,
                                      .owns_tls = true,
+                                     .request_bytes_max = settings->request_bytes_max,
+                                     .answer_bytes_max = settings->answer_bytes_max,
+                                     .token = settings->access.token,
                                      .login = settings->access.login};
     struct endpoints servers;
     const char *reason;
@@ -177,7 +180,8 @@ static bool is_too_large(const struct client *client, enum grpc_status code)
     const char *text = client_error_text(client);
 
     return (code == GRPC_INVALID_ARGUMENT && strstr(text, of_store) != NULL) ||
-           (code == GRPC_RESOURCE_EXHAUSTED && strstr(text, of_grpc) != NULL);
+           (code == GRPC_RESOURCE_EXHAUSTED && strstr(text, of_grpc) != NULL &&
+            strstr(text, "--max-recv-bytes") == NULL);
 }
 
 bool client_print_error(const struct client *client, enum grpc_status code)

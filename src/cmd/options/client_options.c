@@ -27,23 +27,28 @@ enum {
     OPTION_DEBUG,
     OPTION_KEEPALIVE_TIME,
     OPTION_KEEPALIVE_TIMEOUT,
+    OPTION_REQUEST_BYTES,
+    OPTION_ANSWER_BYTES,
     OPTION_SRV_NAME,
     OPTION_INSECURE_DISCOVERY
 };
 
 /* X(option, key, argument, flags, help); only `decree help connection` shows these. */
-#define RARE_OPTIONS(X)                                                                    \
-    X("discovery-srv", 'd', "DOMAIN", 0,                                                   \
-      "Take the servers from the SRV records _etcd-client-ssl._tcp and _etcd-client._tcp") \
-    X("discovery-srv-name", OPTION_SRV_NAME, "NAME", 0, "Suffix of those services' names") \
-    X("insecure-discovery", OPTION_INSECURE_DISCOVERY, "BOOL", OPTION_ARG_OPTIONAL,        \
-      "With =false, use only servers with TLS and a certificate for DOMAIN")               \
-    X("keepalive-time", OPTION_KEEPALIVE_TIME, "TIME", 0,                                  \
-      "Ping the server after waiting this long (at least 10s; 0: never). By default only " \
-      "`elect --listen` and the name etcdctl have pings")                                  \
-    X("keepalive-timeout", OPTION_KEEPALIVE_TIMEOUT, "TIME", 0,                            \
-      "Leave a server that does not answer a ping in this time (default 6s)")              \
-    X("debug", OPTION_DEBUG, "BOOL", OPTION_ARG_OPTIONAL,                                  \
+#define RARE_OPTIONS(X)                                                                           \
+    X("discovery-srv", 'd', "DOMAIN", 0,                                                          \
+      "Take the servers from the SRV records _etcd-client-ssl._tcp and _etcd-client._tcp")        \
+    X("discovery-srv-name", OPTION_SRV_NAME, "NAME", 0, "Suffix of those services' names")        \
+    X("insecure-discovery", OPTION_INSECURE_DISCOVERY, "BOOL", OPTION_ARG_OPTIONAL,               \
+      "With =false, use only servers with TLS and a certificate for DOMAIN")                      \
+    X("keepalive-time", OPTION_KEEPALIVE_TIME, "TIME", 0,                                         \
+      "Ping the server after waiting this long (at least 10s; 0: never). By default only "        \
+      "`elect --listen` and the name etcdctl have pings")                                         \
+    X("keepalive-timeout", OPTION_KEEPALIVE_TIMEOUT, "TIME", 0,                                   \
+      "Leave a server that does not answer a ping in this time (default 6s)")                     \
+    X("max-request-bytes", OPTION_REQUEST_BYTES, "N", 0,                                          \
+      "Send no larger request (default 0: only the server's limit applies)")                      \
+    X("max-recv-bytes", OPTION_ANSWER_BYTES, "N", 0, "Accept no larger message (default 0: any)") \
+    X("debug", OPTION_DEBUG, "BOOL", OPTION_ARG_OPTIONAL,                                         \
       "Report connections and calls on standard error")
 #define RARE_SHOWN(option, key, argument, flags, help) {option, key, argument, flags, help, 0},
 #define RARE_HIDDEN(option, key, argument, flags, help) \
@@ -60,6 +65,8 @@ static const struct {
                  {OPTION_DEBUG, "DEBUG"},
                  {OPTION_KEEPALIVE_TIME, "KEEPALIVE_TIME"},
                  {OPTION_KEEPALIVE_TIMEOUT, "KEEPALIVE_TIMEOUT"},
+                 {OPTION_REQUEST_BYTES, "MAX_REQUEST_BYTES"},
+                 {OPTION_ANSWER_BYTES, "MAX_RECV_BYTES"},
                  {'d', "DISCOVERY_SRV"},
                  {OPTION_SRV_NAME, "DISCOVERY_SRV_NAME"},
                  {OPTION_INSECURE_DISCOVERY, "INSECURE_DISCOVERY"}};
@@ -125,6 +132,14 @@ static uint64_t client_parse_time(int key, const char *text, const char *what,
     return ns <= 0 ? DAY_MS : (uint64_t)MIN((ns - 1) / 1000000 + 1, DAY_MS);
 }
 
+/* As in etcdctl, a negative limit is the same as 0. */
+static uint64_t client_parse_bytes(const char *text, const char *what, struct argp_state *state)
+{
+    int64_t bytes = command_line_go_number(text, what, state);
+
+    return bytes > 0 ? (uint64_t)bytes : 0;
+}
+
 /* etcdctl's lists add up. Otherwise a later list replaces an earlier one, which may name another cluster. */
 static const char *client_add_endpoints(const struct client_settings *settings, const char *text,
                                         struct argp_state *state)
@@ -157,6 +172,10 @@ static void client_set_option(int key, const char *text, const char *what, struc
         settings->keepalive_ms = client_parse_time(key, text, what, state);
     else if (key == OPTION_KEEPALIVE_TIMEOUT)
         settings->keepalive_timeout_ms = client_parse_time(key, text, what, state);
+    else if (key == OPTION_REQUEST_BYTES)
+        settings->request_bytes_max = client_parse_bytes(text, what, state);
+    else if (key == OPTION_ANSWER_BYTES)
+        settings->answer_bytes_max = client_parse_bytes(text, what, state);
     else if (key == 'w')
         settings->format = client_parse_format(text, what, state);
     else if (key == OPTION_HEX)
@@ -218,8 +237,10 @@ static error_t client_parse_option(int key, char *argument, struct argp_state *s
     struct client_settings *settings = state->input;
     char name[32];
 
-    if (key == ARGP_KEY_INIT)
+    if (key == ARGP_KEY_INIT) {
         state->child_inputs[0] = &settings->access;
+        command_line_catch_errors(state);
+    }
     if (key == ARGP_KEY_END)
         client_settle(settings, state);
     if (key == OPTION_NATIVE || key == OPTION_JSON)

@@ -20,6 +20,7 @@
 struct client_settings { /* NULL and 0: not given */
     const char *endpoints;
     uint64_t timeout_ms, dial_timeout_ms, keepalive_ms, keepalive_timeout_ms;
+    uint64_t request_bytes_max, answer_bytes_max;
     enum output_format format;
     bool native;       /* decree's own output, where etcdctl's differs */
     bool names_native; /* by --native itself, not by --json: decree's own hash and snapshot too */

@@ -17,15 +17,48 @@
 /* The script's line that is being parsed, or NULL. Only the main thread parses. */
 static const struct command_line_place *place;
 
-static void command_line_report(const char *command, char *text)
+/* argp has no hook for its errors. So under the name etcdctl it writes them here, and they are printed at the exit. */
+static struct {
+    FILE *stream;
+    char *text;
+    size_t size;
+} caught;
+
+static void command_line_print_caught(void)
 {
+    if (fclose(caught.stream) == 0 && caught.size > 0)
+        command_error("%s", caught.text);
+    free(caught.text);
+}
+
+void command_line_catch_errors(struct argp_state *state)
+{
+    if (!etcdctl_is_name())
+        return;
+    if (caught.stream == NULL) {
+        caught.stream = open_memstream(&caught.text, &caught.size);
+        if (caught.stream == NULL)
+            return;
+        atexit(command_line_print_caught);
+    }
+    state->err_stream = caught.stream;
+}
+
+static void command_line_report(const char *command, char *text, bool is_error)
+{
+    char where[160];
+
     for (char *at = text; *at != '\0'; at++)
         if (iscntrl((unsigned char)*at))
             *at = '?';
     if (place != NULL)
-        fprintf(stderr, "%s: line %u: %s\n", place->command, place->line, text);
+        snprintf(where, sizeof(where), "%s: line %u", place->command, place->line);
     else
-        fprintf(stderr, "%s: %s\n", command, text);
+        snprintf(where, sizeof(where), "%s", command);
+    if (is_error)
+        command_error("%s: %s\n", where, text);
+    else
+        fprintf(stderr, "%s: %s\n", where, text);
 }
 
 static _Noreturn void command_line_exit(const struct argp *argp, char *command, int as_etcdctl)
@@ -45,7 +78,7 @@ _Noreturn void command_line_fail(const struct argp_state *state, int as_etcdctl,
     va_start(arguments, format);
     vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    command_line_report(state->name, text);
+    command_line_report(state->name, text, true);
     command_line_exit(state->root_argp, state->name, as_etcdctl);
 }
 
@@ -55,7 +88,7 @@ void command_line_surplus(const char *argument, const struct argp_state *state)
 
     snprintf(text, sizeof(text), "too many arguments: '%.60s'%s; a text with spaces needs quotes",
              argument, etcdctl_is_name() ? " is ignored" : "");
-    command_line_report(state->name, text);
+    command_line_report(state->name, text, !etcdctl_is_name());
     if (!etcdctl_is_name())
         command_line_exit(state->root_argp, state->name, ETCDCTL_EXIT_ARGUMENTS);
 }
@@ -63,7 +96,7 @@ void command_line_surplus(const char *argument, const struct argp_state *state)
 static void command_line_parse_go(struct go_flags *flags, int argc, char **argv, void *input)
 {
     if (!go_flags_rewrite(flags, argc, argv)) {
-        command_line_report(argv[0], flags->problem);
+        command_line_report(argv[0], flags->problem, true);
         command_line_exit(flags->argp, argv[0], COMMAND_LINE_BAD_FLAG);
     }
     if (argp_parse(flags->argp, flags->argc, flags->argv, 0, NULL, input) != 0)

@@ -63,6 +63,10 @@ __attribute__((format(printf, 3, 4))) _Noreturn void command_line_fail(
 /* Refuses an argument that etcdctl drops. Under the name etcdctl, it warns and returns. */
 void command_line_surplus(const char *argument, const struct argp_state *state);
 
+/* A parser calls this at ARGP_KEY_INIT, so that the texts of argp_error() and argp_failure() begin as those of command_error().
+ * They must then end the process. */
+void command_line_catch_errors(struct argp_state *state);
+
 /* Returns an option's number as Go reads it, such as -1, 0x10 or 1_000. Only under the name etcdctl is 010 octal. */
 int64_t command_line_go_number(const char *text, const char *what, struct argp_state *state);
 

@@ -80,7 +80,7 @@ bool command_asks_for_help(const char *word)
 static _Noreturn void complain_of_part(const char *command, const char *const *words,
                                        const char *word)
 {
-    fprintf(stderr, "decree %s: expected %s", command, words[0]);
+    command_error("decree %s: expected %s", command, words[0]);
     for (size_t i = 1; words[i] != NULL; i++)
         fprintf(stderr, "%s%s", words[i + 1] != NULL ? ", " : " or ", words[i]);
     if (word[0] != '\0')

@@ -29,7 +29,7 @@ static error_t each_endpoint_parse_option(int key, char *argument, struct argp_s
     case ARGP_KEY_ARG:
         if (settings->client.native)
             argp_error(state, "this command takes no arguments: '%s'", argument);
-        argp_failure(state, 0, 0, "the argument '%s' is ignored, as in etcdctl", argument);
+        fprintf(stderr, "%s: the argument '%s' is ignored, as in etcdctl\n", state->name, argument);
         return 0;
     default:
         return command_line_default(options, key, argument, state);

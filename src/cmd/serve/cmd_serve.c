@@ -61,31 +61,53 @@ static void log_settings(const struct serve_settings *settings, const struct ser
 }
 
 /* One address is enough: the next start meets the next one. */
-static void explain_busy_port(const struct serve_flags *flags, const struct serve_options *options)
+static void explain_busy_port(FILE *stream, const struct serve_flags *flags,
+                              const struct serve_options *options)
 {
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
     bool is_etcd = flags->as_etcd;
 
     for (size_t i = 0; i < options->clients.count; i++)
-        if (busy_port_explain(options->clients.list[i].host, options->clients.list[i].port,
-                              is_etcd ? "--listen-client-urls" : "--listen"))
+        if (busy_port_explain_to(stream, options->clients.list[i].host,
+                                 options->clients.list[i].port,
+                                 is_etcd ? "--listen-client-urls" : "--listen"))
             return;
     for (size_t i = 0; i < options->metrics.count; i++)
-        if (busy_port_explain(options->metrics.list[i].host, options->metrics.list[i].port,
-                              "--listen-metrics-urls"))
+        if (busy_port_explain_to(stream, options->metrics.list[i].host,
+                                 options->metrics.list[i].port, "--listen-metrics-urls"))
             return;
     if (options->failpoints_host != NULL &&
-        busy_port_explain(options->failpoints_host, options->failpoints_port, "--failpoints"))
+        busy_port_explain_to(stream, options->failpoints_host, options->failpoints_port,
+                             "--failpoints"))
         return;
     if (options->log_host != NULL &&
-        busy_port_explain(options->log_host, options->log_port, "--log-listen"))
+        busy_port_explain_to(stream, options->log_host, options->log_port, "--log-listen"))
         return;
     if (options->peers.count > 0)
-        (void)busy_port_explain(options->peers.list[0].host, options->peers.list[0].port,
-                                "--listen-peer-urls");
+        (void)busy_port_explain_to(stream, options->peers.list[0].host, options->peers.list[0].port,
+                                   "--listen-peer-urls");
     else
-        (void)busy_port_explain(self->host, self->port,
-                                is_etcd ? "--initial-cluster" : "--cluster");
+        (void)busy_port_explain_to(stream, self->host, self->port,
+                                   is_etcd ? "--initial-cluster" : "--cluster");
+}
+
+/* Collectors of etcd's log take standard error for JSON, so the cause of the end must be JSON too. */
+static void log_end_as_etcd(const struct serve_flags *flags, const struct serve_options *options,
+                            bool is_port_busy, const char *sentence)
+{
+    struct logger_stderr plain;
+    char hint[SENTENCE_BYTES] = "";
+    FILE *stream = is_port_busy ? fmemopen(hint, sizeof(hint) - 1, "w") : NULL;
+
+    if (stream != NULL) {
+        explain_busy_port(stream, flags, options);
+        (void)fclose(stream);
+        hint[strcspn(hint, "\n")] = '\0';
+    }
+    logger_stderr_init(&plain, DECREE_LOG_ERROR, LOG_FORMAT_ETCD);
+    log_error(&plain.logger, "ended", "msg=\"%s\"", sentence);
+    if (hint[0] != '\0')
+        log_error(&plain.logger, "ended", "msg=\"%s\"", hint);
 }
 
 /* A replica learns only from the others whether it founds a cluster. */
@@ -142,6 +164,8 @@ static int serve_logged(struct serve_settings *settings, const struct serve_flag
     log_outputs_open(&outputs, &places);
     etcd_lines_init(&lines, &outputs, &settings->options);
     settings->options.logger = flags->as_etcd ? &lines.logger : &outputs.logger;
+    if (settings->format == LOG_FORMAT_ETCD)
+        settings->options.print_ready = log_outputs_print_ready;
     error = serve_from_folder(settings, flags, &outputs.logger, sentence);
     if (error != 0 && outputs.count > 0)
         log_error(&outputs.logger, "ended", "reason=\"%.900s\"", sentence);
@@ -157,6 +181,7 @@ static int serve_with(const struct serve_flags *flags, const char *command)
     struct serve_settings settings;
     char sentence[SENTENCE_BYTES];
     int error = serve_settings_read(&settings, flags, sentence), status;
+    bool is_port_busy;
 
     if (error == 0 && settings.options.failpoints_host != NULL &&
         !failpoint_host_is_safe(settings.options.failpoints_host, sentence))
@@ -172,9 +197,14 @@ static int serve_with(const struct serve_flags *flags, const char *command)
     error = serve_logged(&settings, flags, sentence);
     if (error == 0)
         return EXIT_OK;
+    is_port_busy = error == DECREE_IO && strstr(sentence, "cannot listen") != NULL;
+    if (settings.format == LOG_FORMAT_ETCD) {
+        log_end_as_etcd(flags, &settings.options, is_port_busy, sentence);
+        return exit_status(error);
+    }
     status = serve_complain(command, error, sentence);
-    if (error == DECREE_IO && strstr(sentence, "cannot listen") != NULL)
-        explain_busy_port(flags, &settings.options);
+    if (is_port_busy)
+        explain_busy_port(stderr, flags, &settings.options);
     return status;
 }
 
@@ -205,17 +235,36 @@ static bool is_named_etcd(const char *path)
     return strcmp(slash == NULL ? path : slash + 1, "etcd") == 0;
 }
 
-static bool is_etcd_flag(const char *word)
+/* Returns NULL unless the word is a flag of etcd. */
+static const struct flag_row *find_etcd_flag(const char *word)
 {
     const char *name = word + (word[0] == '-') + (word[0] == '-' && word[1] == '-');
     unsigned flag = flag_find(name, strcspn(name, "="));
 
-    return word[0] == '-' && flag != FLAG_COUNT && flag_row(flag)->kind != KIND_OBSOLETE;
+    return word[0] == '-' && flag != FLAG_COUNT && flag_row(flag)->kind != KIND_OBSOLETE
+               ? flag_row(flag)
+               : NULL;
+}
+
+/* As with etcdctl, flags may come before their command: --data-dir DIR snapshot restore FILE. */
+static bool flags_have_command(int argc, char **argv)
+{
+    int at = 1;
+
+    while (at < argc && argv[at][0] == '-') {
+        const struct flag_row *row = find_etcd_flag(argv[at]);
+        bool has_value = row != NULL ? row->kind != KIND_SWITCH
+                                     : at + 1 < argc && argv[at + 1][0] != '-';
+
+        at += has_value && strchr(argv[at], '=') == NULL ? 2 : 1;
+    }
+    return at < argc && subcommand_find(argv[at]) != NULL;
 }
 
 bool serve_is_etcd(int argc, char **argv)
 {
-    return argc >= 1 && (is_named_etcd(argv[0]) || (argc >= 2 && is_etcd_flag(argv[1])));
+    return argc >= 1 && (is_named_etcd(argv[0]) || (argc >= 2 && find_etcd_flag(argv[1]) != NULL &&
+                                                    !flags_have_command(argc, argv)));
 }
 
 int serve_as_etcd(int argc, char **argv)

@@ -23,6 +23,9 @@ static void lines_tell_serving(const struct etcd_lines *lines)
         has_plain = has_plain || clients->list[i].has_plain;
     }
     log_info(logger, EVENT, "msg=\"published local member to cluster through raft\"");
+    if (lines->outputs->format ==
+        LOG_FORMAT_ETCD) /* the event `serving` has these words under another key */
+        log_info(logger, EVENT, "msg=\"ready to serve client requests\"");
     log_info(logger, EVENT, "msg=\"now serving peer/client/metrics\"");
     if (has_tls)
         log_info(logger, EVENT, "msg=\"serving client traffic securely\"");
@@ -48,7 +51,7 @@ static void lines_note_refusal(struct etcd_lines *lines, const char *details)
     log_warn(
         &lines->outputs->logger, EVENT,
         "msg=\"most peers refuse this member, probably because its data are of another cluster\" %s",
-        lines->outputs->format == LOG_FORMAT_JSON ? "error=\"cluster ID mismatch\""
+        lines->outputs->format == LOG_FORMAT_ETCD ? "error=\"cluster ID mismatch\""
                                                   : "json=\"{\"error\":\"cluster ID mismatch\"}\"");
 }
 
@@ -101,6 +104,6 @@ void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const ch
         folder_has_etcd(lines->options->given_dir))
         return;
     log_error(&lines->outputs->logger, LOG_EVENT_FATAL, "%smsg=\"%.900s\"",
-              lines->outputs->format == LOG_FORMAT_JSON ? "" : "json=\"{\"level\":\"fatal\"}\" ",
+              lines->outputs->format == LOG_FORMAT_ETCD ? "" : "json=\"{\"level\":\"fatal\"}\" ",
               sentence);
 }

@@ -202,7 +202,7 @@ static void outputs_write(void *context, enum decree_log_level level, const char
     const struct log_outputs *outputs = context;
     char line[LOG_LINE_BYTES];
     size_t size = log_format_now(line, outputs->format, level, event, details);
-    char *found = outputs->format == LOG_FORMAT_JSON && strcmp(event, LOG_EVENT_FATAL) == 0
+    char *found = outputs->format == LOG_FORMAT_ETCD && strcmp(event, LOG_EVENT_FATAL) == 0
                       ? memmem(line, size, ERROR_LEVEL, strlen(ERROR_LEVEL))
                       : NULL;
 
@@ -212,6 +212,15 @@ static void outputs_write(void *context, enum decree_log_level level, const char
         (void)!write(STDERR_FILENO, line, size);
     for (size_t i = 0; i < outputs->count; i++)
         output_add(outputs->list[i], level, line, size);
+}
+
+void log_outputs_print_ready(const char *text)
+{
+    char details[LOG_LINE_BYTES], line[LOG_LINE_BYTES];
+
+    (void)snprintf(details, sizeof(details), "msg=\"%s\"", text);
+    (void)fwrite(line, 1, log_format_now(line, LOG_FORMAT_ETCD, DECREE_LOG_INFO, "ready", details),
+                 stdout);
 }
 
 /* ---- opening and closing ---- */

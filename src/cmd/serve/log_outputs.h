@@ -37,6 +37,9 @@ struct log_outputs {
 /* Standard error replaces a place that cannot be used, with a warning. */
 void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_options *options);
 
+/* Prints the line `ready` to standard output in etcd's format, because collectors read that stream too. */
+void log_outputs_print_ready(const char *text);
+
 /* Waits up to a second for each place. Nobody may log afterwards. */
 void log_outputs_close(struct log_outputs *outputs);
 

@@ -142,7 +142,10 @@ static void take_snapshot(struct argp_state *state, const char *argument)
     struct serve_flags *flags = state->input;
 
     if (!flags->is_offline)
-        argp_error(state, "serve takes no arguments besides options: '%s'", argument);
+        argp_error(state, "serve takes no arguments besides options: '%s'%s", argument,
+                   subcommand_find(argument) != NULL
+                       ? "; a command comes first, as in decree COMMAND OPTION..."
+                       : "");
     if (flags->snapshot != NULL)
         argp_error(state, "too many arguments: '%s'", argument);
     flags->snapshot = argument;
@@ -153,6 +156,8 @@ static error_t serve_parse_option(int key, char *argument, struct argp_state *st
     unsigned flag = flag_of_key(key);
     char sentence[SENTENCE_BYTES];
 
+    if (key == ARGP_KEY_INIT)
+        command_line_catch_errors(state);
     if (key == ARGP_KEY_ARG)
         take_snapshot(state, argument);
     else if (flag == FLAG_COUNT)
@@ -217,7 +222,7 @@ void serve_arguments_parse(struct serve_flags *flags, const char *command, int a
     command_line_parse(&argp, command, argc, argv, flags);
     error = serve_read_beside_line(flags, sentence);
     if (error != 0) {
-        fprintf(stderr, "%s: %s\n", command, sentence);
+        command_error("%s: %s\n", command, sentence);
         exit(exit_status(error));
     }
 }

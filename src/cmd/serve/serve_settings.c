@@ -755,7 +755,9 @@ static int read_format(struct reading *reading)
         return sentence_fail(reading->sentence, DECREE_INVALID,
                              "%s must be text or json, not '%.100s'", LABEL(reading, log_format),
                              format);
-    reading->settings->format = format[0] == 'j' ? LOG_FORMAT_JSON : LOG_FORMAT_TEXT;
+    reading->settings->format = format[0] != 'j'          ? LOG_FORMAT_TEXT
+                                : reading->flags->as_etcd ? LOG_FORMAT_ETCD
+                                                          : LOG_FORMAT_JSON;
     return 0;
 }
 

@@ -110,10 +110,9 @@ static int await_program(pid_t pid, const char *program)
     if (WIFEXITED(outcome) && WEXITSTATUS(outcome) == 0)
         return EXIT_OK;
     if (WIFEXITED(outcome))
-        fprintf(stderr, "decree watch: '%s' exited with status %d\n", program,
-                WEXITSTATUS(outcome));
+        command_error("decree watch: '%s' exited with status %d\n", program, WEXITSTATUS(outcome));
     else
-        fprintf(stderr, "decree watch: '%s' was ended by signal %d\n", program, WTERMSIG(outcome));
+        command_error("decree watch: '%s' was ended by signal %d\n", program, WTERMSIG(outcome));
     return EXIT_FAILED;
 }
 

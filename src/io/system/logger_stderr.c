@@ -24,17 +24,19 @@ static void put(struct writer *writer, const char *text)
     write_bytes(writer, text, strlen(text));
 }
 
-static void put_time(struct writer *writer, int64_t unix_ms)
+/* The ending follows the milliseconds. */
+static void put_time(struct writer *writer, int64_t unix_ms, const char *ending)
 {
     time_t seconds = (time_t)(unix_ms / 1000);
     struct tm parts;
     char text[64];
 
     gmtime_r(&seconds, &parts);
-    snprintf(text, sizeof(text), "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", parts.tm_year + 1900,
+    snprintf(text, sizeof(text), "%04d-%02d-%02dT%02d:%02d:%02d.%03d", parts.tm_year + 1900,
              parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec,
              (int)(unix_ms % 1000));
     put(writer, text);
+    put(writer, ending);
 }
 
 /* Length of the UTF-8 sequence at text; 0: not one. */
@@ -107,7 +109,7 @@ static void put_json(struct writer *writer, int64_t unix_ms, enum decree_log_lev
     struct log_detail detail;
 
     put(writer, "{\"time\":\"");
-    put_time(writer, unix_ms);
+    put_time(writer, unix_ms, "Z");
     put(writer, "\",\"level\":\"");
     put(writer, log_level_name(level));
     put(writer, "\",\"event\":");
@@ -117,10 +119,46 @@ static void put_json(struct writer *writer, int64_t unix_ms, enum decree_log_lev
     put(writer, "}\n");
 }
 
+static void put_event_in_words(struct writer *writer, const char *event)
+{
+    char words[64];
+
+    snprintf(words, sizeof(words), "%s", event);
+    for (char *at = words; (at = strchr(at, '_')) != NULL;)
+        *at = ' ';
+    put_json_string(writer, words, strlen(words));
+}
+
+/* Parsers of etcd's log expect six decimals in ts. */
+static void put_as_etcd(struct writer *writer, int64_t unix_ms, enum decree_log_level level,
+                        const char *event, const char *details)
+{
+    struct log_detail detail;
+    bool has_message = false;
+
+    put(writer, "{\"level\":\"");
+    put(writer, log_level_name(level));
+    put(writer, "\",\"ts\":\"");
+    put_time(writer, unix_ms, "000Z");
+    put(writer, "\",\"time\":\"");
+    put_time(writer, unix_ms, "Z");
+    put(writer, "\",\"event\":");
+    put_json_string(writer, event, strlen(event));
+    while ((details = log_detail_next(details, &detail)) != NULL) {
+        has_message = has_message || (detail.key_size == 3 && memcmp(detail.key, "msg", 3) == 0);
+        put_json_member(writer, &detail);
+    }
+    if (!has_message) {
+        put(writer, ",\"msg\":");
+        put_event_in_words(writer, event);
+    }
+    put(writer, "}\n");
+}
+
 static void put_text(struct writer *writer, int64_t unix_ms, enum decree_log_level level,
                      const char *event, const char *details)
 {
-    put_time(writer, unix_ms);
+    put_time(writer, unix_ms, "Z");
     put(writer, " ");
     put(writer, log_level_name(level));
     put(writer, " ");
@@ -136,10 +174,13 @@ size_t log_line_format(char *line, enum log_format format, int64_t unix_ms,
 {
     struct writer writer;
 
-    assert(format == LOG_FORMAT_TEXT || format == LOG_FORMAT_JSON);
+    assert(format >= LOG_FORMAT_TEXT && format <= LOG_FORMAT_ETCD);
     assert(event != NULL);
     writer_init(&writer, (uint8_t *)line, LOG_LINE_BYTES);
-    (format == LOG_FORMAT_JSON ? put_json : put_text)(&writer, unix_ms, level, event, details);
+    if (format == LOG_FORMAT_ETCD)
+        put_as_etcd(&writer, unix_ms, level, event, details);
+    else
+        (format == LOG_FORMAT_JSON ? put_json : put_text)(&writer, unix_ms, level, event, details);
     if (!writer.failed)
         return (size_t)(writer.at - (uint8_t *)line);
     assert(*details != '\0');

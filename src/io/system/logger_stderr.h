@@ -12,7 +12,13 @@
 #define LOG_LINE_BYTES \
     8192u /* holds the details of logger_write() even when every byte needs an escape */
 
-enum log_format { LOG_FORMAT_TEXT = 1, LOG_FORMAT_JSON };
+enum log_format {
+    LOG_FORMAT_TEXT = 1,
+    LOG_FORMAT_JSON,
+    /* JSON that also has the keys of etcd's log. It begins with level and ts, and has a msg, which is the event's name in words
+     * unless the details have one. */
+    LOG_FORMAT_ETCD
+};
 
 struct logger_stderr {
     struct logger logger; /* give this to others */

@@ -51,6 +51,17 @@ static void a_line_for_programs(void **state)
     expect_line(LOG_FORMAT_JSON, "=x", JSON_HEAD ",\"\":\"x\"}\n");
 }
 
+#define ETCD_HEAD                                                                                       \
+    "{\"level\":\"info\",\"ts\":\"2026-11-21T04:00:00.123000Z\",\"time\":\"2026-11-21T04:00:00.123Z\"," \
+    "\"event\":\"event_one\""
+
+static void a_line_for_collectors_of_etcd(void **state)
+{
+    (void)state;
+    expect_line(LOG_FORMAT_ETCD, "slot=17", ETCD_HEAD ",\"slot\":17,\"msg\":\"event one\"}\n");
+    expect_line(LOG_FORMAT_ETCD, "msg=\"a b\"", ETCD_HEAD ",\"msg\":\"a b\"}\n");
+}
+
 static void the_longest_details_fit(void **state)
 {
     char details[1024], line[LOG_LINE_BYTES];
@@ -77,6 +88,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_line_for_people),
         cmocka_unit_test(a_line_for_programs),
+        cmocka_unit_test(a_line_for_collectors_of_etcd),
         cmocka_unit_test(the_longest_details_fit),
         cmocka_unit_test(levels_have_names),
     };
