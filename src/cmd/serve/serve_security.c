@@ -91,10 +91,9 @@ static bool is_alone(const struct serve_options *options)
 {
     struct folder_members known;
 
-    if (options->join || options->replicas.count != 0)
-        return false;
-    return data_folder_read_members(options->data_dir, &known) ? known.cluster.count == 1
-                                                               : options->cluster.count == 1;
+    if (data_folder_read_members(options->data_dir, &known) && known.have_identity)
+        return known.cluster.count == 1;
+    return !options->join && options->replicas.count == 0 && options->cluster.count == 1;
 }
 
 /* A side can do without its files only if that opens no port to others: all its addresses to listen on have http://, and
