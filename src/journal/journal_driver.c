@@ -274,6 +274,12 @@ static void port_keep_tail(struct journal *journal, uint64_t bytes)
     driver_unlock(driver_of(journal));
 }
 
+void driver_trim(struct journal_driver *driver)
+{
+    schedule_trim(driver_lock(driver));
+    driver_unlock(driver);
+}
+
 /* The schedule gets a copy of the contents, so no count of references is shared between threads. */
 static void port_keep_members(struct journal *journal, const struct journal_members *members)
 {

@@ -60,6 +60,9 @@ uint64_t driver_work(struct journal_driver *driver, enum worker worker);
 /* For the owner: delivers what has happened to the sink. Returns true if the owner has to take a turn for it. */
 bool driver_poll(struct journal_driver *driver);
 
+/* For the owner: see journal_thread_trim(). */
+void driver_trim(struct journal_driver *driver);
+
 /* For the owner: waits for its own write, and has the workers end. */
 void driver_stop(struct journal_driver *driver);
 

@@ -165,7 +165,7 @@ static void run_cut(struct journal_jobs *jobs, struct job *job)
         jobs->cut_bytes += outcome->bytes;
     } else if (outcome->bytes > 0) {
         log_warn(jobs->options.logger, "journal_tail_deleted",
-                 "bytes=%" PRIu64 " reason=\"the disk is full\"", outcome->bytes);
+                 "bytes=%" PRIu64 " reason=\"the disk is full, or nearly\"", outcome->bytes);
     } else if (jobs->cut_bytes > 0) {
         log_info(jobs->options.logger, "journal_cut",
                  "lsn=%" PRIu64 " deleted_bytes=%" PRIu64 " left_bytes=%" PRIu64,

@@ -164,6 +164,12 @@ static bool seek_room(struct journal_schedule *schedule, const struct store_erro
     return true;
 }
 
+void schedule_trim(struct journal_schedule *schedule)
+{
+    schedule->trouble.needs_room = true;
+    wake(schedule, WORKER_WRITER);
+}
+
 static void set_stuck(struct journal_schedule *schedule, bool is_stuck)
 {
     if (schedule->trouble.is_stuck == is_stuck)

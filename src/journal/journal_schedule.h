@@ -269,6 +269,7 @@ void schedule_write(struct journal_schedule *schedule);
 void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch);
 void schedule_send(struct journal_schedule *schedule, const struct send_order *order);
 void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes);
+void schedule_trim(struct journal_schedule *schedule); /* see journal_thread_trim() */
 void schedule_permit(struct journal_schedule *schedule);
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order);
 

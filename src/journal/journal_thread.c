@@ -186,6 +186,18 @@ void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_jou
     *ret_checkpoint = thread->driver.schedule.policy.checkpoint_bytes;
 }
 
+uint64_t journal_thread_grown_bytes(const struct journal_thread *thread)
+{
+    const struct journal_state *state = &thread->driver.schedule.policy.state;
+
+    return state->is_cutting ? 0 : state->sizes.grown_bytes;
+}
+
+void journal_thread_trim(struct journal_thread *thread)
+{
+    driver_trim(&thread->driver);
+}
+
 void journal_thread_metrics(struct journal_thread *thread, struct journal_metrics *ret_metrics)
 {
     pthread_mutex_lock(&thread->mutex);

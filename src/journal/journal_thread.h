@@ -73,6 +73,12 @@ void journal_thread_metrics(struct journal_thread *thread, struct journal_metric
 void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_journal,
                           uint64_t *ret_checkpoint);
 
+/* The bytes by which the journal has grown beyond what a checkpoint would leave of it; on the owner's thread. */
+uint64_t journal_thread_grown_bytes(const struct journal_thread *thread);
+
+/* Deletes the segments that a checkpoint has replaced, and that stay only for peers or for reuse. */
+void journal_thread_trim(struct journal_thread *thread);
+
 /* Delivers what has happened since the last call: persisted, fetched, trouble. On the owner's
  * thread; cheap when there is nothing. May be called without a wake. Returns true if it has delivered something. */
 bool journal_thread_poll(struct journal_thread *thread);

@@ -10,13 +10,13 @@
 #include <unistd.h>
 
 #include "arithmetic.h"
+#include "data_files.h"
 #include "host_metrics.h"
 #include "kv_mend.h"
 #include "os.h"
 #include "random_seed.h"
 #include "shown.h"
 #include "snapshot_file.h"
-#include "unnamed_file.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define HELD_BYTES_MAX \
@@ -25,10 +25,6 @@
 #define FILE_BYTES_MAX (64 * MIB)
 #define SMALL_BYTES (4 * MIB)
 #define SLACK_BYTES (32 * MIB)
-#define GUARDED_BYTES_MIN \
-    (128 * MIB) /* in files; beside a smaller store, the journal has more to give up */
-#define SPARE_BYTES (32 * MIB) /* of the disk, for the journal of deletions and a checkpoint */
-#define LOW_DISK_CHECK_MS 200u
 #define MS_NS UINT64_C(1000000)
 
 /* ---- memory and files ---- */
@@ -66,49 +62,41 @@ static struct kv_options options_of_store(void *context)
     return host_store_options(context);
 }
 
+/* The folder of a new member is made later, in the nearest one that exists. */
+static void find_existing(const char *folder, char ret_path[static SLAB_FILES_PATH_BYTES])
+{
+    char *slash;
+
+    (void)snprintf(ret_path, SLAB_FILES_PATH_BYTES, "%s%s", folder[0] == '/' ? "" : "./", folder);
+    while (access(ret_path, F_OK) != 0 && errno == ENOENT &&
+           (slash = strrchr(ret_path, '/')) != NULL)
+        *slash = '\0';
+    if (ret_path[0] == '\0')
+        (void)snprintf(ret_path, SLAB_FILES_PATH_BYTES, "/");
+}
+
+static uint64_t file_bytes_for(const char *folder)
+{
+    char existing[SLAB_FILES_PATH_BYTES];
+
+    find_existing(folder, existing);
+    return disk_guard_file_bytes(data_files_space(existing).bytes);
+}
+
 /* Nothing else needs the memory of a scratch store, so its slabs move late. */
-static struct slab_limits store_limits(const struct memory_budget *budget, enum host_store_use use)
+static struct slab_limits store_limits(const struct memory_budget *budget, const char *data_dir,
+                                       enum host_store_use use)
 {
     uint64_t most = use == HOST_STORE_SERVES ? min_u64(budget->slabs, SLAB_BYTES_MAX)
                                              : budget->slabs;
 
-    return (struct slab_limits){.held = use == HOST_STORE_SERVES ? min_u64(most / 2, HELD_BYTES_MAX)
-                                                                 : most - most / 4,
-                                .most = most,
-                                .file = min_u64(most / 3, FILE_BYTES_MAX),
-                                .small = SMALL_BYTES,
-                                .slack = SLACK_BYTES,
-                                .block = SLAB_FILES_BLOCK_BYTES};
-}
-
-/* Only a checkpoint frees the space of compacted values, and it needs files for the slabs in memory. So the store stops
- * growing while the disk still has room for these. Before that, early checkpoints keep them few and the journal short. */
-static void guard_disk(struct host_store *store, const struct kv_stats *stats, uint64_t now_ns)
-{
-    const struct kv_stores *stores = &store->backend.stores;
-    bool was_low = store->backend.quota.is_disk_low, is_low;
-    uint64_t room;
-
-    if (was_low ? now_ns - store->measured_ns < LOW_DISK_CHECK_MS * MS_NS
-                : stores->applied_bytes - store->measured_bytes < MIB)
-        return;
-    store->measured_bytes = stores->applied_bytes;
-    store->measured_ns = now_ns;
-    room = stats->file_bytes < GUARDED_BYTES_MIN ? UINT64_MAX : unnamed_file_room(store->data_dir);
-    if (room < stats->slab_bytes + 3 * SPARE_BYTES && stats->slab_bytes > SPARE_BYTES / 2)
-        store->folder.wants_list = true;
-    /* A file that is being written has its space already. */
-    is_low = room < SPARE_BYTES + (store->folder.jobs > 0 && !was_low ? 0 : stats->slab_bytes);
-    store->backend.quota.is_disk_low = is_low;
-    if (is_low && !was_low) {
-        log_warn(stores->logger, "disk_low",
-                 "path=%s free_bytes=%" PRIu64
-                 " effect=\"this member refuses writes that add data\""
-                 " hint=\"free space on the disk, or delete keys and compact\"",
-                 store->data_dir, room);
-    } else if (was_low && !is_low) {
-        log_info(stores->logger, "disk_has_room", "path=%s", store->data_dir);
-    }
+    return (struct slab_limits){
+        .held = use == HOST_STORE_SERVES ? min_u64(most / 2, HELD_BYTES_MAX) : most - most / 4,
+        .most = most,
+        .file = min_u64(min_u64(most / 3, FILE_BYTES_MAX), file_bytes_for(data_dir)),
+        .small = SMALL_BYTES,
+        .slack = SLACK_BYTES,
+        .block = SLAB_FILES_BLOCK_BYTES};
 }
 
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
@@ -117,6 +105,7 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
     struct member_memory *memory = store->backend.base.memory;
     bool is_burst = burst_goes_on(&store->burst, stores->applied_bytes + stores->taken_bytes,
                                   now_ns);
+    uint64_t wait_ms = TASKS_NEVER;
     struct kv_stats stats;
 
     slab_files_set_calm(store->files, !is_burst);
@@ -128,10 +117,9 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
     store->noted_taken_bytes = stores->taken_bytes;
     kv_stats(stores->kv, &stats);
     member_memory_follow(memory, &stats);
-    guard_disk(store, &stats, now_ns);
-    if (store->backend.quota.is_disk_low)
-        return LOW_DISK_CHECK_MS;
-    return is_burst ? BURST_CHECK_NS / MS_NS : TASKS_NEVER;
+    if (store->backend.node.context != NULL)
+        wait_ms = disk_watch_turn(&store->watch, &store->backend, store->host, &stats, now_ns);
+    return is_burst ? min_u64(BURST_CHECK_NS / MS_NS, wait_ms) : wait_ms;
 }
 
 /* ---- commands ---- */
@@ -270,11 +258,11 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
                                              use == HOST_STORE_IS_SCRATCH,
                                              show_key,
                                              &store->folder.spoiled_reads};
-    const struct slab_limits limits = store_limits(&memory->budget, use);
+    const struct slab_limits limits = store_limits(&memory->budget, data_dir, use);
     struct slab_disk disk;
     int error;
 
-    *store = (struct host_store){.data_dir = data_dir};
+    *store = (struct host_store){.data_dir = data_dir, .watch.data_dir = data_dir};
     error = slab_files_open(&store->files, &files, &disk);
     if (error != 0)
         return error;
@@ -321,17 +309,10 @@ int host_store_load_base(struct host_store *store, char *error_text)
     return 0;
 }
 
-/* The folder of a new member is made later, in the nearest one that exists. */
-static void find_existing(const char *folder, char ret_path[static SLAB_FILES_PATH_BYTES])
+uint64_t host_store_place_journal(struct host_store *store, const char *journal_dir)
 {
-    char *slash;
-
-    (void)snprintf(ret_path, SLAB_FILES_PATH_BYTES, "%s%s", folder[0] == '/' ? "" : "./", folder);
-    while (access(ret_path, F_OK) != 0 && errno == ENOENT &&
-           (slash = strrchr(ret_path, '/')) != NULL)
-        *slash = '\0';
-    if (ret_path[0] == '\0')
-        (void)snprintf(ret_path, SLAB_FILES_PATH_BYTES, "/");
+    store->watch.journal_dir = journal_dir;
+    return file_bytes_for(journal_dir != NULL ? journal_dir : store->data_dir);
 }
 
 int host_store_try_disk(const struct host_store *store, char *error_text)

@@ -5,6 +5,7 @@
 #define DECREE_SERVER_HOST_STORE_H
 
 #include "burst.h"
+#include "disk_watch.h"
 #include "host.h"
 #include "kv_backend.h"
 #include "member_memory.h"
@@ -20,8 +21,8 @@ struct host_store {
     const char *data_dir;
     struct burst burst;
     uint64_t noted_bytes, noted_taken_bytes; /* applied and taken, as of the last upkeep */
-    uint64_t measured_bytes, measured_ns; /* applied bytes and time, at the last look at the disk */
-    struct slab_files *files;             /* NULL: the folder is not open */
+    struct disk_watch watch;
+    struct slab_files *files; /* NULL: the folder is not open */
     struct slab_folder folder;
     char leaderless_reason[HOST_STORE_REASON_BYTES]; /* printed when asked for */
     char catching_up[HOST_STORE_REASON_BYTES];       /* likewise */
@@ -40,6 +41,10 @@ void host_store_release(struct host_store *store); /* all zero is fine */
 
 /* The options for another store in the same folder. */
 struct kv_options host_store_options(struct host_store *store);
+
+/* Before the start, for a member whose journal is in this folder, which is borrowed; NULL: in the data directory. Returns the size of
+ * segments that suits its disk. */
+uint64_t host_store_place_journal(struct host_store *store, const char *journal_dir);
 
 /* Before the start. Errors, with an explanation in error_text: IO, if the file system cannot hold slab files; NOMEM. */
 int host_store_try_disk(const struct host_store *store, char *error_text);
@@ -61,7 +66,7 @@ int host_store_load_base(struct host_store *store, char *error_text);
 void host_store_attach(struct host_store *store, struct host *host, struct etcd *etcd,
                        struct kv_backend_rules rules);
 
-/* As kv_backend.upkeep. Follows the memory, and bursts of commands. */
+/* As kv_backend.upkeep. Follows the memory, the disk, and bursts of commands. */
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns);
 
 #endif

@@ -413,6 +413,7 @@ static int member_open_node(struct member *member, char *error_text)
         .election_ms = options->settings.election_ms,
         .register_versions = options->settings.register_versions,
         .journal_bytes = (uint64_t)options->settings.journal_bytes,
+        .segment_bytes_max = host_store_place_journal(&member->store, options->journal_dir),
         .announces_promptly = true, /* for the watches of the other members */
         .peers_poll = options->settings.spin_us > 0,
         .cached_writes = options->settings.cached_writes,

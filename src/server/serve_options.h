@@ -56,8 +56,9 @@ struct serve_options { /* borrowed until serve_run() returns */
     const struct page *console; /* NULL: it is off */
     struct auto_compaction_options compaction;
     struct serve_tls_options tls;
-    const char *given_dir; /* as the user has named it; data_dir may be within it */
-    struct fs *fs;         /* of the journal; NULL: the usual one */
+    const char *given_dir;   /* as the user has named it; data_dir may be within it */
+    struct fs *fs;           /* of the journal; NULL: the usual one */
+    const char *journal_dir; /* NULL: the journal is in data_dir */
     /* For the first start of a founder that takes over etcd: its members, and the id of the new cluster. NULL otherwise. */
     const struct takeover_view *etcd_members;
     uint64_t cluster_id;

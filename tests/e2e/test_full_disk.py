@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -11,6 +12,7 @@ import rpc
 from load import Load
 from nodes import DECREE
 from registers import Registers
+from test_checkpoint import compact
 from wait import wait_until
 
 DISK_BYTES = 96 * 1024 * 1024
@@ -39,15 +41,17 @@ def fill(folder):
     return path
 
 
-def write_until_full(node, limit):
-    """Puts values until one is not acknowledged. How many were."""
-    for count in range(limit):
-        try:
-            node.client.put(f"full/{count:06}".encode(), bytes(100000), timeout=3)
-        except rpc.Failure as failure:
-            assert failure.code.name in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED"), failure
-            return count
-    raise AssertionError("the disk never filled")
+def write_until_full(node):
+    """Puts values while the member takes them, and returns their number. Only deletions can fill the rest of its journal."""
+    count = 0
+    with pytest.raises(rpc.Failure):
+        for count in range(2000):
+            node.client.put(f"full/{count:06}".encode(), bytes(100000), timeout=10)
+    with pytest.raises(rpc.Failure) as failed:
+        for _ in range(2000):
+            node.client.delete(bytes(1000000), timeout=3)
+    assert failed.value.code.name in ("UNAVAILABLE", "DEADLINE_EXCEEDED"), failed.value
+    return count
 
 
 def diagnosis(node):
@@ -76,7 +80,7 @@ def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, smal
     cluster.started()
     node.client.put(b"before", b"x")
     ballast = fill(small_disk)
-    acknowledged = write_until_full(node, 2000)
+    acknowledged = write_until_full(node)
     assert node.is_running(), "a full disk ended the process"
     assert node.client.range(b"before", serializable=True).kvs[0].value == b"x"
     quorum, findings = diagnosis(node)
@@ -95,6 +99,30 @@ def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, smal
     found = node.client.range(b"full/", b"full0", count_only=True).count
     assert found >= acknowledged, f"{acknowledged} were acknowledged, {found} are there"
     assert node.client.range(b"after").kvs[0].value == b"y"
+
+
+def try_put(node, key):
+    try:
+        return node.client.put(key, bytes(1000000), timeout=60)
+    except rpc.Failure as failure:
+        assert "database space exceeded" in str(failure) or "timed out" in str(failure)  # on a busy machine
+        return None
+
+
+def test_a_bulk_load_leaves_the_room_to_free_room(make_cluster, small_disk):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    node.data = str(small_disk / "data")
+    cluster.started()
+    with ThreadPoolExecutor(32) as writers:
+        answers = list(writers.map(lambda number: try_put(node, b"%d/%d" % (number % 2, number)), range(120)))
+    assert None in answers and 50 < node.client.range(b"0", b"2", count_only=True).count < 96
+    assert "disk_low" in node.text_of_log() and "journal_stuck" not in node.text_of_log()
+    node.kill()
+    cluster.started()
+    compact(node, node.client.delete(b"0/", b"00").header.revision)
+    for number in range(15):
+        wait_until(lambda: try_put(node, b"again/%d" % number), 60, "the member has freed the space")
 
 
 def test_a_full_disk_on_one_node_stops_no_cluster(make_cluster, small_disk):

@@ -3,7 +3,6 @@
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 
 import pytest
@@ -132,9 +131,6 @@ def test_a_copy_without_holes_gets_them_again_and_a_linked_one_stays_whole(make_
 
 
 def test_a_store_that_outgrows_its_disk_can_be_emptied(make_cluster, small_disk):  # noqa: F811
-    def room():
-        return shutil.disk_usage(small_disk).free
-
     def puts(key):
         try:
             return node.client.put(key, bytes(MIB // 4), timeout=20)
@@ -148,11 +144,9 @@ def test_a_store_that_outgrows_its_disk_can_be_emptied(make_cluster, small_disk)
     node.data = str(small_disk / "data")
     cluster.started()
     count = 0
-    while room() > 56 * MIB:
-        wait_until(lambda: puts(b"k%04d" % count) or room() <= 56 * MIB, 60, "a checkpoint makes room")
+    while puts(b"k%04d" % count):
         count += 1
-    while puts(b"last"):
-        pass
+    assert count * MIB // 4 > 350 * MIB
     assert "journal_stuck" not in node.text_of_log() and "disk_low" in node.text_of_log()
     assert "disk_low" in diagnosis(node)[1]
     node.kill()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # The services with a port before them are tried in tests/server/.
 foreach name : ['auto_compaction', 'chosen_ids', 'compaction_pace', 'insight', 'kv_messages', 'range_sort', 'txn_duplicates',
-                'write_pace']
+                'disk_guard', 'write_pace']
   test('etcd-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [etcd_dep, cmocka_dep]),
     suite: 'etcd', timeout: 60)
 endforeach

@@ -37,6 +37,7 @@ int serve_folder_run(struct serve_settings *settings,
         error = folder_layout_mark(layout, sentence);
     if (error == 0)
         error = folder_layout_open_journal(layout, &options->fs, sentence);
+    options->journal_dir = options->fs != NULL ? layout->journal : NULL;
     if (error == 0 && layout->wal_dir != NULL && options->fs == NULL)
         log_info(
             options->logger, "flag_without_effect",

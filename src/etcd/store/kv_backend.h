@@ -47,6 +47,12 @@ struct kv_backend {
     struct task tidying; /* in their queue while the store has work left */
     struct compaction_pace pace;
     struct write_pace write_pace;
+    struct {
+        uint64_t bytes;     /* of this member's proposals, about */
+        uint64_t bytes_max; /* the owner's bound for writes that add data; see disk_guard.h */
+        uint64_t seen_bytes,
+            seen_ms; /* the applied bytes, and since when writes have waited with them */
+    } undecided;
     /* Two hooks of the owner, which may be NULL. The first applies a command in place of kv_apply(). The second is
      * called after each slice of tidying, and returns the milliseconds until it needs the next, or TASKS_NEVER. */
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);

@@ -242,6 +242,24 @@ bool host_disk_is_full(const struct host *host)
     return store_errno_is_full(host->trouble_errno);
 }
 
+uint64_t host_segment_bytes(const struct host *host)
+{
+    return host->segment_bytes;
+}
+
+uint64_t host_grown_bytes(const struct host *host)
+{
+    return host->common.journal_thread != NULL
+               ? journal_thread_grown_bytes(host->common.journal_thread)
+               : 0;
+}
+
+void host_trim_journal(struct host *host)
+{
+    if (host->common.journal_thread != NULL)
+        journal_thread_trim(host->common.journal_thread);
+}
+
 const char *host_trouble(const struct host *host)
 {
     if (host->fate[0] != '\0')

@@ -72,6 +72,7 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     bool scout_on_demand;       /* as in decree_config */
     uint64_t
         journal_bytes; /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
+    uint64_t segment_bytes_max; /* of the journal, unless a record needs more; 0: no bound */
     bool announces_promptly, peers_poll; /* as in engine_config */
     bool cached_writes;  /* the journal uses the page cache, and only its thread writes */
     bool writes_on_loop; /* the journal has no threads, so a turn may wait for the disk */
@@ -146,6 +147,11 @@ const char *host_trouble(const struct host *host);
 
 /* Whether the journal waits for space, so that this member votes for nothing. */
 bool host_disk_is_full(const struct host *host);
+
+/* The usual size of the journal's segments. For the other two, see journal_thread.h. */
+uint64_t host_segment_bytes(const struct host *host);
+uint64_t host_grown_bytes(const struct host *host);
+void host_trim_journal(struct host *host);
 
 /* See engine_compare.h. */
 struct engine_comparison host_comparison(const struct host *host);

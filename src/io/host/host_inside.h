@@ -80,6 +80,7 @@ struct host {
     struct failpoints *failpoints; /* NULL: none */
     char trouble[HOST_TROUBLE_BYTES];
     int trouble_errno;
+    uint64_t segment_bytes; /* of the journal */
     struct histogram turn_ns;
     uint64_t traces[HOST_TRACES], votes, leader_changes;
     void (*after_turn)(void *context);

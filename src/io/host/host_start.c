@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "arithmetic.h"
 #include "host_inside.h"
 #include "loader.h"
 #include "member_event.h"
@@ -23,6 +24,8 @@
 /* Small segments reuse memory sooner, and a new node writes less before it serves. Measured with
  * 1000 proposals outstanding: 16 MiB is a third faster than 64, and 4 is no faster than 16. */
 #define SEGMENT_BYTES (16u << 20)
+#define LARGE_SEGMENT_BYTES (64u << 20) /* where records may be large */
+#define SEGMENT_SPARE_BYTES (1u << 20)  /* beside the largest record */
 
 /* ---- asking the peers ---- */
 
@@ -238,6 +241,16 @@ static void host_on_start_event(void *context, enum start_event event, uint64_t 
 
 /* ---- the start ---- */
 
+static uint64_t segment_bytes_for(const struct host_options *options, uint32_t record_bytes_max)
+{
+    uint64_t usual = record_bytes_max <= SEGMENT_BYTES / 4 ? SEGMENT_BYTES : LARGE_SEGMENT_BYTES;
+    uint64_t least = (uint64_t)record_bytes_max + SEGMENT_SPARE_BYTES;
+
+    return options->segment_bytes_max == 0
+               ? usual
+               : min_u64(usual, max_u64(options->segment_bytes_max, least));
+}
+
 static void describe_start(struct host *host, struct host_start *start)
 {
     static const struct start_port port = {host_ask,  host_begin_replay, host_salvage,
@@ -247,6 +260,7 @@ static void describe_start(struct host *host, struct host_start *start)
     const struct host_member_options *members = &options->members;
     uint32_t record_bytes_max = host_record_bytes_max(host, options);
 
+    host->segment_bytes = segment_bytes_for(options, record_bytes_max);
     start->run = (struct start){
         .settings = {.cluster = &options->cluster,
                      .self = options->self,
@@ -264,7 +278,7 @@ static void describe_start(struct host *host, struct host_start *start)
                      .public_id = members->public_id,
                      .public_ids = members->public_ids},
         .files = {.fs = host->fs,
-                  .segment_bytes = record_bytes_max <= SEGMENT_BYTES / 4 ? SEGMENT_BYTES : 0,
+                  .segment_bytes = host->segment_bytes,
                   .value_bytes_max = record_bytes_max},
         .port = &port,
         .context = start,

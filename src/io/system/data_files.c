@@ -4,6 +4,7 @@
 
 #include <stdint.h>
 #include <stdio.h>
+#include <sys/statvfs.h>
 
 #include <decree/error.h>
 
@@ -16,6 +17,16 @@ bool data_files_have_checkpoint(const char *directory)
     uint64_t number = 0;
 
     return checkpoint_find(fs_system(), directory, &number, &ignored) == 0 && number != 0;
+}
+
+struct disk_space data_files_space(const char *directory)
+{
+    struct statvfs status;
+
+    if (statvfs(directory, &status) != 0 || status.f_blocks == 0)
+        return (struct disk_space){UINT64_MAX, UINT64_MAX};
+    return (struct disk_space){(uint64_t)status.f_blocks * status.f_frsize,
+                               (uint64_t)status.f_bavail * status.f_frsize};
 }
 
 static int write_file(struct fs *fs, const char *path, const void *data, size_t size)

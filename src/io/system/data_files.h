@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Whether the node's state machine begins with a checkpoint there. */
 bool data_files_have_checkpoint(const char *directory);
@@ -12,5 +13,12 @@ bool data_files_have_checkpoint(const char *directory);
 /* Writes a file that takes the place of another in one durable step. Returns 0 or DECREE_IO; then the
  * other file stays. */
 int data_files_replace(const char *directory, const char *name, const void *data, size_t size);
+
+struct disk_space { /* UINT64_MAX: unknown */
+    uint64_t bytes, free_bytes;
+};
+
+/* The directory's disk. What it keeps for root does not count as free, because even root gets only a part of that. */
+struct disk_space data_files_space(const char *directory);
 
 #endif

@@ -2,7 +2,11 @@
 /* kv_files.c -- see kv_files.h. */
 #include "kv_files.h"
 
+#include "arithmetic.h"
 #include "kv_inside.h"
+
+#define FILED_RECORD_BYTES 24u /* a record takes at most so many more in a file than in memory */
+#define LISTED_LEASE_BYTES 64u
 
 uint64_t kv_files_disk_bytes(const struct kv *kv)
 {
@@ -13,6 +17,15 @@ uint64_t kv_files_disk_bytes(const struct kv *kv)
     while (folder != NULL && (file = slab_folder_next(folder, file)) != NULL)
         bytes += file->disk_bytes;
     return bytes;
+}
+
+uint64_t kv_files_checkpoint_bytes(const struct kv_stats *stats)
+{
+    uint64_t bytes = min_u64(stats->slab_bytes, stats->record_bytes);
+    uint64_t usual_bytes = max_u64(stats->record_bytes / max_u64(stats->changes, 1), 1);
+
+    return bytes + bytes / usual_bytes * FILED_RECORD_BYTES + stats->changes / 8 +
+           stats->leases * LISTED_LEASE_BYTES;
 }
 
 /* Each list seals a slab, and has the registers appended to the journal again. So retries would fill memory and disk. */

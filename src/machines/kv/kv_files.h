@@ -9,6 +9,9 @@
 /* The space on the disk, also of files that wait for their deletion, and of other stores in the folder. */
 uint64_t kv_files_disk_bytes(const struct kv *kv);
 
+/* The bytes that a checkpoint of a store with these figures writes, about: the files of its slabs in memory, and its list. */
+uint64_t kv_files_checkpoint_bytes(const struct kv_stats *stats);
+
 /* Returns true if a new list would fail as the last one has, for lack of its files. The store then tries these again. */
 bool kv_files_lag(struct kv *kv);
 

@@ -13,6 +13,7 @@
 #define OWED_SLACKS 10u   /* writers slow down if more is owed, ... */
 #define OWED_PART 16u     /* ... and more than this part of the live bytes */
 #define SLACKS_PER_SECOND 2u /* they may write at first then */
+#define TIGHT_SLACK_PART 64u /* this part of the slack is worth a checkpoint on a tight disk */
 #define HALVINGS_MAX 5u
 #define PLANNED_SLABS 1024u /* in one call */
 
@@ -26,6 +27,7 @@ void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
                                    .first_number = first,
                                    .next_number = first,
                                    .lists = 1,
+                                   .rewrite_bytes_max = UINT64_MAX,
                                    .durable = 1};
     list_init(&folder->files);
 }
@@ -329,7 +331,7 @@ static void folder_end_chores(struct slab_folder *folder, bool wait)
         folder_end_own_job(folder, &folder->chores[i], wait);
 }
 
-static bool file_wants_holes(const struct slab_folder *folder, const struct slab_file *file)
+bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_file *file)
 {
     return !folder->lacks_holes && file->plan == NULL && !file->is_flawed &&
            file->unpunched_bytes > file->live_bytes / FREEABLE_PART;
@@ -337,18 +339,19 @@ static bool file_wants_holes(const struct slab_folder *folder, const struct slab
 
 static void folder_look_at_files(struct slab_folder *folder)
 {
-    folder->freeable_bytes = folder->live_bytes = 0;
+    folder->freeable_bytes = folder->live_bytes = folder->largest_bytes = 0;
     for (struct slab_file *file = slab_folder_next(folder, NULL), *next; file != NULL;
          file = next) {
         next = slab_folder_next(folder, file);
         folder->live_bytes += file->live_bytes;
+        folder->largest_bytes = max_u64(folder->largest_bytes, file->live_bytes);
         if (file->store == NULL)
             file_drop_plan(folder, file);
         if (file->store == NULL && file->listed >= folder->durable)
             folder->freeable_bytes += file->disk_bytes;
         else if (file->store == NULL && file->readers == 0)
             folder_try_removal(folder, file);
-        else if (file->store != NULL && file_wants_holes(folder, file))
+        else if (file->store != NULL && slab_file_wants_holes(folder, file))
             folder->freeable_bytes += file->unpunched_bytes;
     }
     for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;)
@@ -459,7 +462,7 @@ bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store
     for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;) {
         if (slabs >= PLANNED_SLABS)
             return true;
-        if (file->store == store && file_wants_holes(folder, file))
+        if (file->store == store && slab_file_wants_holes(folder, file))
             slabs += folder_plan_holes(folder, file);
     }
     return false;
@@ -479,7 +482,9 @@ void slab_folder_on_durable(struct slab_folder *folder)
 
 bool slab_folder_wants_list(const struct slab_folder *folder)
 {
-    return folder->wants_list || folder->wanted_in_list ||
-           folder->freeable_bytes >
-               max_u64(folder->limits.slack, folder->live_bytes / FREEABLE_PART);
+    uint64_t worthwhile = folder->is_tight
+                              ? folder->limits.slack / TIGHT_SLACK_PART
+                              : max_u64(folder->limits.slack, folder->live_bytes / FREEABLE_PART);
+
+    return folder->wants_list || folder->wanted_in_list || folder->freeable_bytes > worthwhile;
 }

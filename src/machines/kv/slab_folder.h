@@ -96,6 +96,10 @@ struct slab_folder {
     bool has_work;       /* for the next turn */
     uint64_t freeable_bytes; /* by the next checkpoint, as of the last turn */
     uint64_t live_bytes;     /* likewise */
+    uint64_t largest_bytes;  /* that one file has alive; likewise */
+    /* The owner sets these two. On a tight disk a little waste is worth a checkpoint or a rewrite. */
+    bool is_tight;
+    uint64_t rewrite_bytes_max;                       /* the disk has room for so many */
     struct slab_job *chores[SLAB_CHORES_MAX], *sweep; /* its own jobs; NULL: none */
     uint32_t chore_count;
     uint64_t
@@ -164,6 +168,9 @@ void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, i
 struct slab_file *slab_folder_add(struct slab_folder *folder, const struct slab_job *job);
 struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
                                     uint64_t values_at);
+
+/* Returns true if the next list plans holes in the file. */
+bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_file *file);
 
 /* Returns the file after this one, or the first; NULL: there is none. */
 struct slab_file *slab_folder_next(const struct slab_folder *folder, const struct slab_file *file);

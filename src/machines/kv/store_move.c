@@ -11,6 +11,8 @@
 #define SMALL_PART 8u       /* of the usual size: such a file is small ... */
 #define FILES_WANTED 4096u  /* ... and so is one with less than this part of all live bytes */
 #define SMALL_FILES_MAX 32u /* more are merged */
+#define TIGHT_WASTE_PART \
+    8u /* on a tight disk, waste of this part of the live bytes is worth a rewrite */
 #define BEHIND_FILES 4u
 #define TIGHT_FILES 16u /* on a disk that is short of space, so many are written as one */
 #define WARM_PART 4u    /* tables that are more of their file are too large to be read in advance */
@@ -275,6 +277,14 @@ static uint64_t file_waste(const struct slab_folder *folder, const struct slab_f
     return bytes > needed ? bytes - needed : 0;
 }
 
+/* Holes would be cheaper, and a file with readers may be getting some. */
+static bool file_relieves_tight_disk(const struct slab_folder *folder, const struct slab_file *file)
+{
+    return folder->is_tight && file->readers == 0 && !slab_file_wants_holes(folder, file) &&
+           file_waste(folder, file, min_u64(file->disk_bytes, file->size)) >
+               file->live_bytes / TIGHT_WASTE_PART;
+}
+
 static struct file_survey store_survey(const struct store *store)
 {
     const struct slab_folder *folder = store->folder;
@@ -290,7 +300,7 @@ static struct file_survey store_survey(const struct store *store)
         if (file->damaged_slabs > 0)
             continue;
         survey.small_count += file->live_bytes < survey.small_bytes;
-        if (gain > best) {
+        if (gain > best && file->live_bytes <= folder->rewrite_bytes_max) {
             best = gain;
             survey.sparsest = file;
         }
@@ -306,7 +316,7 @@ static bool file_is_due(const struct slab_folder *folder, const struct slab_file
                         const struct file_survey *survey)
 {
     return file->damaged_slabs == 0 &&
-           (file->is_flawed || file == survey->sparsest ||
+           (file->is_flawed || file == survey->sparsest || file_relieves_tight_disk(folder, file) ||
             file_waste(folder, file, file->size) >= (SPARSE_PART - 1) * file->live_bytes ||
             (survey->small_count > SMALL_FILES_MAX && file->live_bytes < survey->small_bytes));
 }
@@ -334,7 +344,8 @@ static void store_begin_rewrite(struct store *store)
     struct slab_job *job = NULL;
 
     while (bytes < bytes_max && (file = store_next_file(store, file)) != NULL) {
-        if (!file_is_due(folder, file, &survey))
+        if (!file_is_due(folder, file, &survey) ||
+            bytes + file->live_bytes > folder->rewrite_bytes_max)
             continue;
         job = job != NULL ? job : store_new_write(store);
         if (job == NULL || !rewrite_add(store, job, file)) {
@@ -346,7 +357,7 @@ static void store_begin_rewrite(struct store *store)
     if (job == NULL)
         return;
     job->frees_space = true;
-    job->rests = survey.is_behind ? 1 : SLAB_RESTS_MAX;
+    job->rests = survey.is_behind || folder->is_tight ? 1 : SLAB_RESTS_MAX;
     store->rewrite = job;
     slab_folder_start_job(folder, job);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_slab_faults_test.c -- slab files on a disk that fails to read them. */
+/* kv_slab_faults_test.c -- slab files on a disk that fails to read them, or is nearly full. */
 #include <errno.h>
 
 #include "slab_member.h"
@@ -175,6 +175,47 @@ static void an_image_fails_if_a_page_has_turned_into_zeros_meanwhile(void **stat
     member_free(member);
 }
 
+/* ---- a tight disk ---- */
+
+static void a_tight_disk_frees_small_values_with_the_room_that_it_has(void **state)
+{
+    struct member *member = member_new(
+        1, (struct slab_limits){.held = 1 << 20, .file = 1 << 20, .slack = 1 << 16, .block = 64});
+    struct slab_folder *folder = &member->bed.folder;
+    uint64_t before;
+
+    (void)state;
+    for (unsigned i = 0; i < 800; i++) {
+        put_number(member, i, 100, 0);
+        if (i % 200 == 199)
+            checkpoint(member);
+    }
+    for (unsigned i = 0; i < 800; i += 3)
+        put_number(member, i, 0, 0);
+    compact(member, kv_revision(member->plain));
+    rest(member);
+    checkpoint(member);
+    before = folder_bytes(member);
+
+    folder->is_tight = true;
+    folder->rewrite_bytes_max = folder->largest_bytes / 2;
+    kv_retry_files(member->kv);
+    rest(member);
+    assert_int_equal(folder_bytes(member), before);
+
+    folder->rewrite_bytes_max = folder->largest_bytes;
+    kv_retry_files(member->kv);
+    (void)kv_tidy(member->kv);
+    assert_true(sim_slabs_run(&member->bed.slabs, false));
+    assert_in_range(folder_bytes(member) - before, 1, folder->rewrite_bytes_max + 128);
+    rest(member);
+    assert_true(slab_folder_wants_list(folder));
+    checkpoint(member);
+    assert_true(folder_bytes(member) < before * 3 / 4);
+    assert_same(member);
+    member_free(member);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +224,7 @@ int main(void)
         cmocka_unit_test(what_the_disk_cannot_read_is_not_given_up),
         cmocka_unit_test(a_rewrite_checks_what_it_copies),
         cmocka_unit_test(an_image_fails_if_a_page_has_turned_into_zeros_meanwhile),
+        cmocka_unit_test(a_tight_disk_frees_small_values_with_the_room_that_it_has),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: MIT */
+/* test_disk_guard.c -- on a disk of any size, writes end while a deletion, a checkpoint and a rewrite still fit. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "arithmetic.h"
+#include "disk_guard.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define STEP_NS (DISK_GUARD_WAIT_NS / 20)
+
+struct model { /* of a member whose only checkpoints are those of the guard */
+    uint64_t disk, segment, file;
+    uint64_t journal, tail, unfiled, filed;
+    struct disk_guard guard;
+    uint64_t now_ns;
+};
+
+/* The journal has its next segment in advance. */
+static uint64_t room_of(const struct model *model)
+{
+    uint64_t used = (model->journal / model->segment + 2) * model->segment + model->tail +
+                    model->filed;
+
+    assert_true(used <= model->disk);
+    return model->disk - used;
+}
+
+/* Writers offer all that the guard admits. */
+static void take_step(struct model *model, uint64_t offered)
+{
+    const struct disk_facts facts = {.room = room_of(model),
+                                     .journal_room = room_of(model),
+                                     .segment = model->segment,
+                                     .grown = model->journal -
+                                              min_u64(model->journal, model->segment),
+                                     .unfiled = model->unfiled,
+                                     .largest_file = min_u64(model->filed, model->file)};
+    struct disk_orders orders = disk_guard_judge(&model->guard, &facts, model->now_ns += STEP_NS);
+
+    if (orders.trims_journal)
+        model->tail = 0;
+    if (orders.wants_checkpoint) {
+        assert_true(model->unfiled <= room_of(model));
+        model->filed += model->unfiled;
+        model->unfiled = 0;
+        model->tail = min_u64(model->tail + model->journal - model->journal % model->segment,
+                              64 * MIB);
+        model->journal %= model->segment;
+    }
+    if (model->guard.is_low)
+        assert_true(orders.rewrite_bytes >= facts.largest_file);
+    model->journal += min_u64(offered, orders.undecided_bytes);
+    model->unfiled += min_u64(offered, orders.undecided_bytes);
+}
+
+static void a_load_of_any_speed_leaves_the_room_to_free_room(void **state)
+{
+    (void)state;
+    for (uint64_t disk = 32 * MIB; disk < 4000 * MIB; disk += disk / 7) {
+        for (uint64_t offered = MIB / 4; offered <= 256 * MIB; offered *= 4) {
+            struct model model = {.disk = disk,
+                                  .segment = min_u64(disk_guard_file_bytes(disk), 16 * MIB),
+                                  .file = min_u64(disk_guard_file_bytes(disk), 64 * MIB)};
+
+            while (!model.guard.is_low)
+                take_step(&model, offered);
+            assert_true(room_of(&model) >= model.unfiled + model.file);
+            assert_true(model.filed + model.unfiled + 7 * model.segment + model.file >= disk);
+            model.filed /= 2;
+            take_step(&model, 0);
+            assert_false(model.guard.is_low);
+        }
+    }
+}
+
+static void writes_wait_before_they_are_refused(void **state)
+{
+    struct disk_facts facts = {.room = UINT64_MAX, .journal_room = 16 * MIB, .segment = 16 * MIB};
+    struct disk_guard guard = {0};
+    struct disk_orders orders = disk_guard_judge(&guard, &facts, 5);
+
+    (void)state;
+    assert_true(orders.undecided_bytes == 0 && orders.trims_journal && !guard.is_low);
+    assert_false(
+        orders.wants_checkpoint); /* it would free nothing, and an idle member writes nothing */
+    (void)disk_guard_judge(&guard, &facts, 5 + DISK_GUARD_WAIT_NS);
+    assert_true(guard.is_low);
+    facts.journal_room = UINT64_MAX;
+    orders = disk_guard_judge(&guard, &facts, 6 + DISK_GUARD_WAIT_NS);
+    assert_false(guard.is_low || orders.is_tight || orders.trims_journal);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_load_of_any_speed_leaves_the_room_to_free_room),
+        cmocka_unit_test(writes_wait_before_they_are_refused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
