@@ -215,7 +215,7 @@ static void measure_images(const struct kv *kv, struct bytes *bytes, const char 
 {
     const struct slab_limits limits = {
         .held = 96 << 20, .most = 256 << 20, .file = 64 << 20, .block = SLAB_FILES_BLOCK_BYTES};
-    const struct slab_files_options place = {folder, NULL, 64u << 20, true, NULL, NULL};
+    const struct slab_files_options place = {folder, NULL, 64u << 20, true, NULL, false, NULL};
     struct watch writing = {0}, loading = {0}, freeing = {0};
 
     for (int i = 0; i < RUNS; i++) {

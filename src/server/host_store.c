@@ -25,6 +25,7 @@
 #define FILE_BYTES_MAX (64 * MIB)
 #define SMALL_BYTES (4 * MIB)
 #define SLACK_BYTES (32 * MIB)
+#define KIND_BYTES 32u /* of the name of a file system */
 #define MS_NS UINT64_C(1000000)
 
 /* ---- memory and files ---- */
@@ -81,6 +82,16 @@ static uint64_t file_bytes_for(const char *folder)
 
     find_existing(folder, existing);
     return disk_guard_file_bytes(data_files_space(existing).bytes);
+}
+
+/* btrfs frees an extent, which may be a whole file, only when no part of it is used. */
+static bool holes_free_nothing(const char *folder)
+{
+    char existing[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
+
+    find_existing(folder, existing);
+    (void)os_direct_is_durable(existing, kind, sizeof(kind));
+    return strcmp(kind, "btrfs") == 0;
 }
 
 /* Nothing else needs the memory of a scratch store, so its slabs move late. */
@@ -257,6 +268,7 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
                                              memory->budget.cached,
                                              use == HOST_STORE_IS_SCRATCH,
                                              show_key,
+                                             holes_free_nothing(data_dir),
                                              &store->folder.spoiled_reads};
     const struct slab_limits limits = store_limits(&memory->budget, data_dir, use);
     struct slab_disk disk;
@@ -267,6 +279,7 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
     if (error != 0)
         return error;
     slab_folder_init(&store->folder, &disk, &limits, random_seed());
+    store->folder.lacks_holes = files.holes_free_nothing;
     store->folder.must_sweep = use == HOST_STORE_SERVES;
     error = kv_backend_init(&store->backend, &port, memory);
     store->backend.base.metrics = node_metrics;
@@ -317,7 +330,7 @@ uint64_t host_store_place_journal(struct host_store *store, const char *journal_
 
 int host_store_try_disk(const struct host_store *store, char *error_text)
 {
-    char folder[SLAB_FILES_PATH_BYTES], kind[32];
+    char folder[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
     int error;
 
     find_existing(store->data_dir, folder);

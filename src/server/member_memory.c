@@ -14,6 +14,7 @@
 
 #include "arithmetic.h"
 #include "member_event.h"
+#include "safe_map.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define MESSAGE_BYTES_MIN (2 * MIB)
@@ -108,6 +109,8 @@ int member_memory_init(struct member_memory *memory, const struct memory_limit *
         .logger = logger};
     memory->stores = spill_heap_new(data_dir, memory->budget.heap, SPILL_TAKES_MEMORY);
     memory->spools = spill_heap_new(data_dir, memory->budget.spools, SPILL_FAILS);
+    spill_heap_set_mapper(memory->stores, safe_map_writable, safe_unmap);
+    spill_heap_set_mapper(memory->spools, safe_map_writable, safe_unmap);
     memory->spool_heap = (struct allocator){.context = memory->spools, .resize = memory_resize};
     if (memory->stores != NULL && memory->spools != NULL)
         return 0;

@@ -12,11 +12,11 @@ import rpc
 from nodes import DECREE
 from ports import free_ports
 from test_refusals import expect_row
-from test_slab_files import ALL, SMALL_JOURNAL, fill, slab_files, values
+from test_slab_files import ALL, SMALL_JOURNAL, compact, fill, slab_bytes, slab_files, values
 from wait import wait_until
 
 SHIM = os.environ["FAILING_DISK"]
-EXT4, FUSE = "0xef53", "0x65735546"
+EXT4, FUSE, BTRFS = "0xef53", "0x65735546", "0x9123683e"
 
 
 def start(cluster, *arguments, **variables):
@@ -171,3 +171,13 @@ def test_a_member_whose_start_could_not_read_its_keys_continues_without_its_peer
         with contextlib.suppress(rpc.Failure):
             return node.client.range(b"k000", serializable=True).kvs
     wait_until(reads, 60, "the member has its keys again")
+
+
+def test_on_btrfs_space_is_freed_by_rewrites_and_not_by_holes(make_cluster):
+    _, node = serve(make_cluster, *SMALL_JOURNAL, DISK_MAGIC=BTRFS)
+    for number in range(70):
+        node.client.put(b"%d/%d" % (number % 5, number), bytes(1_000_000), timeout=60)
+    compact(node, node.client.delete(b"1/", b"5/").header.revision)
+    wait_until(lambda: slab_bytes(node.data) < 2 * 14_000_000 + (32 << 20), 60, "the files are within the manual's bound")
+    assert node.terminate() == 0
+    assert all(path.stat().st_blocks * 512 >= path.stat().st_size for path in slab_files(node.data))

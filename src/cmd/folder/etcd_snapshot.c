@@ -13,6 +13,7 @@
 
 #include "folder_layout.h"
 #include "memory_limit.h"
+#include "safe_map.h"
 #include "sentence.h"
 #include "sha256.h"
 #include "spill_heap.h"
@@ -146,6 +147,7 @@ static int read_database(struct etcd_snapshot *snapshot, struct bolt_file port, 
     if (kv == NULL)
         options.heap = spill_heap_new(temporary != NULL ? temporary : "/var/tmp",
                                       memory_limit_find("", 0).bytes / 4, SPILL_TAKES_MEMORY);
+    spill_heap_set_mapper(options.heap, safe_map_writable, safe_unmap);
     error = etcd_database_read(port, &options, &snapshot->database, kv);
     spill_heap_free(options.heap);
     return explain(snapshot, error);

@@ -6,16 +6,22 @@
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sysexits.h>
 #include <unistd.h>
 
-#define MAPPINGS_MAX 32768u /* half of what Linux allows by default */
+#define MAPPINGS_MAX 65536u /* about what Linux allows by default */
+#define RESCUED_BYTES \
+    ((size_t)64 << 10) /* move to memory together, because each piece is a mapping for the kernel */
 #define READ_BYTES 16384u
 
 static struct mapping {
     _Atomic uintptr_t begin; /* 0: free */
     _Atomic size_t size;
+    _Atomic bool is_writable;
     uint64_t *_Atomic owners_faults;
     /* Rises before and after a page turns into zeros. So whoever sees the zeros finds it above `healed`. */
     _Atomic uint32_t faults;
@@ -24,6 +30,7 @@ static struct mapping {
 static _Atomic size_t mapping_count;
 static size_t next_to_trim, page_bytes;
 static struct sigaction earlier_action;
+static pthread_once_t handler_once = PTHREAD_ONCE_INIT;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
 static void *map_zeros(void *at, size_t size)
@@ -57,6 +64,41 @@ static bool replace_page(struct mapping *mapping, uintptr_t page)
     return is_replaced;
 }
 
+static _Noreturn void end_without_pages(void)
+{
+    static const char TEXT[] =
+        "decree: the disk has failed to read or write a temporary file that continues the memory; check "
+        "the disk, and start again\n";
+    ssize_t ignored = write(STDERR_FILENO, TEXT, sizeof(TEXT) - 1);
+
+    (void)ignored;
+    _exit(EX_IOERR);
+}
+
+/* Other threads may read meanwhile, so the copy takes the place of the pages in one step. If the fault was a read error, the
+ * copy meets it again. */
+static void rescue_pages(const struct mapping *mapping, uintptr_t at)
+{
+    static _Thread_local volatile sig_atomic_t is_copying;
+    size_t piece = RESCUED_BYTES > page_bytes ? RESCUED_BYTES : page_bytes;
+    size_t offset = (at - mapping->begin) / piece * piece;
+    size_t size = mapping->size - offset < piece ? mapping->size - offset : piece;
+    void *pages = (void *)(mapping->begin + offset);
+    void *copy = is_copying
+                     ? MAP_FAILED
+                     : mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+    if (copy == MAP_FAILED)
+        end_without_pages();
+    is_copying = 1;
+    atomic_signal_fence(memory_order_seq_cst);
+    memcpy(copy, pages, size);
+    atomic_signal_fence(memory_order_seq_cst);
+    is_copying = 0;
+    if (mremap(copy, size, size, MREMAP_MAYMOVE | MREMAP_FIXED, pages) == MAP_FAILED)
+        end_without_pages();
+}
+
 static void on_bus_error(int number, siginfo_t *info, void *context)
 {
     uintptr_t at = (uintptr_t)info->si_addr;
@@ -64,7 +106,9 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
     int saved_errno = errno;
 
     (void)context;
-    if (mapping != NULL && replace_page(mapping, at - at % page_bytes)) {
+    if (mapping != NULL && mapping->is_writable)
+        rescue_pages(mapping, at);
+    if (mapping != NULL && (mapping->is_writable || replace_page(mapping, at - at % page_bytes))) {
         errno = saved_errno;
         return;
     }
@@ -74,7 +118,8 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
 
 static void install_handler(void)
 {
-    const struct sigaction action = {.sa_sigaction = on_bus_error, .sa_flags = SA_SIGINFO};
+    const struct sigaction action = {.sa_sigaction = on_bus_error,
+                                     .sa_flags = SA_SIGINFO | SA_NODEFER};
 
     page_bytes = (size_t)sysconf(_SC_PAGESIZE);
     (void)sigaction(SIGBUS, &action, &earlier_action);
@@ -103,31 +148,49 @@ static void *map_file(int file, size_t size)
     return mapped;
 }
 
-int safe_map(int file, size_t size, uint64_t *faults, const uint8_t **ret_mapped)
+/* Returns false if the table is full; then the pages are unmapped. */
+static bool add_mapping(void *mapped, size_t size, bool is_writable, uint64_t *faults)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    void *mapped;
     size_t at = 0;
-    int error = 0;
 
-    (void)pthread_once(&once, install_handler);
     pthread_mutex_lock(&mutex);
     while (at < mapping_count && mappings[at].begin != 0)
         at++;
-    if (at == MAPPINGS_MAX) {
-        error = ENOMEM;
-    } else if ((mapped = map_file(file, size)) == MAP_FAILED) {
-        error = errno;
-    } else {
+    if (at < MAPPINGS_MAX) {
         mappings[at].size = size;
+        mappings[at].is_writable = is_writable;
         mappings[at].owners_faults = faults;
         mappings[at].faults = mappings[at].healed = 0;
         mappings[at].begin = (uintptr_t)mapped;
         mapping_count += at == mapping_count;
-        *ret_mapped = mapped;
     }
     pthread_mutex_unlock(&mutex);
-    return error;
+    if (at == MAPPINGS_MAX)
+        (void)munmap(mapped, size);
+    return at < MAPPINGS_MAX;
+}
+
+int safe_map(int file, size_t size, uint64_t *faults, const uint8_t **ret_mapped)
+{
+    void *mapped;
+
+    (void)pthread_once(&handler_once, install_handler);
+    mapped = map_file(file, size);
+    if (mapped == MAP_FAILED)
+        return errno;
+    if (!add_mapping(mapped, size, false, faults))
+        return ENOMEM;
+    *ret_mapped = mapped;
+    return 0;
+}
+
+uint8_t *safe_map_writable(int file, size_t size)
+{
+    void *mapped;
+
+    (void)pthread_once(&handler_once, install_handler);
+    mapped = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    return mapped != MAP_FAILED && add_mapping(mapped, size, true, NULL) ? mapped : NULL;
 }
 
 void safe_unmap(const uint8_t *mapped, size_t size)
@@ -203,7 +266,7 @@ void safe_map_trim(size_t one_in)
     for (size_t left = (mapping_count + one_in - 1) / one_in; left > 0; left--) {
         pthread_mutex_lock(&mutex);
         next_to_trim = (next_to_trim + 1) % mapping_count;
-        if (mappings[next_to_trim].begin != 0)
+        if (mappings[next_to_trim].begin != 0 && !mappings[next_to_trim].is_writable)
             (void)madvise((void *)mappings[next_to_trim].begin, mappings[next_to_trim].size,
                           MADV_DONTNEED);
         pthread_mutex_unlock(&mutex);

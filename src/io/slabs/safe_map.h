@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* safe_map.h -- read-only mappings of files that show zeros where a usual one would end the process with SIGBUS: behind the end of
  * the file, and where the disk cannot read it. Readers must check what they read. Any thread may call these functions.
+ *
+ * The process has one handler of SIGBUS, so the writable mappings of spill_heap.h are here too.
  */
 #ifndef DECREE_IO_SAFE_MAP_H
 #define DECREE_IO_SAFE_MAP_H
@@ -14,6 +16,12 @@
 /* file may be -1. *faults rises atomically before a page turns into zeros; faults may be NULL. The first call installs the
  * handler of SIGBUS. Returns 0 or an errno. */
 int safe_map(int file, size_t size, uint64_t *faults, const uint8_t **ret_mapped);
+
+/* A shared mapping for one writer. A file system that never overwrites a block, such as btrfs, needs new space whenever a clean
+ * page is written, whatever was reserved. If it has none, the pages around that one continue in memory. If the disk cannot
+ * read them, the process ends with 74. Returns NULL at an error. */
+uint8_t *safe_map_writable(int file, size_t size);
+
 void safe_unmap(const uint8_t *mapped, size_t size);
 
 /* Returns true if pages have turned into zeros in the mapping that has this byte. */
@@ -23,7 +31,7 @@ bool safe_map_has_faults(const uint8_t *byte);
  * before them, or the errno of the read. */
 int safe_map_reread(int file, const uint8_t *bytes, size_t size);
 
-/* Takes the pages of one mapping in so many out of the process' memory; the next call continues with others. */
+/* Takes the pages of one read-only mapping in so many out of the process' memory; the next call continues with others. */
 void safe_map_trim(size_t one_in);
 
 /* For a thread that has blocked all signals, and reads mappings. */

@@ -200,13 +200,14 @@ static int files_sync_folder(void *context)
 
 static int files_measure(void *context, int file, uint64_t *ret_size, uint64_t *ret_disk_bytes)
 {
+    const struct slab_files *files = context;
     struct stat status;
 
-    (void)context;
     if (fstat(file, &status) != 0)
         return errno;
     *ret_size = (uint64_t)status.st_size;
-    *ret_disk_bytes = (uint64_t)status.st_blocks * 512;
+    *ret_disk_bytes = files->options.holes_free_nothing ? *ret_size
+                                                        : (uint64_t)status.st_blocks * 512;
     return 0;
 }
 

@@ -29,6 +29,8 @@ struct slab_files_options {
     bool are_unnamed;            /* the files vanish with the process, and are in no list */
     void (*show_key)(struct kv_bytes key,
                      char ret_text[static SLAB_FILES_KEY_BYTES]); /* for the log */
+    /* The file system frees no space at a hole, although it counts the file's blocks as fewer. */
+    bool holes_free_nothing;
     uint64_t *spoiled_reads; /* of the folder (slab_folder.h); borrowed, and may be NULL */
 };
 

@@ -42,6 +42,8 @@ struct spill_heap {
     struct list_link with_room[CLASSES];
     enum spill_last_resort last_resort;
     uint32_t skipped_tries;
+    uint8_t *(*map)(int file, size_t size);
+    void (*unmap)(const uint8_t *mapped, size_t size);
 };
 
 /* ---- files ---- */
@@ -71,18 +73,30 @@ static struct spill_file *spill_file_of(const struct spill_heap *heap, const voi
     return file != NULL && (uintptr_t)block - (uintptr_t)file->bytes < file->size ? file : NULL;
 }
 
+static uint8_t *map_plainly(int file, size_t size)
+{
+    void *bytes = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+
+    return bytes == MAP_FAILED ? NULL : bytes;
+}
+
+static void unmap_plainly(const uint8_t *mapped, size_t size)
+{
+    (void)munmap((void *)(uintptr_t)mapped, size);
+}
+
 /* The disk's blocks are taken at once, because a write to a mapped page cannot report a full disk. */
 static uint8_t *spill_map(const struct spill_heap *heap, size_t size)
 {
     int file = unnamed_file_open(heap->directory, size);
-    void *bytes = MAP_FAILED;
+    uint8_t *bytes = NULL;
 
     if (file < 0)
         return NULL;
     if (os_reserve_surely(file, size) == 0)
-        bytes = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+        bytes = heap->map(file, size);
     close(file);
-    return bytes == MAP_FAILED ? NULL : bytes;
+    return bytes;
 }
 
 static struct spill_file *spill_add_file(struct spill_heap *heap, uint32_t size_class,
@@ -118,7 +132,7 @@ static void spill_remove_file(struct spill_heap *heap, struct spill_file *file)
     memmove(&heap->files[after - 1], &heap->files[after],
             (heap->file_count-- - after) * sizeof(struct spill_file *));
     list_remove(&file->link);
-    munmap(file->bytes, file->size);
+    heap->unmap(file->bytes, file->size);
     free(file);
 }
 
@@ -271,12 +285,23 @@ struct spill_heap *spill_heap_new(const char *directory, uint64_t memory_bytes_m
     heap->directory = strdup(directory);
     heap->memory_bytes_max = memory_bytes_max;
     heap->last_resort = last_resort;
+    spill_heap_set_mapper(heap, map_plainly, unmap_plainly);
     for (uint32_t i = 0; i < CLASSES; i++)
         list_init(&heap->with_room[i]);
     if (heap->directory != NULL)
         return heap;
     free(heap);
     return NULL;
+}
+
+void spill_heap_set_mapper(struct spill_heap *heap, uint8_t *(*map)(int file, size_t size),
+                           void (*unmap)(const uint8_t *mapped, size_t size))
+{
+    if (heap == NULL)
+        return;
+    assert(heap->file_count == 0);
+    heap->map = map;
+    heap->unmap = unmap;
 }
 
 void spill_heap_free(struct spill_heap *heap)

@@ -25,6 +25,11 @@ struct spill_heap *spill_heap_new(const char *directory, uint64_t memory_bytes_m
                                   enum spill_last_resort last_resort);
 void spill_heap_free(struct spill_heap *heap); /* all blocks must be freed; NULL is fine */
 
+/* For a program that handles SIGBUS, which a library must not: on some file systems a full disk raises it in spite of the reserved
+ * space. map returns a shared, writable mapping, or NULL. Call this before the first block; heap may be NULL. */
+void spill_heap_set_mapper(struct spill_heap *heap, uint8_t *(*map)(int file, size_t size),
+                           void (*unmap)(const uint8_t *mapped, size_t size));
+
 /* Acts as realloc(), or as free() if size is 0. If heap is NULL, it is just these. */
 void *spill_heap_resize(struct spill_heap *heap, void *block, size_t size);
 
