@@ -77,6 +77,7 @@ static const struct {
     ROW("/decree.v1.Migration/Status", decree__v1__migration_status_request,
         decree__v1__migration_report, REPEAT),
     ROW("/decree.v1.Insight/Diagnose", decree__v1__diagnose_request, decree__v1__diagnosis, REPEAT),
+    ROW("/decree.v1.Insight/Probe", decree__v1__probe_request, decree__v1__probe_response, ONCE),
     ROW("/decree.v1.Insight/Load", decree__v1__load_request, decree__v1__load_report, REPEAT),
     ROW("/decree.v1.Insight/Events", decree__v1__events_request, decree__v1__events_report, REPEAT),
     ROW("/decree.v1.Insight/Usage", decree__v1__usage_request, decree__v1__usage_report, REPEAT),
@@ -243,4 +244,44 @@ enum grpc_status client_backup_follow(struct client *client,
     if (code != GRPC_CANCELLED)
         client_next(client);
     return code;
+}
+
+static bool take_hash(void *context, const uint8_t *message, size_t size)
+{
+    Etcdserverpb__HashKVResponse **response = context;
+
+    if (*response == NULL)
+        *response = etcdserverpb__hash_kvresponse__unpack(NULL, size, message);
+    return true;
+}
+
+/* It is read as a stream, because a stream stays with one server and has its own limit of time. */
+enum grpc_status client_backup_hash(struct client *client, int64_t revision, uint64_t timeout_ms,
+                                    uint32_t *ret_hash, int64_t *ret_compacted)
+{
+    Etcdserverpb__HashKVRequest request = ETCDSERVERPB__HASH_KVREQUEST__INIT;
+    Etcdserverpb__HashKVResponse *response = NULL;
+    enum grpc_status code;
+
+    request.revision = revision;
+    request.native = true;
+    code = client_stream(client, "/etcdserverpb.Maintenance/HashKV", &request.base, timeout_ms,
+                         take_hash, &response);
+    if (code == GRPC_OK && response == NULL) {
+        client_set_error(client, "the server's answer is malformed");
+        code = GRPC_INTERNAL;
+    } else if (code == GRPC_OK) {
+        *ret_hash = response->hash;
+        *ret_compacted = response->compact_revision;
+    }
+    if (response != NULL)
+        etcdserverpb__hash_kvresponse__free_unpacked(response, NULL);
+    if (code != GRPC_OK)
+        client_next(client);
+    return code;
+}
+
+uint64_t client_connection_number(const struct client *client)
+{
+    return client->connection_count;
 }

@@ -24,10 +24,12 @@ struct client {
     size_t about; /* ... text says something of */
     bool reached; /* the last attempt found a server there */
     uint64_t timeout_ms, dial_timeout_ms, keepalive_ms, keepalive_timeout_ms;
+    uint64_t request_bytes_max, answer_bytes_max;
     bool time_is_up;
     bool call_is_done;
     struct grpc_client *connection; /* NULL: none */
     bool connection_is_ready;
+    uint64_t connection_count; /* that were opened */
     char text[REPLY_TEXT_BYTES], hint[REPLY_TEXT_BYTES];
     bool was_answered; /* of the last call, as the next */
     size_t request_bytes;
@@ -62,6 +64,12 @@ enum grpc_status client_stream(struct client *client, const char *path,
                                bool (*take)(void *context, const uint8_t *message, size_t size),
                                void *context);
 
+/* The same for one request on a stream that has two directions. The client closes its side only after the first answer, because
+ * etcd's gRPC proxy ends the whole call as soon as it does. */
+enum grpc_status client_stream_once(
+    struct client *client, const char *path, const ProtobufCMessage *request, uint64_t timeout_ms,
+    bool (*take)(void *context, const uint8_t *message, size_t size), void *context);
+
 /* A stream on which the client says more than one thing. */
 struct client_talk {
     uint64_t silence_ms;                                              /* after this, ask() */
@@ -80,6 +88,10 @@ void client_next(struct client *client);
 void client_set_error(struct client *client, const char *text);
 
 /* ---- the steps of a call ---- */
+
+/* Returns false, with the reason in ret_text, if the message is larger than the options allow. */
+bool client_accepts_size(const struct client *client, size_t size,
+                         char ret_text[static REPLY_TEXT_BYTES]);
 
 /* Returns the message after its 5-byte head, for free(); NULL when out of memory. */
 uint8_t *client_frame(const ProtobufCMessage *request, size_t *ret_size);

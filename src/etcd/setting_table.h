@@ -72,8 +72,8 @@
       .help = "On the folder of a stopped etcd: take it over although its log has writes that no database has, as after a " \
               "crash. These writes are lost") \
     X(accepts_damage, SWITCH, false, .own = "accept-damaged-values", .group = GROUP_MEMBER, \
-      .help = "For the only member, when its start stops at a damaged value: repeat the writes of the journal with the " \
-              "damaged bytes, and log each such key") \
+      .help = "For the only member, when its start stops at a damaged slab file: give up what is damaged, keep the " \
+              "rest, and log each write that is lost or in doubt") \
     X(config_file, TEXT, NULL, .etcd = "config-file", .word = "FILE", \
       .help = "Read etcd's flags from this YAML file. etcd's flags on the command line, and the variables, then have no effect") \
     X(transport, TEXT, "tcp", .own = "transport", .word = "tcp|http|grpc", .choices = "tcp, http or grpc", \
@@ -165,6 +165,15 @@
       .group = GROUP_LIMITS, .sharing = SHARED_AS_USED, .help = "Limit of the number of a request's headers") \
     X(request_read_ms, NUMBER, 30000, .own = "request-read-ms", .word = "MS", .least = 1, .most = 1000000, \
       .group = GROUP_LIMITS, .sharing = SHARED_AS_USED, .help = "Milliseconds that a client may take to send a request") \
+    X(ping_interval_ms, TIME, 7200000, .etcd = "grpc-keepalive-interval", .word = "TIME", .cap = INT32_MAX, \
+      .sharing = SHARED_AS_GIVEN, \
+      .help = "Ping a client that has been silent so long, which keeps its connection open in proxies; 0: never (default 2h)") \
+    X(ping_timeout_ms, TIME, 20000, .etcd = "grpc-keepalive-timeout", .word = "TIME", .cap = INT32_MAX, \
+      .sharing = SHARED_AS_GIVEN, \
+      .help = "Close the connection of a client that does not answer a ping in this time; 0: send no pings (default 20s)") \
+    X(ping_gap_ms_min, TIME, 0, .etcd = "grpc-keepalive-min-time", .word = "TIME", .cap = INT32_MAX, \
+      .sharing = SHARED_AS_GIVEN, \
+      .help = "Close the connection of a client that keeps pinging more often than this, or without a call (default 0: never)") \
     X(learners_max, NUMBER, 1, .etcd = "max-learners", .older = "experimental-max-learners", .word = "N", .most = INT32_MAX, \
       .zero_is_default = true, .sharing = SHARED_AS_USED, .help = "Limit of learners in the cluster") \
     X(watch_progress_ms, TIME, 600000, .etcd = "watch-progress-notify-interval", \
@@ -192,8 +201,8 @@
     /* ---- the log ---- */ \
     X(log_level, TEXT, "info", .etcd = "log-level", .word = "debug|info|warn|error", .group = GROUP_LOG, \
       .help = "Least severe level to log") \
-    X(log_format, TEXT, "text", .etcd = "log-format", .word = "FORMAT", .group = GROUP_LOG, \
-      .help = "text or json, one line for each event") \
+    X(log_format, TEXT, "text", .etcd = "log-format", .word = "FORMAT", .group = GROUP_LOG, .as_etcd = "json", \
+      .help = "text or json, one line for each event (default text, and json in the place of etcd)") \
     X(log_outputs, TEXT, "stderr", .etcd = "log-outputs", .older = "log-output", .word = "PLACE,...", .group = GROUP_LOG, \
       .help = "Places of the log: stderr, stdout, systemd/journal, or paths of files") \
     X(log_rotates, SWITCH, false, .etcd = "enable-log-rotation", .group = GROUP_LOG, \

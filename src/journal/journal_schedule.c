@@ -164,6 +164,12 @@ static bool seek_room(struct journal_schedule *schedule, const struct store_erro
     return true;
 }
 
+void schedule_trim(struct journal_schedule *schedule)
+{
+    schedule->trouble.needs_room = true;
+    wake(schedule, WORKER_WRITER);
+}
+
 static void set_stuck(struct journal_schedule *schedule, bool is_stuck)
 {
     if (schedule->trouble.is_stuck == is_stuck)
@@ -327,6 +333,7 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
         note_written(schedule, outcome, now_ns);
         schedule->is_direct = outcome->is_direct;
         schedule->segment.journal_bytes += outcome->bytes;
+        schedule->written_bytes += outcome->bytes;
         schedule->trouble.error.code = 0;
         schedule->trouble.again_ns = schedule->trouble.pause_ns = 0;
         set_stuck(schedule, false);

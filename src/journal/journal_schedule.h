@@ -185,6 +185,7 @@ struct journal_schedule {
     decree_lsn write_wanted;         /* without a sync; see schedule_write() */
     uint64_t queued_ns, unsynced_ns; /* the arrival of the oldest queued and unsynced record */
     uint64_t batch_ns, synced_ns;
+    uint64_t written_bytes; /* of all frames since the start */
     bool is_unsealed;
     struct {
         decree_lsn lsn; /* was synced ... */
@@ -268,6 +269,7 @@ void schedule_write(struct journal_schedule *schedule);
 void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch);
 void schedule_send(struct journal_schedule *schedule, const struct send_order *order);
 void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes);
+void schedule_trim(struct journal_schedule *schedule); /* see journal_thread_trim() */
 void schedule_permit(struct journal_schedule *schedule);
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order);
 

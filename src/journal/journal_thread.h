@@ -60,6 +60,7 @@ struct journal_metrics {
     struct histogram batch_ns;      /* writing and sync */
     struct histogram batch_records; /* how many records a sync made durable */
     uint64_t direct_batches;        /* those that did not need the thread */
+    uint64_t written_bytes;         /* of all frames since the start */
     uint64_t journal_bytes;         /* of all segments in use */
     uint64_t replay_bytes;          /* of these, what a restart reads */
     uint64_t checkpoint_bytes; /* of the latest checkpoint that this run has written or loaded */
@@ -71,6 +72,12 @@ void journal_thread_metrics(struct journal_thread *thread, struct journal_metric
 /* The sizes of the journal and of the latest checkpoint; on the owner's thread. */
 void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_journal,
                           uint64_t *ret_checkpoint);
+
+/* The bytes by which the journal has grown beyond what a checkpoint would leave of it; on the owner's thread. */
+uint64_t journal_thread_grown_bytes(const struct journal_thread *thread);
+
+/* Deletes the segments that a checkpoint has replaced, and that stay only for peers or for reuse. */
+void journal_thread_trim(struct journal_thread *thread);
 
 /* Delivers what has happened since the last call: persisted, fetched, trouble. On the owner's
  * thread; cheap when there is nothing. May be called without a wake. Returns true if it has delivered something. */

@@ -10,13 +10,13 @@
 #include <unistd.h>
 
 #include "arithmetic.h"
+#include "data_files.h"
 #include "host_metrics.h"
 #include "kv_mend.h"
 #include "os.h"
 #include "random_seed.h"
 #include "shown.h"
 #include "snapshot_file.h"
-#include "unnamed_file.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define HELD_BYTES_MAX \
@@ -25,10 +25,7 @@
 #define FILE_BYTES_MAX (64 * MIB)
 #define SMALL_BYTES (4 * MIB)
 #define SLACK_BYTES (32 * MIB)
-#define GUARDED_BYTES_MIN \
-    (128 * MIB) /* in files; beside a smaller store, the journal has more to give up */
-#define SPARE_BYTES (32 * MIB) /* of the disk, for the journal of deletions and a checkpoint */
-#define LOW_DISK_CHECK_MS 200u
+#define KIND_BYTES 32u /* of the name of a file system */
 #define MS_NS UINT64_C(1000000)
 
 /* ---- memory and files ---- */
@@ -66,49 +63,51 @@ static struct kv_options options_of_store(void *context)
     return host_store_options(context);
 }
 
+/* The folder of a new member is made later, in the nearest one that exists. */
+static void find_existing(const char *folder, char ret_path[static SLAB_FILES_PATH_BYTES])
+{
+    char *slash;
+
+    (void)snprintf(ret_path, SLAB_FILES_PATH_BYTES, "%s%s", folder[0] == '/' ? "" : "./", folder);
+    while (access(ret_path, F_OK) != 0 && errno == ENOENT &&
+           (slash = strrchr(ret_path, '/')) != NULL)
+        *slash = '\0';
+    if (ret_path[0] == '\0')
+        (void)snprintf(ret_path, SLAB_FILES_PATH_BYTES, "/");
+}
+
+static uint64_t file_bytes_for(const char *folder)
+{
+    char existing[SLAB_FILES_PATH_BYTES];
+
+    find_existing(folder, existing);
+    return disk_guard_file_bytes(data_files_space(existing).bytes);
+}
+
+/* btrfs frees an extent, which may be a whole file, only when no part of it is used. */
+static bool holes_free_nothing(const char *folder)
+{
+    char existing[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
+
+    find_existing(folder, existing);
+    (void)os_direct_is_durable(existing, kind, sizeof(kind));
+    return strcmp(kind, "btrfs") == 0;
+}
+
 /* Nothing else needs the memory of a scratch store, so its slabs move late. */
-static struct slab_limits store_limits(const struct memory_budget *budget, enum host_store_use use)
+static struct slab_limits store_limits(const struct memory_budget *budget, const char *data_dir,
+                                       enum host_store_use use)
 {
     uint64_t most = use == HOST_STORE_SERVES ? min_u64(budget->slabs, SLAB_BYTES_MAX)
                                              : budget->slabs;
 
-    return (struct slab_limits){.held = use == HOST_STORE_SERVES ? min_u64(most / 2, HELD_BYTES_MAX)
-                                                                 : most - most / 4,
-                                .most = most,
-                                .file = min_u64(most / 3, FILE_BYTES_MAX),
-                                .small = SMALL_BYTES,
-                                .slack = SLACK_BYTES,
-                                .block = SLAB_FILES_BLOCK_BYTES};
-}
-
-/* Only a checkpoint frees the space of compacted values, and it needs files for the slabs in memory. So the store stops
- * growing while the disk still has room for these. Before that, early checkpoints keep them few and the journal short. */
-static void guard_disk(struct host_store *store, const struct kv_stats *stats, uint64_t now_ns)
-{
-    const struct kv_stores *stores = &store->backend.stores;
-    bool was_low = store->backend.quota.is_disk_low, is_low;
-    uint64_t room;
-
-    if (was_low ? now_ns - store->measured_ns < LOW_DISK_CHECK_MS * MS_NS
-                : stores->applied_bytes - store->measured_bytes < MIB)
-        return;
-    store->measured_bytes = stores->applied_bytes;
-    store->measured_ns = now_ns;
-    room = stats->file_bytes < GUARDED_BYTES_MIN ? UINT64_MAX : unnamed_file_room(store->data_dir);
-    if (room < stats->slab_bytes + 3 * SPARE_BYTES && stats->slab_bytes > SPARE_BYTES / 2)
-        store->folder.wants_list = true;
-    /* A file that is being written has its space already. */
-    is_low = room < SPARE_BYTES + (store->folder.jobs > 0 && !was_low ? 0 : stats->slab_bytes);
-    store->backend.quota.is_disk_low = is_low;
-    if (is_low && !was_low) {
-        log_warn(stores->logger, "disk_low",
-                 "path=%s free_bytes=%" PRIu64
-                 " effect=\"this member refuses writes that add data\""
-                 " hint=\"free space on the disk, or delete keys and compact\"",
-                 store->data_dir, room);
-    } else if (was_low && !is_low) {
-        log_info(stores->logger, "disk_has_room", "path=%s", store->data_dir);
-    }
+    return (struct slab_limits){
+        .held = use == HOST_STORE_SERVES ? min_u64(most / 2, HELD_BYTES_MAX) : most - most / 4,
+        .most = most,
+        .file = min_u64(min_u64(most / 3, FILE_BYTES_MAX), file_bytes_for(data_dir)),
+        .small = SMALL_BYTES,
+        .slack = SLACK_BYTES,
+        .block = SLAB_FILES_BLOCK_BYTES};
 }
 
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
@@ -117,6 +116,7 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
     struct member_memory *memory = store->backend.base.memory;
     bool is_burst = burst_goes_on(&store->burst, stores->applied_bytes + stores->taken_bytes,
                                   now_ns);
+    uint64_t wait_ms = TASKS_NEVER;
     struct kv_stats stats;
 
     slab_files_set_calm(store->files, !is_burst);
@@ -128,10 +128,9 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
     store->noted_taken_bytes = stores->taken_bytes;
     kv_stats(stores->kv, &stats);
     member_memory_follow(memory, &stats);
-    guard_disk(store, &stats, now_ns);
-    if (store->backend.quota.is_disk_low)
-        return LOW_DISK_CHECK_MS;
-    return is_burst ? BURST_CHECK_NS / MS_NS : TASKS_NEVER;
+    if (store->backend.node.context != NULL)
+        wait_ms = disk_watch_turn(&store->watch, &store->backend, store->host, &stats, now_ns);
+    return is_burst ? min_u64(BURST_CHECK_NS / MS_NS, wait_ms) : wait_ms;
 }
 
 /* ---- commands ---- */
@@ -212,6 +211,11 @@ static void node_describe(void *context, struct backend_status *status)
         status->catching_up = store->catching_up;
     if (status->trouble == NULL)
         status->trouble = status->catching_up;
+    if (status->leader_id != 0 && host_progress(store->host, host_self(store->host)).is_stalled)
+        status->stall = "commands are not being decided, although a leader is known; check the "
+                        "disks of the members, and the links between them";
+    if (status->trouble == NULL)
+        status->trouble = status->stall;
     if (host_latest_status(store->host)->leader == 0)
         host_unconnected_members(store->host, members, sizeof(members));
     if (members[0] == '\0')
@@ -259,17 +263,23 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
                     enum host_store_use use)
 {
     const struct kv_store_port port = {store, options_of_store, &store->folder};
-    const struct slab_files_options files = {data_dir, memory->logger, memory->budget.cached,
-                                             use == HOST_STORE_IS_SCRATCH, show_key};
-    const struct slab_limits limits = store_limits(&memory->budget, use);
+    const struct slab_files_options files = {data_dir,
+                                             memory->logger,
+                                             memory->budget.cached,
+                                             use == HOST_STORE_IS_SCRATCH,
+                                             show_key,
+                                             holes_free_nothing(data_dir),
+                                             &store->folder.spoiled_reads};
+    const struct slab_limits limits = store_limits(&memory->budget, data_dir, use);
     struct slab_disk disk;
     int error;
 
-    *store = (struct host_store){.data_dir = data_dir};
+    *store = (struct host_store){.data_dir = data_dir, .watch.data_dir = data_dir};
     error = slab_files_open(&store->files, &files, &disk);
     if (error != 0)
         return error;
     slab_folder_init(&store->folder, &disk, &limits, random_seed());
+    store->folder.lacks_holes = files.holes_free_nothing;
     store->folder.must_sweep = use == HOST_STORE_SERVES;
     error = kv_backend_init(&store->backend, &port, memory);
     store->backend.base.metrics = node_metrics;
@@ -312,6 +322,42 @@ int host_store_load_base(struct host_store *store, char *error_text)
     return 0;
 }
 
+uint64_t host_store_place_journal(struct host_store *store, const char *journal_dir)
+{
+    store->watch.journal_dir = journal_dir;
+    return file_bytes_for(journal_dir != NULL ? journal_dir : store->data_dir);
+}
+
+int host_store_try_disk(const struct host_store *store, char *error_text)
+{
+    char folder[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
+    int error;
+
+    find_existing(store->data_dir, folder);
+    error = slab_files_try_mapping(folder);
+    if (error == 0)
+        return 0;
+    (void)os_direct_is_durable(folder, kind, sizeof(kind));
+    return sentence_fail(error_text, error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
+                         "the file system of %.400s (%s) cannot map files into memory: %s; "
+                         "choose a folder on another file system with --data",
+                         store->data_dir, kind, strerror(error));
+}
+
+int host_store_explain(const struct host_store *store, int error, char *error_text)
+{
+    const struct unclaimed_file *file = &store->folder.unclaimed;
+    char path[SLAB_FILES_PATH_BYTES];
+
+    if (file->error <= 0)
+        return error;
+    slab_files_path(store->files, file->number, path);
+    return sentence_fail(error_text, file->error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
+                         "cannot open or map the slab file %.400s: %s; remove the cause, and start "
+                         "again",
+                         path, strerror(file->error));
+}
+
 int host_store_check(const struct host_store *store, char *error_text)
 {
     char path[SLAB_FILES_PATH_BYTES];
@@ -321,9 +367,15 @@ int host_store_check(const struct host_store *store, char *error_text)
         !kv_damage_next(store->backend.stores.kv, 0, &damage))
         return 0;
     slab_files_path(store->files, damage.file, path);
+    if (damage.read_error != 0)
+        return sentence_fail(
+            error_text, DECREE_IO,
+            "the disk cannot read the slab file %.400s: %s; check the disk, and start again", path,
+            strerror(damage.read_error));
     return sentence_fail(
         error_text, DECREE_CORRUPT,
         "%.400s is damaged, missing or unreadable, and no other member has its keys; "
-        "put back a copy of this file, or restore a snapshot",
+        "put back a copy of this file, or restore a snapshot. To give up the damaged records, and get a "
+        "list of them, start once with --accept-damaged-values",
         path);
 }

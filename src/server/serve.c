@@ -52,6 +52,7 @@
 
 #define GRACE_MS 2000u
 #define START_REPORT_MS 5000u
+#define ACCEPTING_NS_MAX UINT64_C(60000000000)
 #define REQUEST_TIMEOUT_BASE_MS 5000u /* as etcd: 5 s and two election timeouts */
 #define VALUE_BYTES_DEFAULT ((size_t)2 << 20)
 #define VALUE_OVERHEAD_BYTES ((size_t)512 << 10)
@@ -412,6 +413,7 @@ static int member_open_node(struct member *member, char *error_text)
         .election_ms = options->settings.election_ms,
         .register_versions = options->settings.register_versions,
         .journal_bytes = (uint64_t)options->settings.journal_bytes,
+        .segment_bytes_max = host_store_place_journal(&member->store, options->journal_dir),
         .announces_promptly = true, /* for the watches of the other members */
         .peers_poll = options->settings.spin_us > 0,
         .cached_writes = options->settings.cached_writes,
@@ -429,7 +431,7 @@ static int member_open_node(struct member *member, char *error_text)
     int error = host_open(&member->host, &member->loop, &host, error_text);
 
     if (error != 0)
-        return error;
+        return host_store_explain(&member->store, error, error_text);
     chronicle_file_begin(member->chronicle);
     member->store.backend.upkeep = member_upkeep;
     host_store_attach(&member->store, member->host, etcd_front_services(member->front),
@@ -467,6 +469,18 @@ static int member_listen_when_checked(struct member *member, char *error_text)
     return member_listen(member, error_text);
 }
 
+/* The flag is given only once, so the member is ready when the next start does without it. On a full disk that takes too long. */
+static void member_await_accepted_damage(struct member *member)
+{
+    uint64_t end_ns = uv_hrtime() + ACCEPTING_NS_MAX;
+
+    while (!member->stopping && uv_hrtime() < end_ns &&
+           kv_backend_is_accepting_damage(&member->store.backend)) {
+        uv_run(&member->loop, UV_RUN_NOWAIT);
+        uv_sleep(1);
+    }
+}
+
 static int open_front(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
@@ -480,7 +494,10 @@ static int open_front(struct member *member, char *error_text)
         .request_bytes_max = (size_t)budget->requests,
         .answer_bytes_max = (size_t)budget->answers,
         .connection_answer_bytes_max = (size_t)budget->connection_answers,
-        .request_ms = options->settings.request_read_ms};
+        .request_ms = options->settings.request_read_ms,
+        .ping_interval_ms = (uint32_t)options->settings.ping_interval_ms,
+        .ping_timeout_ms = (uint32_t)options->settings.ping_timeout_ms,
+        .ping_gap_ms_min = (uint32_t)options->settings.ping_gap_ms_min};
     struct etcd_front_options front = {
         .etcd = {.backend = &member->store.backend.base,
                  .settings = options->settings,
@@ -552,34 +569,52 @@ static void member_log_console(const struct member *member)
     console_log_url(member->options->console, urls, member->options->logger);
 }
 
-static void member_print_ready(const struct member *member)
+static void member_write_ready(const struct member *member, FILE *line)
 {
     const struct serve_options *options = member->options;
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
     char *path = realpath(options->given_dir, NULL);
 
-    printf("ready name=%s clients=",
-           options->public_name != NULL ? options->public_name : self->name);
+    fprintf(line, "ready name=%s clients=",
+            options->public_name != NULL ? options->public_name : self->name);
     for (size_t i = 0; i < options->clients.count; i++) {
         const struct serve_address *address = &options->clients.list[i];
 
         if (address->is_unix)
-            printf("%s%s://%s", i > 0 ? "," : "", address->has_tls ? "unixs" : "unix",
-                   address->host);
+            fprintf(line, "%s%s://%s", i > 0 ? "," : "", address->has_tls ? "unixs" : "unix",
+                    address->host);
         else
-            printf("%s%s%s:%u", i > 0 ? "," : "", address->has_tls ? "https://" : "", address->host,
-                   (unsigned)member->ports[i]);
+            fprintf(line, "%s%s%s:%u", i > 0 ? "," : "", address->has_tls ? "https://" : "",
+                    address->host, (unsigned)member->ports[i]);
     }
-    printf(" peers=%s%s:%u data=%s", member->tls.peers.context != NULL ? "https://" : "",
-           self->host, (unsigned)self->port, options->given_dir);
+    fprintf(line, " peers=%s%s:%u data=%s", member->tls.peers.context != NULL ? "https://" : "",
+            self->host, (unsigned)self->port, options->given_dir);
     if (member->failpoint_port != NULL)
-        printf(" failpoints=%s:%u", options->failpoints_host,
-               (unsigned)failpoint_port_number(member->failpoint_port));
+        fprintf(line, " failpoints=%s:%u", options->failpoints_host,
+                (unsigned)failpoint_port_number(member->failpoint_port));
     if (member->log_service != NULL)
-        printf(" log=%s:%u", options->log_host, (unsigned)member->log_port);
-    printf(" path=%s\n", path != NULL ? path : options->given_dir);
-    fflush(stdout);
+        fprintf(line, " log=%s:%u", options->log_host, (unsigned)member->log_port);
+    fprintf(line, " path=%s", path != NULL ? path : options->given_dir);
     free(path);
+}
+
+static void member_print_ready(const struct member *member)
+{
+    char *text = NULL;
+    size_t size;
+    FILE *line = open_memstream(&text, &size);
+    bool is_whole = false;
+
+    if (line != NULL) {
+        member_write_ready(member, line);
+        is_whole = fclose(line) == 0 && text != NULL;
+    }
+    if (member->options->print_ready != NULL)
+        member->options->print_ready(is_whole ? text : "ready");
+    else
+        puts(is_whole ? text : "ready");
+    fflush(stdout);
+    free(text);
 }
 
 static int open_all(struct member *member, char *error_text)
@@ -595,6 +630,8 @@ static int open_all(struct member *member, char *error_text)
         error = member_open_node(member, error_text);
     if (error == 0)
         error = sentence_explain(error_text, serve_tls_watch(&member->tls, &member->loop));
+    if (error == 0)
+        member_await_accepted_damage(member);
     if (error == 0 && member->options->settings.check_at_start)
         error = member_listen_when_checked(member, error_text);
     if (error != 0)
@@ -668,6 +705,9 @@ static int init_machines(struct member *member, bool restored, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
+    error = host_store_try_disk(&member->store, error_text);
+    if (error != 0)
+        return error;
     member->begins_with_base = restored;
     member->lacks_base = restored && base_is_replaced(options->data_dir);
     if (restored && !member->lacks_base)

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
-"""test_failing_disk.py -- disks that fail their syncs, and file systems that would ignore direct ones; see failing_disk.c."""
+"""test_failing_disk.py -- disks that fail their syncs or reads, and file systems that lack something; see failing_disk.c."""
+import contextlib
 import errno
 import os
+import re
 import subprocess
 
 import pytest
@@ -9,16 +11,23 @@ import pytest
 import rpc
 from nodes import DECREE
 from ports import free_ports
+from test_refusals import expect_row
+from test_slab_files import ALL, SMALL_JOURNAL, compact, fill, slab_bytes, slab_files, values
 from wait import wait_until
 
 SHIM = os.environ["FAILING_DISK"]
-EXT4, FUSE = "0xef53", "0x65735546"
+EXT4, FUSE, BTRFS = "0xef53", "0x65735546", "0x9123683e"
+
+
+def start(cluster, *arguments, **variables):
+    node = cluster.nodes[0]
+    node.serve("--name", node.name, "--cluster", cluster.spec, *arguments, LD_PRELOAD=SHIM, **variables)
+    return node
 
 
 def serve(make_cluster, *arguments, **variables):
     cluster = make_cluster(1)
-    node = cluster.nodes[0]
-    node.serve("--name", node.name, "--cluster", cluster.spec, *arguments, LD_PRELOAD=SHIM, **variables)
+    node = start(cluster, *arguments, **variables)
     cluster.wait_for_leader()
     node.client.put(b"before", b"x", timeout=60)
     return cluster, node
@@ -92,3 +101,83 @@ def test_a_failed_sync_ends_a_synod(tmp_path):
         finally:
             process.kill()
     assert process.returncode == 74
+
+
+def test_a_file_system_without_shared_mappings_serves(make_cluster):
+    cluster, node = serve(make_cluster, *SMALL_JOURNAL, DISK_MAPS="private")
+    fill(cluster)
+    assert values(node) == ALL
+    node.kill()
+    start(cluster, DISK_MAPS="private")
+    cluster.wait_for_leader()
+    assert values(node) == ALL and "damaged" not in node.text_of_log()
+
+
+def test_a_file_system_without_any_mappings_is_refused_by_name(make_cluster):
+    node = start(make_cluster(1), DISK_MAPS="none", DISK_MAGIC=FUSE)
+    expect_row(node)
+    assert "(fuse) cannot map files into memory: " + os.strerror(errno.ENODEV) in node.text_of_log()
+    assert not os.path.exists(node.data)
+
+
+def test_a_slab_file_that_cannot_be_opened_is_no_damage(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.kill()
+    for number in errno.EACCES, errno.EMFILE, errno.ESTALE:
+        os.truncate(node.log, 0)
+        expect_row(start(cluster, DISK_OPENS=str(number)))
+        assert f"{slab_files(node.data)[0]}: {os.strerror(number)}" in node.text_of_log()
+        assert "damaged" not in node.text_of_log()
+    cluster.started()
+    assert values(node) == ALL
+
+
+def test_a_read_error_is_no_damage_and_ends_with_its_cause(make_cluster, tmp_path):
+    trigger = tmp_path / "fail"
+    cluster, node = serve(make_cluster, *SMALL_JOURNAL, DISK_READS=str(trigger))
+    path = slab_files(fill(cluster).data)[0]
+    whole = path.read_bytes()
+    trigger.write_text(str(errno.ESTALE))
+    os.truncate(path, 2 << 20)  # the only way to get SIGBUS from a mapping that exists
+    with pytest.raises(rpc.Failure, match="the disk of this member has failed to read a file"):
+        values(node)
+    assert re.search(f"slab_unreadable path={path} .* errno={errno.ESTALE} ", node.text_of_log())
+    path.write_bytes(whole)
+    trigger.unlink()
+    wait_until(lambda: "info checkpoint " in node.text_of_log().partition("slab_read_again")[2], 60, "the file is replaced")
+    assert values(node) == ALL
+
+    node.kill()
+    trigger.write_text(str(errno.EIO))
+    expect_row(start(cluster, DISK_READS=str(trigger)))
+    assert "damaged" not in node.text_of_log()
+    cluster.started()
+    assert values(node) == ALL
+
+
+def test_a_member_whose_start_could_not_read_its_keys_continues_without_its_peer(make_cluster, tmp_path):
+    trigger = tmp_path / "fail"
+    cluster = make_cluster(2, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    for each in cluster.nodes:
+        each.kill()
+    trigger.write_text(str(errno.EIO))
+    start(cluster, DISK_READS=str(trigger))
+    wait_until(lambda: "slab_unreadable" in node.text_of_log(), 60, "the start cannot read the keys")
+    trigger.unlink()
+
+    def reads():
+        with contextlib.suppress(rpc.Failure):
+            return node.client.range(b"k000", serializable=True).kvs
+    wait_until(reads, 60, "the member has its keys again")
+
+
+def test_on_btrfs_space_is_freed_by_rewrites_and_not_by_holes(make_cluster):
+    _, node = serve(make_cluster, *SMALL_JOURNAL, DISK_MAGIC=BTRFS)
+    for number in range(70):
+        node.client.put(b"%d/%d" % (number % 5, number), bytes(1_000_000), timeout=60)
+    compact(node, node.client.delete(b"1/", b"5/").header.revision)
+    wait_until(lambda: slab_bytes(node.data) < 2 * 14_000_000 + (32 << 20), 60, "the files are within the manual's bound")
+    assert node.terminate() == 0
+    assert all(path.stat().st_blocks * 512 >= path.stat().st_size for path in slab_files(node.data))

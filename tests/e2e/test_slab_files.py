@@ -3,12 +3,12 @@
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 
 import pytest
 
 import rpc
+from client_commands import Commands
 from etcd_operator import join, metric, restore
 from nodes import DECREE
 from rpc import messages
@@ -131,9 +131,6 @@ def test_a_copy_without_holes_gets_them_again_and_a_linked_one_stays_whole(make_
 
 
 def test_a_store_that_outgrows_its_disk_can_be_emptied(make_cluster, small_disk):  # noqa: F811
-    def room():
-        return shutil.disk_usage(small_disk).free
-
     def puts(key):
         try:
             return node.client.put(key, bytes(MIB // 4), timeout=20)
@@ -147,11 +144,9 @@ def test_a_store_that_outgrows_its_disk_can_be_emptied(make_cluster, small_disk)
     node.data = str(small_disk / "data")
     cluster.started()
     count = 0
-    while room() > 56 * MIB:
-        wait_until(lambda: puts(b"k%04d" % count) or room() <= 56 * MIB, 60, "a checkpoint makes room")
+    while puts(b"k%04d" % count):
         count += 1
-    while puts(b"last"):
-        pass
+    assert count * MIB // 4 > 350 * MIB
     assert "journal_stuck" not in node.text_of_log() and "disk_low" in node.text_of_log()
     assert "disk_low" in diagnosis(node)[1]
     node.kill()
@@ -196,6 +191,20 @@ def test_the_only_member_names_the_file_that_it_needs(make_cluster, harm):
     path.write_bytes(whole)
     cluster.started()
     assert values(node) == ALL
+
+
+def test_a_member_with_a_missing_file_says_what_is_wrong(make_cluster):
+    cluster = make_cluster(2, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    for each in cluster.nodes:
+        each.kill()
+    slab_files(node.data)[0].unlink()
+    cluster.start(node)
+    decree = Commands("--endpoints", node.endpoint)
+    wait_until(lambda: len(re.findall("^ready", node.text_of_log(), re.MULTILINE)) == 2, 60, "it listens")
+    assert "damaged" in decree("get", "k007", "--consistency=s", "--timeout=1s", expect=69)
+    assert diagnosis(node)[1].keys() >= {"no_quorum", "trouble"}
+    assert "has started" in decree("events") and "no quorum" in decree("top")
 
 
 def test_the_only_member_repeats_writes_whose_values_have_rotted_since(make_cluster):

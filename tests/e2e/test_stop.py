@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: MIT
 """test_stop.py -- SIGTERM ends a node with 0, under load too, and starting again finds everything."""
+import re
+import os
 import signal
+import subprocess
 from types import SimpleNamespace
 
 import pytest
 
 from load import Load
+from nodes import DECREE
 from wait import wait_until
 
 
@@ -16,6 +20,23 @@ def test_a_signal_ends_a_node_with_0(single, number):
     assert single.nodes[0].wait() == 0
     single.started()
     assert single.nodes[0].client.range(b"a").kvs[0].value == b"b"
+
+
+@pytest.mark.parametrize("transport", ["tcp", "grpc"])
+def test_a_stop_waits_for_no_name_server(make_cluster, transport):
+    node = make_cluster(1).nodes[0]
+    node.serve("--name", node.name, "--cluster", f"{node.name}={node.peer},n2=n2.test:1", "--transport", transport,
+               LD_PRELOAD=os.environ["SILENT_RESOLVER"])
+    wait_until(lambda: all(text in node.text_of_log() for text in ["ready", "n2.test hangs"]), 60, "it runs, and a lookup hangs")
+    assert node.terminate() == 0 and " stopped " in node.text_of_log()
+
+
+def test_a_replica_that_looks_up_its_own_name_stops(make_cluster):
+    node = make_cluster(1).nodes[0]
+    node.serve("--name=db-0", f"--auto-join=db-{{n}}=db-{{n}}.test:{node.peer_port}", "--replicas=3",
+               LD_PRELOAD=os.environ["SILENT_RESOLVER"])
+    wait_until(lambda: "db-0.test hangs" in node.text_of_log(), 60, "the lookup hangs")
+    assert node.terminate() == 0
 
 
 def test_rolling_restart_under_load(cluster):
@@ -66,3 +87,5 @@ def test_the_lead_returns_to_the_preferred_member_without_a_failed_write(make_cl
         wait_until(lambda: load.count() > before + 8, 60, "writes go on")
     assert not load.failures and f"lead_returns node={second.name} to={first.name}" in second.text_of_log()
     load.check()
+    status = subprocess.run([DECREE, "member", "status", "--endpoints", second.endpoint], capture_output=True, text=True).stdout
+    assert re.findall(r"(\S+) runs with --lead (\w+)", status) == [(first.name, "first"), (last.name, "last")]

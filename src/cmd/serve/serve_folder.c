@@ -2,6 +2,7 @@
 /* serve_folder.c -- see serve_folder.h. */
 #include "serve_folder.h"
 
+#include "recovery_trial.h"
 #include "takeover.h"
 
 int serve_folder_take_over(struct serve_settings *settings, const struct serve_flags *flags,
@@ -36,10 +37,16 @@ int serve_folder_run(struct serve_settings *settings,
         error = folder_layout_mark(layout, sentence);
     if (error == 0)
         error = folder_layout_open_journal(layout, &options->fs, sentence);
+    options->journal_dir = options->fs != NULL ? layout->journal : NULL;
     if (error == 0 && layout->wal_dir != NULL && options->fs == NULL)
         log_info(
             options->logger, "flag_without_effect",
             "flag=--wal-dir reason=\"earlier releases can open this folder, so its journal stays in it\"");
+    if (error == 0 && options->settings.force_new_cluster)
+        error = recovery_trial_run(
+            &(struct recovery_trial_options){options->data_dir, options->fs, &options->memory_limit,
+                                             options->settings.accepts_damage},
+            sentence);
     if (error == 0)
         error = run(options, sentence);
     folder_layout_unmark(layout);

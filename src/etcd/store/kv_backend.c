@@ -20,11 +20,11 @@
 #include "kv_mend.h"
 #include "memory_budget.h"
 #include "migration.h"
-#include "shown.h"
 #include "slab_folder.h"
 
 #define JOBS_CHECK_MS 2u
 #define RETRY_FILES_MS 2000u
+#define UNDECIDED_MS_MAX 60000u
 #define MS_NS UINT64_C(1000000)
 
 static struct kv_backend *kv_backend_of(struct backend *backend)
@@ -54,9 +54,13 @@ static int propose(struct backend *backend, struct decree_value *command, decree
                    void *argument)
 {
     struct engine *engine = backend_engine(backend);
+    int error = engine == NULL
+                    ? DECREE_CLOSED
+                    : note_full(backend, engine_propose(engine, command, done, argument));
 
-    return engine == NULL ? DECREE_CLOSED
-                          : note_full(backend, engine_propose(engine, command, done, argument));
+    if (error == 0)
+        kv_backend_of(backend)->undecided.bytes += command->size;
+    return error;
 }
 
 static int read_store(struct backend *backend, decree_done *done, void *argument)
@@ -159,7 +163,9 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
         node->describe(node->context, ret_status);
     if (ret_status->trouble == NULL && kv_damage_next(backend->stores.kv, 0, &damage))
         ret_status->trouble =
-            "a slab file has damage that no peer has mended yet; see slab_damaged in the log";
+            damage.read_error != 0
+                ? "the disk cannot read a slab file; see slab_unreadable in the log"
+                : "a slab file has damage that no peer has mended yet; see slab_damaged in the log";
 }
 
 static struct engine_progress get_progress(struct backend *backend, decree_node_id member)
@@ -203,11 +209,31 @@ static bool room(struct backend *backend, size_t size)
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
 }
 
+/* The count does not notice a proposal that is lost. So it begins anew if writes wait for long, and nothing is applied. */
+static bool fits_beside_undecided(struct kv_backend *backend, uint32_t size)
+{
+    uint64_t now_ms;
+
+    if (backend->undecided.bytes + size <= backend->undecided.bytes_max)
+        return true;
+    now_ms = tasks_now_ms(etcd_tasks(backend->etcd));
+    if (backend->undecided.seen_bytes != backend->stores.applied_bytes) {
+        backend->undecided.seen_bytes = backend->stores.applied_bytes;
+        backend->undecided.seen_ms = now_ms;
+    } else if (now_ms - backend->undecided.seen_ms >= UNDECIDED_MS_MAX) {
+        backend->undecided.bytes = 0;
+        backend->undecided.seen_ms = now_ms;
+    }
+    return backend->undecided.bytes == 0 && backend->undecided.bytes_max > 0;
+}
+
 static bool is_in_pace(struct backend *base, uint32_t size)
 {
     struct kv_backend *backend = kv_backend_of(base);
     uint64_t rate = kv_files_write_rate(backend->stores.kv);
 
+    if (!fits_beside_undecided(backend, size))
+        return false;
     return rate == UINT64_MAX || write_pace_admits(&backend->write_pace, rate, size,
                                                    tasks_now_ns(etcd_tasks(backend->etcd)));
 }
@@ -271,7 +297,7 @@ static void stop_at_damage(const struct kv_backend *backend)
     (void)kv_damage_next(backend->stores.kv, 0, &damage);
     folder->disk.report(folder->disk.context, &(struct slab_event){SLAB_TABLE_NEEDED,
                                                                    damage.file,
-                                                                   0,
+                                                                   damage.read_error,
                                                                    damage.range.first.main,
                                                                    damage.range.last.main,
                                                                    {NULL, 0}});
@@ -285,24 +311,18 @@ static bool lacks_value_alone(struct kv_backend *backend)
     return roster != NULL && roster->count == 1 && kv_is_complete(backend->stores.kv);
 }
 
-/* No new command gets here (kv_files_spoil()). A checkpoint follows, so the next start does not meet this one again. */
+/* No new command gets here (kv_files_spoil()). */
 static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     struct slab_folder *folder = backend->stores.port.folder;
-    struct shown key = shown_bytes(folder->spoiled.key.data, folder->spoiled.key.size);
 
-    if (!backend->rules.accepts_damage)
+    if (backend->losses.stores == NULL || folder->spoiled.read_error != 0)
         folder->disk.report(folder->disk.context,
                             &(struct slab_event){.kind = SLAB_VALUE_NEEDED,
                                                  .file = folder->spoiled.slab->file->number,
+                                                 .error = folder->spoiled.read_error,
                                                  .key = folder->spoiled.key});
-    kv_apply_despite_damage(backend->stores.kv, data, size, &backend->result);
-    log_warn(backend->stores.logger, "damage_accepted",
-             "key=\"%s\" revision=%" PRId64
-             " reason=\"a write has used the damaged value of this key\""
-             " hint=\"put the key again, and check what else this revision has changed\"",
-             key.text, backend->result.revision);
-    folder->wants_list = true;
+    kv_losses_accept(&backend->losses, data, size, &backend->result);
 }
 
 static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
@@ -311,7 +331,10 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
 
     assert(slot > 0);
     backend->stores.applied_bytes += size;
-    if (backend->apply == NULL)
+    backend->undecided.bytes -= min_u64(size, backend->undecided.bytes);
+    if (kv_losses_cover(&backend->losses, slot))
+        kv_losses_apply(&backend->losses, data, size, &backend->result);
+    else if (backend->apply == NULL)
         kv_apply(backend->stores.kv, data, size, &backend->result);
     else
         backend->apply(backend, data, size);
@@ -334,7 +357,8 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
 int kv_backend_init(struct kv_backend *backend, const struct kv_store_port *stores,
                     struct member_memory *memory)
 {
-    *backend = (struct kv_backend){.base = {.ops = &ops, .role = BACKEND_VOTER, .memory = memory}};
+    *backend = (struct kv_backend){.base = {.ops = &ops, .role = BACKEND_VOTER, .memory = memory},
+                                   .undecided.bytes_max = UINT64_MAX};
     kv_backend_set_quota(backend, 0);
     if (stores->folder != NULL)
         backend->base.spoiled_reads = &stores->folder->spoiled_reads;
@@ -365,7 +389,7 @@ static uint64_t tend_folder(struct kv_backend *backend)
         return TASKS_NEVER;
     if (slab_folder_is_busy(folder))
         return JOBS_CHECK_MS;
-    if (!folder->is_resting)
+    if (!folder->is_resting && folder->unread_slabs == 0)
         return TASKS_NEVER;
     now_ms = tasks_now_ms(etcd_tasks(backend->etcd));
     if (now_ms - backend->retried_ms < RETRY_FILES_MS)
@@ -447,9 +471,23 @@ void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *no
     backend->base.member_id = public_id(&backend->base, node->self);
     if (backend->stores.port.folder != NULL)
         slab_folder_start(backend->stores.port.folder);
+    if (rules.accepts_damage && get_roster(&backend->base)->count == 1 &&
+        kv_losses_begin(&backend->losses, &backend->stores,
+                        max_u64(node->status->accepted, node->status->decided)))
+        backend->base.store_changes++;
     task_init(&backend->tidying, tidy_between_turns, NULL);
     backend->tidying.outlasts_stop = true; /* the node of a removed member goes on */
     kv_backend_follow_roster(backend);
+}
+
+bool kv_backend_is_accepting_damage(struct kv_backend *backend)
+{
+    const struct slab_folder *folder = backend->stores.port.folder;
+    const struct engine *engine = backend->losses.stores != NULL ? backend_engine(&backend->base)
+                                                                 : NULL;
+
+    return engine != NULL && (engine_machine_slot(engine) < backend->losses.last_slot ||
+                              folder->wants_list || folder->wanted_in_list);
 }
 
 void kv_backend_follow_roster(struct kv_backend *backend)
@@ -617,5 +655,6 @@ int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls)
 void kv_backend_release(struct kv_backend *backend)
 {
     kv_mending_release(&backend->mending);
+    kv_losses_release(&backend->losses);
     kv_stores_release(&backend->stores);
 }

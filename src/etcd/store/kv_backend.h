@@ -10,6 +10,7 @@
 
 #include "compaction_pace.h"
 #include "etcd.h"
+#include "kv_losses.h"
 #include "kv_mending.h"
 #include "kv_quota.h"
 #include "kv_stores.h"
@@ -18,7 +19,7 @@
 #define KV_BACKEND_URLS_BYTES 4096u
 
 struct kv_backend_rules {
-    bool accepts_damage; /* of values that a command of the only member needs */
+    bool accepts_damage; /* if the member is the only one; see kv_losses.h */
     /* For changes of members: */
     bool strict;
     uint32_t learners_max;
@@ -46,6 +47,12 @@ struct kv_backend {
     struct task tidying; /* in their queue while the store has work left */
     struct compaction_pace pace;
     struct write_pace write_pace;
+    struct {
+        uint64_t bytes;     /* of this member's proposals, about */
+        uint64_t bytes_max; /* the owner's bound for writes that add data; see disk_guard.h */
+        uint64_t seen_bytes,
+            seen_ms; /* the applied bytes, and since when writes have waited with them */
+    } undecided;
     /* Two hooks of the owner, which may be NULL. The first applies a command in place of kv_apply(). The second is
      * called after each slice of tidying, and returns the milliseconds until it needs the next, or TASKS_NEVER. */
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);
@@ -54,6 +61,7 @@ struct kv_backend {
     bool has_skipped;    /* a command that this release does not know */
     struct kv_stores stores;
     struct kv_mending mending;
+    struct kv_losses losses;
     bool can_hold;           /* the engine has kv_exchange.h, so commands can wait for a repair */
     bool has_held;           /* commands wait for a repair, or did lately */
     struct kv_result result; /* of the last command applied */
@@ -89,6 +97,9 @@ static inline void kv_backend_detach(struct kv_backend *backend)
 {
     backend->node.context = NULL;
 }
+
+/* Returns true while a start that accepts damage has not repeated its journal, or has not saved the result. */
+bool kv_backend_is_accepting_damage(struct kv_backend *backend);
 
 /* To be called for each new roster: updates this member's role. */
 void kv_backend_follow_roster(struct kv_backend *backend);

@@ -29,6 +29,9 @@ struct slab_files_options {
     bool are_unnamed;            /* the files vanish with the process, and are in no list */
     void (*show_key)(struct kv_bytes key,
                      char ret_text[static SLAB_FILES_KEY_BYTES]); /* for the log */
+    /* The file system frees no space at a hole, although it counts the file's blocks as fewer. */
+    bool holes_free_nothing;
+    uint64_t *spoiled_reads; /* of the folder (slab_folder.h); borrowed, and may be NULL */
 };
 
 /* Errors: NOMEM. */
@@ -47,6 +50,9 @@ void slab_files_note_load(struct slab_files *files);
 
 /* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
 int slab_files_lock(const struct slab_files *files, int *ret_file);
+
+/* Maps a file without a name in the directory. Returns 0, or the errno with which its file system refuses that. */
+int slab_files_try_mapping(const char *directory);
 
 /* From now on, jobs that write fail at once. */
 void slab_files_cancel(struct slab_files *files);

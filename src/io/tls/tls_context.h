@@ -29,6 +29,7 @@ struct tls_settings {  /* strings are copied; 0, NULL and empty strings take the
     const char *crl_file;
     bool client_cert_auth;   /* accepting demands a certificate; a ca_file alone does so too */
     bool skip_verify;        /* connecting accepts any certificate */
+    bool opens_expired;      /* expired certificates and CAs only cause a warning at the start */
     const char *server_name; /* connecting demands a certificate for it; default: for the host */
     /* Lists with commas. The certificate of an accepted connection must match one entry. */
     const char *allowed_common_names, *allowed_hostnames;
@@ -52,6 +53,8 @@ struct tls_policy {
 struct tls_status {
     /* Seconds since 1970, of the certificate or list that ends first; 0: there is none. */
     int64_t certificate_expiry, ca_expiry, crl_expiry;
+    int64_t certificate_due, ca_due, crl_due; /* from when on the log warns of that end */
+    bool is_refusing;                         /* the present files are unusable */
     uint64_t reloads, reloads_refused;
     uint64_t handshakes, resumed, handshakes_refused; /* accepted connections only */
     uint32_t handshakes_open;

@@ -13,6 +13,7 @@
 #define OWED_SLACKS 10u   /* writers slow down if more is owed, ... */
 #define OWED_PART 16u     /* ... and more than this part of the live bytes */
 #define SLACKS_PER_SECOND 2u /* they may write at first then */
+#define TIGHT_SLACK_PART 64u /* this part of the slack is worth a checkpoint on a tight disk */
 #define HALVINGS_MAX 5u
 #define PLANNED_SLABS 1024u /* in one call */
 
@@ -26,6 +27,7 @@ void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
                                    .first_number = first,
                                    .next_number = first,
                                    .lists = 1,
+                                   .rewrite_bytes_max = UINT64_MAX,
                                    .durable = 1};
     list_init(&folder->files);
 }
@@ -146,6 +148,7 @@ void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind k
 {
     const struct slab_event event = {.kind = kind,
                                      .file = slab->file->number,
+                                     .error = slab->read_error,
                                      .first = slab->first.main,
                                      .last = slab->last.main};
 
@@ -162,27 +165,39 @@ void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, i
     file->is_flawed = true;
 }
 
-/* A lack of descriptors or memory is no damage. */
+/* Maps the file, or zeros if it is missing. *ret_flaw is 0, SLAB_MISSING or SLAB_SHORT. */
+static int map_listed(const struct slab_disk *disk, struct slab_job *found, int *ret_flaw)
+{
+    int opened = -1, error = disk->open(disk->context, found->number, false, &opened);
+    uint64_t size = 0;
+
+    *ret_flaw = error;
+    if (error == SLAB_MISSING)
+        return disk->map(disk->context, -1, found->size, &found->mapped);
+    if (error != 0)
+        return error;
+    error = disk->measure(disk->context, opened, &size, &found->disk_bytes);
+    if (error == 0)
+        error = disk->map(disk->context, opened, found->size, &found->mapped);
+    disk->close(disk->context, opened);
+    *ret_flaw = size < found->size ? SLAB_SHORT : 0;
+    return error;
+}
+
 struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
                                     uint64_t values_at)
 {
     const struct slab_disk *disk = &folder->disk;
     struct slab_job found = {.number = number, .size = size, .values_at = values_at};
-    int opened = -1, error = disk->open(disk->context, number, false, &opened);
-    struct slab_file *file;
+    int flaw, error = map_listed(disk, &found, &flaw);
+    struct slab_file *file = error == 0 ? slab_folder_add(folder, &found) : NULL;
 
-    if (error == SLAB_NO_MEMORY)
-        return NULL;
-    if (error == 0)
-        error = disk->measure(disk->context, opened, &size, &found.disk_bytes);
-    found.mapped = disk->map(disk->context, opened, found.size);
-    if (opened >= 0)
-        disk->close(disk->context, opened);
-    if (found.mapped == NULL || (file = slab_folder_add(folder, &found)) == NULL)
+    folder->unclaimed = (struct unclaimed_file){number, error};
+    if (file == NULL)
         return NULL;
     file->listed = folder->lists;
-    if (error != 0 || size < found.size)
-        slab_folder_note_flaw(folder, file, error != 0 ? error : SLAB_SHORT);
+    if (flaw != 0)
+        slab_folder_note_flaw(folder, file, flaw);
     else if (disk->prefetch != NULL)
         disk->prefetch(disk->context, file->mapped, (size_t)values_at);
     return file;
@@ -316,7 +331,7 @@ static void folder_end_chores(struct slab_folder *folder, bool wait)
         folder_end_own_job(folder, &folder->chores[i], wait);
 }
 
-static bool file_wants_holes(const struct slab_folder *folder, const struct slab_file *file)
+bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_file *file)
 {
     return !folder->lacks_holes && file->plan == NULL && !file->is_flawed &&
            file->unpunched_bytes > file->live_bytes / FREEABLE_PART;
@@ -324,18 +339,19 @@ static bool file_wants_holes(const struct slab_folder *folder, const struct slab
 
 static void folder_look_at_files(struct slab_folder *folder)
 {
-    folder->freeable_bytes = folder->live_bytes = 0;
+    folder->freeable_bytes = folder->live_bytes = folder->largest_bytes = 0;
     for (struct slab_file *file = slab_folder_next(folder, NULL), *next; file != NULL;
          file = next) {
         next = slab_folder_next(folder, file);
         folder->live_bytes += file->live_bytes;
+        folder->largest_bytes = max_u64(folder->largest_bytes, file->live_bytes);
         if (file->store == NULL)
             file_drop_plan(folder, file);
         if (file->store == NULL && file->listed >= folder->durable)
             folder->freeable_bytes += file->disk_bytes;
         else if (file->store == NULL && file->readers == 0)
             folder_try_removal(folder, file);
-        else if (file->store != NULL && file_wants_holes(folder, file))
+        else if (file->store != NULL && slab_file_wants_holes(folder, file))
             folder->freeable_bytes += file->unpunched_bytes;
     }
     for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;)
@@ -446,7 +462,7 @@ bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store
     for (struct slab_file *file = NULL; (file = slab_folder_next(folder, file)) != NULL;) {
         if (slabs >= PLANNED_SLABS)
             return true;
-        if (file->store == store && file_wants_holes(folder, file))
+        if (file->store == store && slab_file_wants_holes(folder, file))
             slabs += folder_plan_holes(folder, file);
     }
     return false;
@@ -466,7 +482,9 @@ void slab_folder_on_durable(struct slab_folder *folder)
 
 bool slab_folder_wants_list(const struct slab_folder *folder)
 {
-    return folder->wants_list || folder->wanted_in_list ||
-           folder->freeable_bytes >
-               max_u64(folder->limits.slack, folder->live_bytes / FREEABLE_PART);
+    uint64_t worthwhile = folder->is_tight
+                              ? folder->limits.slack / TIGHT_SLACK_PART
+                              : max_u64(folder->limits.slack, folder->live_bytes / FREEABLE_PART);
+
+    return folder->wants_list || folder->wanted_in_list || folder->freeable_bytes > worthwhile;
 }

@@ -21,6 +21,7 @@
 
 #include "linked_list.h"
 #include "slab_job.h"
+#include "slab_read.h"
 
 struct store;
 
@@ -41,6 +42,7 @@ struct filed_slab { /* a slab in a file */
     struct list_link link; /* of the file's slabs */
     uint32_t number;       /* in the store */
     enum slab_damage damage;
+    int read_error; /* the errno, if the cause of the damage is that the disk cannot read */
     struct revision first, last; /* of the table's records */
     uint64_t live_bytes;         /* in the file */
     uint64_t dead[];             /* a bit for each record */
@@ -66,6 +68,13 @@ struct slab_file {
 struct spoiled_read { /* borrowed until the next kv_tidy() or command */
     struct kv_bytes key;
     const struct filed_slab *slab;
+    int read_error;  /* 0: its checksum is wrong */
+    uint64_t number; /* of the spoiled reads */
+};
+
+struct unclaimed_file { /* that a start has failed to open or to map; this is no damage */
+    uint64_t number;
+    int error; /* 0: there is no such file */
 };
 
 struct slab_folder {
@@ -87,13 +96,20 @@ struct slab_folder {
     bool has_work;       /* for the next turn */
     uint64_t freeable_bytes; /* by the next checkpoint, as of the last turn */
     uint64_t live_bytes;     /* likewise */
+    uint64_t largest_bytes;  /* that one file has alive; likewise */
+    /* The owner sets these two. On a tight disk a little waste is worth a checkpoint or a rewrite. */
+    bool is_tight;
+    uint64_t rewrite_bytes_max;                       /* the disk has room for so many */
     struct slab_job *chores[SLAB_CHORES_MAX], *sweep; /* its own jobs; NULL: none */
     uint32_t chore_count;
     uint64_t
         owed_bytes; /* new files have taken so much more space than the chores beside them have freed */
-    uint32_t jobs;               /* under way, beside those of scrubs */
-    uint64_t spoiled_reads;      /* see kv_mend.h */
-    struct spoiled_read spoiled; /* the last of them */
+    uint32_t jobs;         /* under way, beside those of scrubs */
+    uint32_t unread_slabs; /* that have a read error */
+    /* See kv_mend.h. The owner's disk adds 1 whenever a page turns into zeros, on any thread, so each access is atomic. */
+    uint64_t spoiled_reads;
+    struct spoiled_read spoiled; /* the last one that a check has found */
+    struct unclaimed_file unclaimed;
 };
 
 /* ---- for the owner ---- */
@@ -126,6 +142,17 @@ static inline bool slab_folder_is_busy(const struct slab_folder *folder)
 
 /* ---- for stores ---- */
 
+static inline uint64_t slab_folder_spoiled_reads(const struct slab_folder *folder)
+{
+    return folder != NULL ? __atomic_load_n(&folder->spoiled_reads, __ATOMIC_SEQ_CST) : 0;
+}
+
+static inline struct slab_origin slab_folder_origin(const struct slab_folder *folder,
+                                                    const struct filed_slab *slab)
+{
+    return (struct slab_origin){&folder->disk, slab->file->number};
+}
+
 /* Takes the result of its jobs, and begins the next. Bytes borrowed from files without slabs are invalid afterwards. */
 void slab_folder_turn(struct slab_folder *folder);
 
@@ -137,10 +164,13 @@ void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind k
 void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, int error);
 
 /* Both return NULL when out of memory. The first takes the file of a job that has written it. The second maps a file that the
- * loaded list names, whatever has become of it. */
+ * loaded list names, also if it is short or missing. At any other error it sets folder->unclaimed, and returns NULL. */
 struct slab_file *slab_folder_add(struct slab_folder *folder, const struct slab_job *job);
 struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
                                     uint64_t values_at);
+
+/* Returns true if the next list plans holes in the file. */
+bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_file *file);
 
 /* Returns the file after this one, or the first; NULL: there is none. */
 struct slab_file *slab_folder_next(const struct slab_folder *folder, const struct slab_file *file);

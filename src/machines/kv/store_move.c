@@ -11,6 +11,8 @@
 #define SMALL_PART 8u       /* of the usual size: such a file is small ... */
 #define FILES_WANTED 4096u  /* ... and so is one with less than this part of all live bytes */
 #define SMALL_FILES_MAX 32u /* more are merged */
+#define TIGHT_WASTE_PART \
+    8u /* on a tight disk, waste of this part of the live bytes is worth a rewrite */
 #define BEHIND_FILES 4u
 #define TIGHT_FILES 16u /* on a disk that is short of space, so many are written as one */
 #define WARM_PART 4u    /* tables that are more of their file are too large to be read in advance */
@@ -84,9 +86,11 @@ static void store_note_source(struct store *store, const struct slab_source *sou
     if (slab == NULL || source->damage == SLAB_UNDAMAGED)
         return;
     if (source->file != NULL)
-        store_note_damage(store, slab, source->damage);
+        store_note_fault(store, slab, source->damage, source->read_error);
     if (source->damage == SLAB_BAD_TABLE)
-        store->rot = source->file != NULL ? STORE_ROT_IN_FILE : STORE_ROT_IN_MEMORY;
+        store->rot = source->file == NULL      ? STORE_ROT_IN_MEMORY
+                     : source->read_error != 0 ? STORE_ROT_UNREAD
+                                               : STORE_ROT_IN_FILE;
 }
 
 static void store_note_outcome(struct store *store, const struct slab_job *job, int error)
@@ -273,6 +277,14 @@ static uint64_t file_waste(const struct slab_folder *folder, const struct slab_f
     return bytes > needed ? bytes - needed : 0;
 }
 
+/* Holes would be cheaper, and a file with readers may be getting some. */
+static bool file_relieves_tight_disk(const struct slab_folder *folder, const struct slab_file *file)
+{
+    return folder->is_tight && file->readers == 0 && !slab_file_wants_holes(folder, file) &&
+           file_waste(folder, file, min_u64(file->disk_bytes, file->size)) >
+               file->live_bytes / TIGHT_WASTE_PART;
+}
+
 static struct file_survey store_survey(const struct store *store)
 {
     const struct slab_folder *folder = store->folder;
@@ -288,7 +300,7 @@ static struct file_survey store_survey(const struct store *store)
         if (file->damaged_slabs > 0)
             continue;
         survey.small_count += file->live_bytes < survey.small_bytes;
-        if (gain > best) {
+        if (gain > best && file->live_bytes <= folder->rewrite_bytes_max) {
             best = gain;
             survey.sparsest = file;
         }
@@ -304,7 +316,7 @@ static bool file_is_due(const struct slab_folder *folder, const struct slab_file
                         const struct file_survey *survey)
 {
     return file->damaged_slabs == 0 &&
-           (file->is_flawed || file == survey->sparsest ||
+           (file->is_flawed || file == survey->sparsest || file_relieves_tight_disk(folder, file) ||
             file_waste(folder, file, file->size) >= (SPARSE_PART - 1) * file->live_bytes ||
             (survey->small_count > SMALL_FILES_MAX && file->live_bytes < survey->small_bytes));
 }
@@ -332,7 +344,8 @@ static void store_begin_rewrite(struct store *store)
     struct slab_job *job = NULL;
 
     while (bytes < bytes_max && (file = store_next_file(store, file)) != NULL) {
-        if (!file_is_due(folder, file, &survey))
+        if (!file_is_due(folder, file, &survey) ||
+            bytes + file->live_bytes > folder->rewrite_bytes_max)
             continue;
         job = job != NULL ? job : store_new_write(store);
         if (job == NULL || !rewrite_add(store, job, file)) {
@@ -344,7 +357,7 @@ static void store_begin_rewrite(struct store *store)
     if (job == NULL)
         return;
     job->frees_space = true;
-    job->rests = survey.is_behind ? 1 : SLAB_RESTS_MAX;
+    job->rests = survey.is_behind || folder->is_tight ? 1 : SLAB_RESTS_MAX;
     store->rewrite = job;
     slab_folder_start_job(folder, job);
 }
@@ -362,6 +375,8 @@ static bool store_end_rewrite(struct store *store, bool wait)
 
 void store_tend_files(struct store *store, bool may_begin)
 {
+    if (store->folder->unread_slabs > 0)
+        (void)store_end_check(store);
     if (!store_end_rewrite(store, false) || !store->has_changed_files || !may_begin)
         return;
     store->has_changed_files = false;
@@ -429,7 +444,41 @@ uint32_t store_begin_check(struct store *store, uint32_t first, uint64_t bytes)
     return end;
 }
 
-/* A damaged value that has died since is no damage any more. */
+void store_check_unread(struct store *store)
+{
+    struct slab_job *job = store->folder->unread_slabs > 0 && store->check == NULL
+                               ? slab_folder_new_job(store->folder, SLAB_JOB_CHECK)
+                               : NULL;
+
+    if (job == NULL)
+        return;
+    for (uint32_t i = 0; i < store->slab_count; i++) {
+        const struct filed_slab *filed = store->slabs[i].filed;
+
+        if (filed != NULL && filed->read_error != 0 && slab_job_add_filed(job, filed) == NULL)
+            break;
+    }
+    store->check = job;
+    slab_folder_start_job(store->folder, job);
+}
+
+/* A damaged value that has died since is no damage any more, and neither is one that the disk reads again. But the keys of a
+ * table get into the index only at a start. */
+static void store_note_check(struct store *store, const struct slab *slab,
+                             const struct slab_source *source)
+{
+    bool is_read_again = slab->filed->read_error != 0 && source->read_error == 0;
+
+    if (slab->filed->damage == SLAB_BAD_TABLE) {
+        if (is_read_again)
+            store->rot = STORE_ROT_UNREAD;
+        return;
+    }
+    if (source->damage == SLAB_UNDAMAGED || is_read_again)
+        store_note_damage(store, slab, SLAB_UNDAMAGED);
+    store_note_source(store, source);
+}
+
 static bool store_take_check(struct store *store, bool wait)
 {
     struct slab_job *job = store->check;
@@ -446,9 +495,8 @@ static bool store_take_check(struct store *store, bool wait)
             slab_folder_note_flaw(store->folder, source->file, source->file_error);
             store->has_changed_files = true;
         }
-        if (slab != NULL && source->damage == SLAB_UNDAMAGED)
-            store_note_damage(store, slab, SLAB_UNDAMAGED);
-        store_note_source(store, source);
+        if (slab != NULL)
+            store_note_check(store, slab, source);
     }
     slab_folder_free_job(store->folder, job);
     store->check = NULL;

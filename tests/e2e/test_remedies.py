@@ -1,0 +1,178 @@
+# SPDX-License-Identifier: MIT
+"""test_remedies.py -- a remedy checks first: a refusal changes no byte, and success means that the member starts."""
+import contextlib
+import fcntl
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import zlib
+
+import pytest
+
+from etcd_files import database, put
+from nodes import DECREE
+from rpc import messages
+from test_checkpoint import value_of, values
+from test_slab_files import ALL, SMALL_JOURNAL, fill, flip, slab_files
+from wait import wait_until
+
+
+def contents(folder):
+    return {path: path.is_dir() or zlib.crc32(path.read_bytes()) for path in pathlib.Path(folder).rglob("*")}
+
+
+def refusal(folder, *arguments):
+    """Runs a command that must fail without a change to the folder, and returns its message."""
+    before = contents(folder)
+    result = subprocess.run([DECREE, *arguments], capture_output=True, text=True, timeout=120, check=False)
+    assert result.returncode in (64, 74, 78), result
+    assert contents(folder) == before
+    return result.stderr
+
+
+def refused_start(cluster, *more):
+    node = cluster.nodes[0]
+    return refusal(node.data, "serve", "--name", node.name, "--cluster", cluster.spec, "--listen", node.endpoint,
+                   "--data", node.data, *more)
+
+
+def refused_recoveries(cluster):
+    folder = cluster.nodes[0].data
+    return [refusal(folder, "recover", "--data", folder), refused_start(cluster, "--force-new-cluster")]
+
+
+def test_a_recovery_that_finds_too_little_leaves_the_damaged_files_in_place(make_cluster):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    node.client.put(b"first", b"the beginning of the log")
+    node.client.put(b"second", b"kept")
+    assert node.terminate() == 0
+    with open(pathlib.Path(node.data, "0000000001.journal"), "r+b") as file:
+        end = file.read().index(b"the beginning of the log")
+        file.seek(0)
+        file.write(bytes(end))
+    assert all("too little" in text for text in refused_recoveries(cluster))
+
+
+def test_a_recovery_refuses_a_store_that_would_not_start(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.client.put(b"k008", b"", ignore_value=True)
+    node.kill()
+    path = slab_files(node.data)[0]
+    whole = path.read_bytes()
+    for harm in lambda: flip(node.data, b"k007"), lambda: flip(node.data, value_of(8)), path.unlink:
+        harm()
+        assert all(path.name in text and "--accept-damaged-values" in text for text in refused_recoveries(cluster))
+        path.write_bytes(whole)
+    subprocess.run([DECREE, "recover", "--data", node.data], check=True, capture_output=True, timeout=120)
+    cluster.started()
+    assert values(node) == ALL
+
+
+@pytest.mark.parametrize("name", ["5f3a9c0e12b47d68.slabs", "member/5f3a9c0e12b47d68.slabs", "member/decree/5f3a9c0e12b47d68.slabs",
+                                  "0000000007.checkpoint", "0000000001.journal.1.aside", "0000000001.journal.1.kept",
+                                  "synced"])
+def test_remains_of_data_are_no_new_member(make_cluster, name):
+    cluster = make_cluster(1)
+    path = pathlib.Path(cluster.nodes[0].data, name)
+    path.parent.mkdir(parents=True)
+    path.write_bytes(b"data")
+    assert f"remains of a member's data, such as {path.name}" in refused_start(cluster)
+
+
+@contextlib.contextmanager
+def full_pipe():
+    """A program that writes to it waits for ever."""
+    reader, writer = os.pipe()
+    with open(reader, "rb"), open(writer, "wb", buffering=0) as pipe:
+        pipe.write(bytes(fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ)))
+        yield pipe
+
+
+def test_a_restore_marks_its_folder_first_and_a_refusal_takes_the_mark_back(make_cluster, tmp_path):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    node.data = str(tmp_path / "new" / "data")
+    snapshot = tmp_path / "snapshot"
+    restore = ["snapshot", "restore", str(snapshot), "--data", node.data, "--skip-hash-check"]
+    snapshot.write_bytes(b"no snapshot" * 1000)
+    refusal(tmp_path, *restore)
+    os.makedirs(node.data)
+    refusal(tmp_path, *restore)
+    shutil.rmtree(tmp_path / "new")
+    bare = database(key=[put(2, b"k", b"saved", 2, 1)])  # it has no checksum, so the restore prints a warning
+    snapshot.write_bytes(bare)
+    with full_pipe() as pipe, subprocess.Popen([DECREE, *restore], stderr=pipe) as process:
+        try:
+            wait_until(lambda: os.path.exists(os.path.join(node.data, "base.snapshot.part")), 60, "the folder is marked")
+        finally:
+            process.kill()
+    assert "is incomplete" in refused_start(cluster)
+    snapshot.write_bytes(b"no snapshot" * 1000)
+    refusal(tmp_path, *restore)
+    snapshot.write_bytes(bare)
+    subprocess.run([DECREE, *restore], check=True, capture_output=True, timeout=120)
+    cluster.started()
+    assert node.client.range(b"k").kvs[0].value == b"saved"
+
+
+def start_with_losses(cluster, *more):
+    """Starts once with the flag, and again without it. Returns the keys that each event has named."""
+    node = cluster.nodes[0]
+    os.unlink(node.log)
+    node.start(cluster.spec, [*cluster.arguments, "--accept-damaged-values", *more])
+    wait_until(lambda: "ready name=" in node.text_of_log(), 60, "the member is ready")
+    node.kill()
+    named = {event: set(re.findall(event + ' key="(.*?)"', node.text_of_log())) for event in ("write_lost", "write_in_doubt")}
+    cluster.started()
+    return named
+
+
+def put_if(node, key, new, **compare):
+    request = messages.TxnRequest(compare=[messages.Compare(key=compare.pop("compared", key), **compare)],
+                                  success=[messages.RequestOp(request_put=messages.PutRequest(key=key, value=new))])
+    assert node.client.call("/etcdserverpb.KV/Txn", request, messages.TxnResponse, 20).succeeded
+
+
+@pytest.mark.parametrize("damage", [b"9", b"99"])
+def test_writes_behind_a_compare_of_a_damaged_value_survive_or_are_named(make_cluster, damage):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    put_if(node, b"first", b"1", compared=b"k007", target="VALUE", result="LESS", value=b"8")
+    put_if(node, b"account", b"1", target="MOD", mod_revision=node.client.put(b"account", b"0").header.revision)
+    put_if(node, b"apart", b"1", target="VERSION", version=0)
+    node.kill()
+    with open(slab_files(node.data)[0], "r+b") as file:
+        file.seek(file.read().index(value_of(7)))
+        file.write(damage)
+    named = start_with_losses(cluster)
+    wrong = {key for key in ("first", "account", "apart") if [kv.value for kv in node.client.range(key.encode()).kvs] != [b"1"]}
+    assert wrong == named["write_in_doubt"] == (set() if len(damage) == 1 else {"first", "account"})
+
+
+def test_a_survivor_gives_up_a_small_value_and_keeps_the_rest(make_cluster):
+    cluster = make_cluster(2, SMALL_JOURNAL).started()
+    cluster.nodes[0].client.put(b"small", b"a small value")
+    node = fill(cluster)
+    for each in cluster.nodes:
+        each.kill()
+    cluster.nodes.pop()
+    flip(node.data, b"a small value")
+    assert start_with_losses(cluster, "--force-new-cluster") == {"write_lost": {"small"}, "write_in_doubt": set()}
+    assert values(node) == ALL and not node.client.range(b"small").kvs
+
+
+def test_the_only_member_gives_up_a_missing_file(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.client.put(b"later", b"kept")
+    node.kill()
+    slab_files(node.data)[0].unlink()
+    cluster.start()
+    assert node.wait() == 78 and "--accept-damaged-values" in node.text_of_log().splitlines()[-1]
+    start_with_losses(cluster)
+    lost = sum(int(count) for count in re.findall(r"write_lost count=(\d+)", node.text_of_log()))
+    assert len(values(node)) == len(ALL) - lost < len(ALL) and node.client.range(b"later").kvs[0].value == b"kept"
