@@ -7,6 +7,7 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 bool address_list_parse(struct address_list *ret_addresses, const char *host, uint16_t port)
 {
@@ -65,6 +66,10 @@ int address_list_look_up(struct address_list *ret_addresses, const char *host, u
     ret_addresses->count = 0;
     (void)snprintf(service, sizeof(service), "%u", (unsigned)port);
     code = getaddrinfo(host, service, &hints, &found);
+    /* Some containers have no /etc/hosts. RFC 6761 reserves this name for the loopback address. */
+    if (code != 0 && strcasecmp(host, "localhost") == 0 &&
+        address_list_parse(ret_addresses, "127.0.0.1", port))
+        return 0;
     if (code != 0)
         return resolver_error(code);
     address_list_collect(ret_addresses, found);

@@ -127,6 +127,18 @@ static void test_unknown_name(void **state)
     assert_int_equal(outcome.socket, -1);
 }
 
+static void test_localhost_needs_no_entry_in_the_resolver(void **state)
+{
+    struct address_list found, loopback;
+
+    (void)state;
+    fake_resolver_set(&(struct address_list){0});
+    assert_true(address_list_parse(&loopback, "127.0.0.1", 2379));
+    assert_int_equal(address_list_look_up(&found, "localhost", 2379), 0);
+    assert_int_equal(found.count, 1);
+    assert_memory_equal(&found.list[0], &loopback.list[0], sizeof(struct sockaddr_in));
+}
+
 static void test_cancelled_while_connecting(void **state)
 {
     struct address_list known = {.count = 1};
@@ -215,6 +227,7 @@ int main(void)
         cmocka_unit_test(test_all_refuse),
         cmocka_unit_test(test_names_are_looked_up_and_remembered),
         cmocka_unit_test(test_unknown_name),
+        cmocka_unit_test(test_localhost_needs_no_entry_in_the_resolver),
         cmocka_unit_test(test_cancelled_while_connecting),
         cmocka_unit_test(test_cancelled_while_no_name_server_answers),
         cmocka_unit_test(test_cancelled_when_just_connected),
