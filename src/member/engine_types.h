@@ -114,11 +114,12 @@ struct engine_progress { /* of a member, as this node sees it */
 };
 
 struct engine_recovery {
-    decree_slot decided; /* the node knew all slots up to this one as decided */
-    uint64_t kept;       /* commands after it that the node had voted for */
-    uint64_t missing;    /* slots between these that it lacks; they stay empty */
-    bool damaged;        /* the folder has lost records */
-    bool complete;       /* the new cluster is durable */
+    decree_slot decided;       /* the node knew all slots up to this one as decided */
+    uint64_t kept;             /* commands after it that the node had voted for */
+    uint64_t missing;          /* slots between these that it lacks; they stay empty */
+    decree_slot first_missing; /* 0: none */
+    bool damaged;              /* the folder has lost records */
+    bool complete;             /* the new cluster is durable */
 };
 
 /* Called once, like a completion. error 0: see outcome; unless it is a refusal, the change is in effect at

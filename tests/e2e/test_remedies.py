@@ -176,3 +176,19 @@ def test_the_only_member_gives_up_a_missing_file(make_cluster):
     start_with_losses(cluster)
     lost = sum(int(count) for count in re.findall(r"write_lost count=(\d+)", node.text_of_log()))
     assert len(values(node)) == len(ALL) - lost < len(ALL) and node.client.range(b"later").kvs[0].value == b"kept"
+
+
+def test_a_recovery_names_the_writes_that_a_gap_in_the_journal_takes_with_it(make_cluster):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    put_if(node, b"before", b"1", target="VERSION", version=0)
+    node.client.put(b"lost", b"in the gap")
+    put_if(node, b"account", b"1", target="MOD", mod_revision=node.client.put(b"account", b"0").header.revision)
+    node.client.put(b"plain", b"1")
+    assert node.terminate() == 0
+    segment = pathlib.Path(node.data, "0000000001.journal")
+    segment.write_bytes(segment.read_bytes().replace(b"in the gap", b"IN THE GAP"))
+    report = subprocess.run([DECREE, "recover", "--data", node.data], check=True, capture_output=True, text=True, timeout=120)
+    assert re.findall('write_in_doubt key="(.*?)"', report.stderr) == ["account"] and "write_in_doubt" in report.stdout
+    cluster.started()
+    assert [node.client.range(key).kvs[0].value for key in (b"before", b"account", b"plain")] == [b"1", b"0", b"1"]

@@ -16,6 +16,8 @@
 
 struct recovery_trial {
     const struct recovery_trial_options *options;
+    decree_slot first_missing; /* as an earlier trial has found; 0: none */
+    struct host_recovery recovery;
     struct member_memory memory;
     struct host_store store; /* a scratch store reads the slab files, but changes none */
     struct log_backend log;
@@ -42,10 +44,15 @@ static void note_damaged_table(struct recovery_trial *trial)
 static void *trial_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct recovery_trial *trial = context;
+    struct kv_backend *backend = &trial->store.backend;
     const struct spoiled_read *spoiled = &trial->store.folder.spoiled;
 
-    if (trial->damage.file == 0 && trial->load_error == 0 &&
-        trial->server.apply(trial->server.context, slot, data, size) == EXCHANGE_HELD)
+    if (trial->damage.file != 0 || trial->load_error != 0)
+        return NULL;
+    if (trial->first_missing != 0 && slot > trial->first_missing &&
+        !kv_losses_cover(&backend->losses, slot))
+        kv_losses_begin_at_gap(&backend->losses, &backend->stores);
+    if (trial->server.apply(trial->server.context, slot, data, size) == EXCHANGE_HELD)
         trial->damage = (struct kv_damage){.file = spoiled->slab->file->number,
                                            .read_error = spoiled->read_error};
     return NULL;
@@ -110,6 +117,7 @@ static int open_machines(struct recovery_trial *trial)
     if (error != 0)
         return error;
     trial->store.backend.can_hold = true;
+    trial->store.backend.stores.logger = trial->first_missing != 0 ? options->logger : NULL;
     store = kv_backend_machine(&trial->store.backend);
     machines_init(&trial->machines);
     machines_add(&trial->machines, COMMAND_MACHINE_KV, &store);
@@ -173,30 +181,44 @@ static int try_recovery(struct recovery_trial *trial, struct fs *fs, char *error
     if (has_base && !snapshot_base_is_shrunk(data_dir))
         trial->base_error = load_base(trial);
     trial->has_slab_files = fs->ops->list(fs, data_dir, stop_at_slab_file, NULL) > 0;
-    error = host_try_recovery(fs, data_dir, &machine, error_text);
+    error = host_try_recovery(fs, data_dir, &machine, &trial->recovery, error_text);
     return error != 0 ? error : judge(trial, error_text);
 }
 
+/* first_missing is that of an earlier trial, or 0, and gets that of this one. */
+static int run_once(const struct recovery_trial_options *options, struct fs *fs,
+                    decree_slot *first_missing, char *error_text)
+{
+    struct recovery_trial *trial = calloc(1, sizeof(*trial));
+    int error;
+
+    if (trial == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    trial->options = options;
+    trial->first_missing = *first_missing;
+    error = sentence_explain(error_text, open_machines(trial));
+    if (error == 0)
+        error = try_recovery(trial, fs, error_text);
+    *first_missing = trial->recovery.log.first_missing;
+    host_store_release(&trial->store);
+    log_backend_release(&trial->log);
+    member_memory_release(&trial->memory);
+    free(trial);
+    return error;
+}
+
+/* A machine cannot tell a missing slot from an empty one. So the first trial finds the gap, and a second one follows its effects. */
 int recovery_trial_run(const struct recovery_trial_options *options, char *error_text)
 {
     struct fs *fs = options->fs != NULL ? options->fs : fs_system();
-    struct recovery_trial *trial;
+    decree_slot first_missing = 0;
     struct store_error ignored;
     struct identity identity;
     int error;
 
     if (identity_read(fs, options->data_dir, &identity, &ignored) != 0)
         return 0;
-    trial = calloc(1, sizeof(*trial));
-    if (trial == NULL)
-        return sentence_explain(error_text, DECREE_NOMEM);
-    trial->options = options;
-    error = sentence_explain(error_text, open_machines(trial));
-    if (error == 0)
-        error = try_recovery(trial, fs, error_text);
-    host_store_release(&trial->store);
-    log_backend_release(&trial->log);
-    member_memory_release(&trial->memory);
-    free(trial);
-    return error;
+    error = run_once(options, fs, &first_missing, error_text);
+    return error != 0 || first_missing == 0 ? error
+                                            : run_once(options, fs, &first_missing, error_text);
 }

@@ -2,7 +2,8 @@
 /* recovery_trial.h -- finds out, without changing a file, whether a server would start after the recovery of its folder.
  *
  * A recovery itself knows no state machine (host_recover()). The trial also loads the base, the checkpoint and the tables of the slab
- * files, and applies the journal to that store.
+ * files, and applies the journal to that store. If the journal has gaps, it logs the keys of the later writes that may have other results
+ * now (kv_doubts.h).
  */
 #ifndef DECREE_CMD_RECOVERY_TRIAL_H
 #define DECREE_CMD_RECOVERY_TRIAL_H
@@ -16,6 +17,7 @@ struct recovery_trial_options { /* all borrowed */
     struct fs *fs; /* of the journal; NULL: the usual one */
     const struct memory_limit *memory_limit;
     bool accepts_damage; /* the start will give up the damaged records of slab files */
+    const struct logger *logger;
 };
 
 /* A folder without a readable identity passes, because nothing recovers it. So does the state of a program that is no server.

@@ -192,6 +192,9 @@ static void recover_print_losses(const struct recover *recover)
     if (log->missing > 0)
         printf("Slots of the log that it lacks, whose commands are lost: %" PRIu64 ".\n",
                log->missing);
+    if (log->missing > 0 && !recover->is_log)
+        printf("Later writes may have other results without them. Check each key that a line\n"
+               "write_in_doubt on standard error has named.\n");
     if (log->damaged)
         printf("The folder was damaged, so writes that this member had stored may be missing too.\n"
                "The damaged files are kept as %s/*.kept. They stay until you delete them.\n",
@@ -252,9 +255,10 @@ static int recover_folder(struct recover *recover, const struct logger *logger, 
             recover->data,
             layout.awaits_takeover ? "has data of etcd" : "has its journal in --wal-dir");
     member_memory_prepare_process(&limit);
-    error = recovery_trial_run(
-        &(struct recovery_trial_options){.data_dir = layout.home, .memory_limit = &limit},
-        error_text);
+    error = recovery_trial_run(&(struct recovery_trial_options){.data_dir = layout.home,
+                                                                .memory_limit = &limit,
+                                                                .logger = logger},
+                               error_text);
     if (error != 0)
         return error;
     return host_recover(layout.home, backend_member_id, logger, &recover->result, error_text);

@@ -45,7 +45,7 @@ int serve_folder_run(struct serve_settings *settings,
     if (error == 0 && options->settings.force_new_cluster)
         error = recovery_trial_run(
             &(struct recovery_trial_options){options->data_dir, options->fs, &options->memory_limit,
-                                             options->settings.accepts_damage},
+                                             options->settings.accepts_damage, options->logger},
             sentence);
     if (error == 0)
         error = run(options, sentence);

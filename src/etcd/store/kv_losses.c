@@ -41,12 +41,17 @@ static void log_doubt(void *context, struct kv_bytes key, struct kv_bytes range_
               kv_revision(losses->stores->kv));
 }
 
+static void losses_init(struct kv_losses *losses, struct kv_stores *stores, decree_slot last_slot)
+{
+    *losses = (struct kv_losses){
+        .stores = stores, .last_slot = last_slot, .doubts = {.name = log_doubt, .context = losses}};
+}
+
 bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_slot last_slot)
 {
     uint64_t count;
 
-    *losses = (struct kv_losses){
-        .stores = stores, .last_slot = last_slot, .doubts = {.name = log_doubt, .context = losses}};
+    losses_init(losses, stores, last_slot);
     count = kv_give_up_damage(stores->kv, log_loss, losses);
     if (!kv_is_complete(stores->kv))
         *losses = (struct kv_losses){.stores = NULL};
@@ -61,6 +66,12 @@ bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_
         "watch or cache keys\"",
         count, kv_compacted(stores->kv));
     return true;
+}
+
+void kv_losses_begin_at_gap(struct kv_losses *losses, struct kv_stores *stores)
+{
+    losses_init(losses, stores, UINT64_MAX);
+    kv_doubts_note_loss(&losses->doubts, stores->kv);
 }
 
 void kv_losses_apply(struct kv_losses *losses, const uint8_t *data, uint32_t size,

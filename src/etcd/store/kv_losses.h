@@ -20,6 +20,9 @@ struct kv_losses { /* all zero: the member accepts no damage */
  * has given up records. If a read error leaves the store incomplete, no damage is accepted. */
 bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_slot last_slot);
 
+/* For the trial of a recovery, in place of kv_losses_begin(): the journal lacks commands before the next one. */
+void kv_losses_begin_at_gap(struct kv_losses *losses, struct kv_stores *stores);
+
 /* Returns true if the command of this slot belongs to kv_losses_apply(). */
 static inline bool kv_losses_cover(const struct kv_losses *losses, decree_slot slot)
 {

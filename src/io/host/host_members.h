@@ -83,6 +83,6 @@ int host_recover_on(struct fs *fs, const char *data_dir, struct host_recovery *r
 /* Goes through a recovery, but changes no file. The member's own machine, if it is given, gets the checkpoint and the
  * commands; it must not be able to save. The base must then be there too, as at a start. Errors: as host_recover(), IDENTITY. */
 int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_machine *machine,
-                      char *error_text);
+                      struct host_recovery *recovery, char *error_text);
 
 #endif

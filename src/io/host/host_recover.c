@@ -190,18 +190,16 @@ static int recover(const struct survivor *survivor, struct host_recovery *recove
 }
 
 int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_machine *machine,
-                      char *error_text)
+                      struct host_recovery *recovery, char *error_text)
 {
     const struct survivor survivor = {
         .fs = fs_trial_new(fs), .data_dir = data_dir, .machine = machine};
-    struct host_recovery *recovery = calloc(1, sizeof(*recovery));
-    int error = survivor.fs != NULL && recovery != NULL
-                    ? recover(&survivor, recovery, error_text)
-                    : sentence_explain(error_text, DECREE_NOMEM);
+    int error;
 
-    if (survivor.fs != NULL)
-        fs_trial_free(survivor.fs);
-    free(recovery);
+    if (survivor.fs == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    error = recover(&survivor, recovery, error_text);
+    fs_trial_free(survivor.fs);
     return error;
 }
 
@@ -209,7 +207,7 @@ int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_m
 static int try_and_recover(const struct survivor *survivor, struct host_recovery *recovery,
                            char *error_text)
 {
-    int error = host_try_recovery(survivor->fs, survivor->data_dir, NULL, error_text);
+    int error = host_try_recovery(survivor->fs, survivor->data_dir, NULL, recovery, error_text);
 
     return error != 0 ? error : recover(survivor, recovery, error_text);
 }

@@ -129,11 +129,16 @@ void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *dat
                      struct kv_result *ret_result)
 {
     struct command command;
+    bool is_decoded = command_decode(data, size, &command);
+    bool is_doubtful = is_decoded && op_is_doubtful(doubts, &command);
 
     assert(!kv->is_incomplete);
-    if (command_decode(data, size, &command) && op_is_doubtful(doubts, &command))
+    if (is_doubtful)
         doubts_add_command(doubts, kv, &command);
     kv_apply(kv, data, size, ret_result);
+    if (is_decoded && !is_doubtful && doubts->has_unknown_keys && ret_result->error != KV_OK &&
+        ret_result->error != KV_DAMAGED)
+        doubts_add_command(doubts, kv, &command);
 }
 
 void kv_doubts_apply_despite_damage(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data,

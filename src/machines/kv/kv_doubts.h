@@ -8,8 +8,8 @@
  *     by revisions   a doubtful command may have written or not, so later writes may get other revisions than clients have seen
  *
  * A command depends on the keys and revisions that it compares, on the revision at which it reads, and on a key whose value or lease
- * it keeps. All keys that a doubtful command can write, in any branch, are named. Every other key gets the same values as the first
- * time, except for those of lost records (kv_give_up_damage()).
+ * it keeps. After a loss, a command that fails is doubtful too, because it may lack a lease or a right. All keys that a doubtful command
+ * can write, in any branch, are named. Every other key gets the same values as the first time, unless a lost write has changed it.
  */
 #ifndef DECREE_KV_KV_DOUBTS_H
 #define DECREE_KV_KV_DOUBTS_H
@@ -18,7 +18,7 @@
 #include "name_table.h"
 
 struct kv_doubts { /* the owner sets the first two, and zeroes the rest */
-    /* Is called once for each key, before the command is applied. range_end is empty, or that of a deletion. */
+    /* Is called once for each key. range_end is empty, or that of a deletion. */
     void (*name)(void *context, struct kv_bytes key, struct kv_bytes range_end);
     void *context;
 
@@ -28,7 +28,7 @@ struct kv_doubts { /* the owner sets the first two, and zeroes the rest */
     int64_t sure_revision;  /* later ones may have shifted; 0: none has */
 };
 
-/* Records of unknown keys are lost. Call it before the first command. */
+/* Records of unknown keys are lost, or the next commands of the journal. */
 void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
 
 /* As kv_apply() on a complete store. A command that needs a damaged value returns KV_DAMAGED, as there. */

@@ -415,7 +415,8 @@ static bool survey_force(struct repair *repair, const struct survey *survey,
     if (vote->slot == 0 ? !repair_fill_slot(repair, survey->next)
                         : !survey_step(repair, DECREE_EVENT_LEARN, vote))
         return false;
-    recovery->missing += vote->slot == 0;
+    if (vote->slot == 0 && recovery->missing++ == 0)
+        recovery->first_missing = survey->next;
     recovery->kept += vote->slot > survey->decided && vote->command.origin != 0;
     return true;
 }

@@ -306,9 +306,32 @@ static void each_key_is_as_before_or_named(void **state)
     }
 }
 
+static void a_put_that_lacks_its_lease_after_a_gap_is_named(void **state)
+{
+    static struct story story;
+    struct kv_doubts doubts = {.name = note_doubt, .context = &story};
+    struct command put = {.op = COMMAND_PUT, .u.put = {.key = key_at(0), .lease = 1}};
+    struct kv *kv = kv_new(NULL);
+    struct kv_result result;
+    uint8_t data[64];
+
+    (void)state;
+    command_encode(&put, data, command_size(&put));
+    kv_doubts_apply(&doubts, kv, data, command_size(&put), &result);
+    assert_false(story.is_named[0]);
+    kv_doubts_note_loss(&doubts, kv);
+    kv_doubts_apply(&doubts, kv, data, command_size(&put), &result);
+    assert_true(story.is_named[0] && result.error == KV_LEASE_NOT_FOUND);
+    kv_doubts_release(&doubts);
+    kv_free(kv);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_key_is_as_before_or_named)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_key_is_as_before_or_named),
+        cmocka_unit_test(a_put_that_lacks_its_lease_after_a_gap_is_named),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
