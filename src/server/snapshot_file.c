@@ -88,8 +88,11 @@ static int open_file(struct snapshot_file *file)
         fseek(file->file, 0, SEEK_SET) != 0)
         return fail_errno(file, "read");
     file->size = (uint64_t)size;
-    file->data_size = file->size % SNAPSHOT_UNIT == SHA256_BYTES ? file->size - SHA256_BYTES
-                                                                 : file->size;
+    file->data_size = file->size;
+    /* A transfer may have added bytes behind the sum, such as a line end. */
+    if (file->size % SNAPSHOT_UNIT == SHA256_BYTES ||
+        (file->size % SNAPSHOT_UNIT > SHA256_BYTES && file->size > SNAPSHOT_UNIT))
+        file->data_size -= file->size % SNAPSHOT_UNIT;
     file->sha256 = sha256_new();
     file->portion = malloc(PORTION_BYTES);
     if (file->sha256 == NULL || file->portion == NULL)
@@ -185,7 +188,7 @@ static int read_all(struct snapshot_file *file, struct kv **ret_kv,
         kv_free(kv);
         return error;
     }
-    ret_summary->file_bytes = file->size;
+    ret_summary->file_bytes = file->data_size + SHA256_BYTES;
     ret_summary->header = ret_kv != NULL ? *snapshot_loader_header(file->loader)
                                          : *snapshot_reader_header(file->reader);
     if (ret_kv != NULL)

@@ -12,6 +12,6 @@ test('etcd_flags', executable('test_etcd_flags', 'test_etcd_flags.c', dependenci
   suite: 'cmd', timeout: 60)
 test('chat', executable('test_chat', 'test_chat.c', dependencies: [cmd_dep, cmocka_dep]), suite: 'cmd', timeout: 60)
 test('printing', executable('test_printing', 'test_printing.c', dependencies: [cmd_dep, cmocka_dep]), suite: 'cmd', timeout: 60)
-foreach name : ['check_tally', 'config_file', 'text', 'tls_flags']
+foreach name : ['backup_text', 'check_tally', 'config_file', 'text', 'tls_flags']
   test(name, executable('test_' + name, 'test_' + name + '.c', dependencies: [cmd_dep, cmocka_dep]), suite: 'cmd', timeout: 60)
 endforeach

@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: MIT
 """test_snapshot.py -- a cluster is saved, lost, and restored as a new one: all of it, by etcdctl and decree; and what must not
 work."""
+import bz2
+import gzip
 import hashlib
 import json
+import lzma
 import os
+import shutil
 import subprocess
 
 import pytest
@@ -198,6 +202,33 @@ def test_damage_is_named_with_its_place(single, tmp_path):
     assert "is not a snapshot of decree" in decree("snapshot", "status", damaged, status=64)
     assert "No such file" in decree("snapshot", "status", tmp_path / "nothing", status=74)
     assert not (tmp_path / "none").exists()
+
+
+def test_what_transfers_do_to_a_file(single, tmp_path):
+    node = single.nodes[0]
+    node.client.put(b"key", b"needle")
+    file = tmp_path / "file"
+
+    def status(contents, status=0):
+        file.write_bytes(contents)
+        return decree("snapshot", "status", file, "--native", "--json", status=status)
+
+    for options, endings in ((["--native"], []), ([], [bytes(480), b"Snapshot saved\n" * 99])):
+        sound = save(node, file, *options)
+        numbers = status(sound)
+        for ending in (b"\n", b"\r\n", *endings):
+            assert status(sound + ending) == numbers
+            assert "damaged" in status(sound.replace(b"needle", b"noodle") + ending, 78)
+        status(sound[:-1], 78)
+        file.write_bytes(sound + b"\n")
+        decree("snapshot", "restore", file, "--data", tmp_path / f"restored{len(options)}")
+
+    for name, pack in (("gzip", gzip.compress), ("xz", lzma.compress), ("bzip2", bz2.compress)):
+        assert f"packed with {name};" in status(pack(sound), 64)
+    file.write_bytes(sound)
+    for name in ("zip", "tar"):
+        packed = shutil.make_archive(tmp_path / "packed", name, tmp_path, file.name)
+        assert f"packed with {name};" in decree("snapshot", "restore", packed, "--data", tmp_path / "none", status=64)
 
 
 def test_a_bump_tells_clients_that_have_seen_more(single, tmp_path, closing):

@@ -11,6 +11,7 @@
 #include <decree/error.h>
 #include <uv.h>
 
+#include "bytes.h"
 #include "folder_layout.h"
 #include "memory_limit.h"
 #include "safe_map.h"
@@ -72,6 +73,46 @@ out:
     return NULL;
 }
 
+/* Behind its last page, a bare database has zeros, or a page that begins with its own number. */
+static bool sum_follows_pages(struct etcd_file *file, const struct bolt *bolt)
+{
+    uint64_t end = bolt->page_count * bolt->page_bytes, first;
+    struct reader reader;
+    const uint8_t *bytes;
+
+    if (end == 0 || file->size - end < SHA256_BYTES ||
+        etcd_file_see(file, end, SHA256_BYTES, &bytes) != 0)
+        return false;
+    reader_init(&reader, bytes, SHA256_BYTES);
+    first = read_u64(&reader);
+    return first != 0 && first != bolt->page_count;
+}
+
+/* Sets has_sum and sum_at. A database has whole sectors, and its sum follows them. A transfer may have added bytes behind the sum,
+ * such as a line end or padding, and these must not hide it. Nothing has transferred the database that a member takes over. */
+static int sum_find(struct etcd_snapshot *snapshot, const struct bolt *bolt)
+{
+    struct etcd_file *file = &snapshot->file;
+    uint64_t rest = file->size % SECTOR_BYTES;
+
+    snapshot->sum_at = file->size - rest;
+    snapshot->has_sum = rest == SHA256_BYTES;
+    if (snapshot->has_sum || snapshot->logger != NULL)
+        return 0;
+    snapshot->has_sum = rest > SHA256_BYTES;
+    if (sum_follows_pages(file, bolt)) {
+        snapshot->has_sum = true;
+        snapshot->sum_at = bolt->page_count * bolt->page_bytes;
+    }
+    if (snapshot->has_sum || rest == 0 || snapshot->skips_sum || bolt->page_count == 0)
+        return 0;
+    return sentence_fail(
+        file->sentence, DECREE_CORRUPT,
+        "'%.500s' is incomplete: the SHA-256 checksum at its end is cut off; use another snapshot. Without one, "
+        "`snapshot restore --skip-hash-check` takes the contents as they are",
+        file->path);
+}
+
 static int sum_await(struct sum_check *check, const struct etcd_snapshot *snapshot)
 {
     struct progress progress = progress_begin("checking the SHA-256", check->size);
@@ -94,6 +135,34 @@ static int sum_await(struct sum_check *check, const struct etcd_snapshot *snapsh
         "'%.500s' is damaged: the SHA-256 checksum at its end is wrong; use another snapshot. Without one, "
         "`snapshot restore --skip-hash-check` takes the contents as they are",
         file->path);
+}
+
+/* ---- files that are something else ---- */
+
+static const struct packing {
+    size_t at;
+    const char *sign, *name, *command;
+} packings[] = {
+    {0, "\x1f\x8b", "gzip", "gzip -dc FILE >snapshot.db"},
+    {0, "PK\x03\x04", "zip", "unzip FILE"},
+    {0, "\x28\xb5\x2f\xfd", "zstd", "zstd -dc FILE >snapshot.db"},
+    {0, "\3757zXZ", "xz", "xz -dc FILE >snapshot.db"},
+    {0, "BZh", "bzip2", "bzip2 -dc FILE >snapshot.db"},
+    {0, "\x04\x22\x4d\x18", "lz4", "lz4 -dc FILE >snapshot.db"},
+    {0, "7z\xbc\xaf", "7-Zip", "7z x FILE"},
+    {257, "ustar", "tar", "tar -xf FILE"},
+};
+
+/* Returns NULL if the file is not packed. */
+static const struct packing *packing_of(const struct etcd_file *file)
+{
+    uint8_t head[SECTOR_BYTES] = {0};
+
+    (void)fs_read_all(fs_system(), file->descriptor, head, sizeof(head), 0);
+    for (size_t i = 0; i < sizeof(packings) / sizeof(packings[0]); i++)
+        if (memcmp(head + packings[i].at, packings[i].sign, strlen(packings[i].sign)) == 0)
+            return &packings[i];
+    return NULL;
 }
 
 /* ---- the database ---- */
@@ -158,6 +227,7 @@ static int read_open_file(struct etcd_snapshot *snapshot, struct kv *kv)
     struct etcd_file *file = &snapshot->file;
     struct bolt_file port = etcd_file_port(file);
     struct sum_check check = {.descriptor = file->descriptor};
+    const struct packing *packing = packing_of(file);
     struct bolt bolt;
     bool checks_sum;
     int error;
@@ -167,11 +237,17 @@ static int read_open_file(struct etcd_snapshot *snapshot, struct kv *kv)
         return sentence_fail(
             file->sentence, DECREE_IO,
             "'%.500s' is in use by a running etcd; stop it, or use `snapshot save`", file->path);
-    snapshot->has_sum = file->size % SECTOR_BYTES == SHA256_BYTES;
-    checks_sum = snapshot->has_sum && !snapshot->skips_sum;
-    check.size = port.size -= snapshot->has_sum ? SHA256_BYTES : 0;
+    if (packing != NULL)
+        return sentence_fail(file->sentence, DECREE_INVALID,
+                             "'%.500s' is packed with %s; unpack the snapshot first, as with `%s`",
+                             file->path, packing->name, packing->command);
     if (bolt_open(&bolt, port) == DECREE_INVALID)
         return explain(snapshot, DECREE_INVALID);
+    error = sum_find(snapshot, &bolt);
+    if (error != 0)
+        return error;
+    checks_sum = snapshot->has_sum && !snapshot->skips_sum;
+    check.size = port.size = snapshot->has_sum ? snapshot->sum_at : file->size;
     file->progress = progress_begin("reading the database", bolt.page_count * bolt.page_bytes);
     file->progress.logger = snapshot->logger;
     check.has_thread = checks_sum && thread_start(&check.thread, "sha256", sum_run, &check) == 0;

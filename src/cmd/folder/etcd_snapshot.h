@@ -19,6 +19,7 @@ struct etcd_snapshot {
         *logger; /* of a member that takes over this database; NULL: a command reads it */
     /* Results: */
     bool has_sum;
+    uint64_t sum_at; /* the place of the SHA-256, if it has one */
     struct etcd_database database;
     struct etcd_file file;
     int value_error; /* of etcd_snapshot_value() */

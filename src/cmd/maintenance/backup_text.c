@@ -11,6 +11,7 @@
 
 #include "go_values.h"
 #include "sentence.h"
+#include "text_lookalike.h"
 
 #define DAY_MS INT64_C(86400000)
 #define DAYS_MAX 36500
@@ -62,7 +63,33 @@ static bool take_one_of(const char **text, const char *characters)
     return true;
 }
 
-bool backup_duration_parse(const char *text, int64_t *ret_ms)
+/* Copies a value as it was meant: without white space at its ends, with one blank for each run of it, and with plain hyphens. A
+ * value that does not fit becomes empty. */
+static struct backup_text plain_text(const char *text)
+{
+    struct backup_text plain = {""};
+    size_t size = 0;
+
+    for (text = text_skip_blanks(text); *text != '\0';) {
+        const struct text_lookalike *lookalike = text_lookalike_at(text);
+        const char *next = text_skip_blanks(text);
+
+        if (size + 1 == sizeof(plain.text))
+            return (struct backup_text){""};
+        if (next != text) {
+            plain.text[size++] = *next != '\0' ? ' ' : '\0';
+            text = next;
+        } else if (lookalike != NULL) {
+            plain.text[size++] = lookalike->plain;
+            text += strlen(lookalike->bytes);
+        } else {
+            plain.text[size++] = *text++;
+        }
+    }
+    return plain;
+}
+
+static bool read_duration(const char *text, int64_t *ret_ms)
 {
     const char *rest = text;
     int64_t ns = 0;
@@ -78,6 +105,11 @@ bool backup_duration_parse(const char *text, int64_t *ret_ms)
         return false;
     *ret_ms = days * DAY_MS + ns / 1000000;
     return true;
+}
+
+bool backup_duration_parse(const char *text, int64_t *ret_ms)
+{
+    return read_duration(plain_text(text).text, ret_ms);
 }
 
 static bool take_date(const char **text, struct tm *fields)
@@ -115,7 +147,8 @@ static bool read_zone(const char *text, int *ret_seconds)
 
     (void)take_one_of(&text, " ");
     *ret_seconds = 0;
-    if (strcmp(text, "Z") == 0 || strcmp(text, "z") == 0 || strcmp(text, "UTC") == 0)
+    if (strcmp(text, "Z") == 0 || strcmp(text, "z") == 0 || strcmp(text, "UTC") == 0 ||
+        strcmp(text, "GMT") == 0)
         return true;
     sign = *text == '-' ? -1 : 1;
     digits = text + 1;
@@ -158,16 +191,31 @@ static const char *find_local(const struct tm *fields, time_t *ret_seconds)
     return count == 1 ? NULL : "there is no such time";
 }
 
+/* A time of day is one of today. With a zone, that is the day which it is in that zone. */
+static bool fill_today(struct tm *fields, int64_t now_ms, const int *zone_seconds)
+{
+    time_t seconds = (time_t)(now_ms / 1000 + (zone_seconds != NULL ? *zone_seconds : 0));
+    struct tm today;
+
+    if ((zone_seconds != NULL ? gmtime_r(&seconds, &today) : localtime_r(&seconds, &today)) == NULL)
+        return false;
+    fields->tm_year = today.tm_year;
+    fields->tm_mon = today.tm_mon;
+    fields->tm_mday = today.tm_mday;
+    return true;
+}
+
 static const char *read_time(const char *text, int64_t now_ms, int64_t *ret_ms)
 {
-    time_t seconds = (time_t)(now_ms / 1000);
+    bool has_date = text[strspn(text, "0123456789")] == '-';
+    struct tm fields = {0}, normal;
     const char *fault = NULL;
     int ms, zone_seconds = 0;
-    struct tm fields, normal;
+    time_t seconds = 0;
 
-    if (localtime_r(&seconds, &fields) == NULL ||
-        (text[strspn(text, "0123456789")] == '-' && !take_date(&text, &fields)) ||
-        !take_clock(&text, &fields, &ms) || (*text != '\0' && !read_zone(text, &zone_seconds)))
+    if ((has_date && !take_date(&text, &fields)) || !take_clock(&text, &fields, &ms) ||
+        (*text != '\0' && !read_zone(text, &zone_seconds)) ||
+        (!has_date && !fill_today(&fields, now_ms, *text != '\0' ? &zone_seconds : NULL)))
         return FORMS;
     normal = fields;
     if (*text == '\0')
@@ -178,7 +226,7 @@ static const char *read_time(const char *text, int64_t now_ms, int64_t *ret_ms)
     return fault;
 }
 
-const char *backup_wish_parse(const char *text, int64_t now_ms, struct backup_wish *ret_wish)
+static const char *read_wish(const char *text, int64_t now_ms, struct backup_wish *ret_wish)
 {
     const char *rest = text;
     uint64_t revision;
@@ -200,10 +248,15 @@ const char *backup_wish_parse(const char *text, int64_t now_ms, struct backup_wi
     ret_wish->kind = WISH_TIME;
     if (text[0] != '-')
         return read_time(text, now_ms, &ret_wish->time_ms);
-    if (!backup_duration_parse(text + 1, &ago_ms))
+    if (!read_duration(text + 1, &ago_ms))
         return FORMS;
     ret_wish->time_ms = now_ms - ago_ms;
     return NULL;
+}
+
+const char *backup_wish_parse(const char *text, int64_t now_ms, struct backup_wish *ret_wish)
+{
+    return read_wish(plain_text(text).text, now_ms, ret_wish);
 }
 
 /* ---- writing ---- */

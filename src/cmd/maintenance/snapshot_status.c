@@ -74,14 +74,14 @@ struct status_row {
 };
 
 /* The sum was checked before. */
-static void read_sum(const char *path, struct status_row *row)
+static void read_sum(const char *path, uint64_t at, struct status_row *row)
 {
     FILE *file = fopen(path, "rbe");
     uint8_t sum[SHA256_BYTES];
 
     if (file == NULL)
         return;
-    if (fseek(file, -(long)sizeof(sum), SEEK_END) == 0 && fread(sum, sizeof(sum), 1, file) == 1)
+    if (fseeko(file, (off_t)at, SEEK_SET) == 0 && fread(sum, sizeof(sum), 1, file) == 1)
         short_text_hex(row->sha256, sum, sizeof(sum));
     (void)fclose(file);
 }
@@ -104,7 +104,7 @@ static int check_etcd(const char *path, struct status_row *ret_row, char *senten
                                    .alarms = database->alarm_count};
     memcpy(ret_row->version, database->version, sizeof(database->version));
     if (snapshot.has_sum)
-        read_sum(path, ret_row);
+        read_sum(path, snapshot.sum_at, ret_row);
     error = snapshot_annex_read(path, NULL, &ret_row->annex, sentence);
     ret_row->alarms += ret_row->annex.alarms;
     return error;
