@@ -260,6 +260,7 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
     if (error == 0 && options->insight.read_node != NULL) {
         etcd->services.insight = insight_new(&etcd->services, etcd->calls, &options->insight,
                                              options->logger);
+        etcd->services.on_deletion = insight_note_deletion;
         error = etcd->services.insight == NULL ? DECREE_NOMEM : 0;
     }
     if (error != 0) {

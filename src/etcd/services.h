@@ -35,7 +35,9 @@ struct services {
     struct large_answers *large_answers;
     struct members_observers *members_observers;
     struct relay *relay;
-    struct insight *insight;  /* NULL: the driver has no port for it */
+    struct insight *insight; /* NULL: the driver has no port for it */
+    /* Hears of each deletion that a client's call has caused, before its answer. NULL: nobody listens. */
+    void (*on_deletion)(const struct grpc_call *call, int64_t revision, uint64_t keys);
     const char *shared_flags; /* see etcd.h */
     int64_t lease_seconds_min;
     struct register_load *register_load;

@@ -12,12 +12,14 @@
 #include "grpc_counters.h"
 #include "grpc_meter.h"
 #include "insight_inside.h"
+#include "request_keys.h"
 #include "rights.h"
 
 #define TICK_MS 200u
 #define JUDGE_MS 1000u
 #define FORGET_MS 30000u /* a finding that pauses for less is still the same */
 #define RECORD_MS 10000u /* between two findings of one kind in the log */
+#define LARGE_DELETION_KEYS 100u
 #define STARTS_MS 600000u
 
 static void insight_record(struct insight *insight, const struct chronicle_news *news)
@@ -26,6 +28,42 @@ static void insight_record(struct insight *insight, const struct chronicle_news 
 
     chronicle_add(insight_lock(insight), at_ms, news);
     insight_unlock(insight);
+}
+
+/* ---- large deletions ---- */
+
+/* A client that has not waited for its answer has taken its address and its request along. The revision is the subject, so that no
+ * deletion is folded into another. */
+void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint64_t keys)
+{
+    struct insight *insight = call_services(call)->insight;
+    char subject[24], text[4 * SHOWN_BYTES];
+    struct kv_bytes request = {0};
+    struct shown user, key = {""};
+    const char *client;
+
+    if (keys < LARGE_DELETION_KEYS)
+        return;
+    client = grpc_call_peer(call)->address;
+    user = load_user_of(call);
+    if (client[0] != '\0')
+        request.size = grpc_request_head(call, &request.data);
+    if (request.size > 0)
+        request = request_keys_find(call_method(call)->keys, request).key;
+    if (request.size > 0)
+        key = shown_bytes(request.data, request.size);
+    (void)snprintf(subject, sizeof(subject), "%" PRId64, revision);
+    (void)snprintf(text, sizeof(text),
+                   "%s%s%s has deleted %" PRIu64 " keys at revision %" PRId64 ", with %s%s%s%s.",
+                   client[0] != '\0' ? client : "A client that has gone",
+                   user.text[0] != '\0' ? " as user " : "", user.text, keys, revision,
+                   strrchr(call_method(call)->path, '/') + 1, request.size > 0 ? " from \"" : "",
+                   key.text, request.size > 0 ? "\"" : "");
+    insight_record(insight,
+                   &(struct chronicle_news){DECREE_LOG_INFO, "large_deletion", subject, text});
+    log_info(insight->meter.logger, "large_deletion",
+             "keys=%" PRIu64 " revision=%" PRId64 " client=\"%s\" user=\"%s\" key=\"%s\"", keys,
+             revision, client, user.text, key.text);
 }
 
 /* ---- links, disk and leaders ---- */

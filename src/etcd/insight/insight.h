@@ -7,6 +7,7 @@
 #include "insight_port.h"
 #include "logger.h"
 
+struct grpc_call;
 struct grpc_server;
 struct insight;
 struct services;
@@ -17,6 +18,9 @@ struct insight *insight_new(const struct services *services, struct grpc_server 
 
 /* After the tasks have stopped, and the calls are freed. Does nothing with NULL. */
 void insight_free(struct insight *insight);
+
+/* Records a large deletion, with its client and user. */
+void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint64_t keys);
 
 uint64_t insight_slow_requests(const struct insight *insight);
 

@@ -154,6 +154,36 @@ int kv_propose(struct grpc_call *call, const struct command *command, kv_applied
     return kept_call_offered(call, kv_ask(call, command, kv_on_applied));
 }
 
+/* The results of a nested txn's ops follow its own. */
+void kv_report_deletion(const struct grpc_call *call, int error, const struct kv_result *result)
+{
+    uint64_t keys;
+
+    if (error != 0 || result->error != KV_OK)
+        return;
+    keys = result->deleted;
+    for (size_t i = 0, count = result->op_count; i < count; i++) {
+        if (result->ops[i].op == COMMAND_DELETE_RANGE)
+            keys += result->ops[i].count;
+        else if (result->ops[i].op == COMMAND_TXN)
+            count += result->ops[i].op_count;
+    }
+    if (keys > 0 && call_services(call)->on_deletion != NULL)
+        call_services(call)->on_deletion(call, result->revision, keys);
+}
+
+static void kv_on_deletion_applied(void *call, int error, decree_slot slot, void *result)
+{
+    kv_report_deletion(call, error, result);
+    kv_on_applied(call, error, slot, result);
+}
+
+int kv_propose_deletion(struct grpc_call *call, const struct command *command, kv_applied *then)
+{
+    call->then = (void (*)(void))then;
+    return kept_call_offered(call, kv_ask(call, command, kv_on_deletion_applied));
+}
+
 const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *result)
 {
     const struct kv_result *outcome = result;

@@ -93,7 +93,7 @@ int kv_delete_range_call(struct grpc_call *call, const uint8_t *message, size_t 
     command.u.delete_range = (struct command_delete_range){request.key, request.range_end,
                                                            request.prev_kv};
     *deletion_of(call) = request;
-    return kv_propose(call, &command, delete_range_done);
+    return kv_propose_deletion(call, &command, delete_range_done);
 }
 
 /* ---- Range and RangeStream ---- */

@@ -201,10 +201,12 @@ static void txn_reply(struct grpc_call *call, const struct txn_request *txn,
 static void txn_done(void *argument, int error, decree_slot slot, void *result)
 {
     struct grpc_call *call = argument;
-    struct pending pending = *txn_pending_of(call); /* the call may be gone after the next line */
-    const struct kv_result *outcome = kv_proposed(call, error, result);
+    struct pending pending = *txn_pending_of(call); /* the call may be gone after kv_proposed() */
+    const struct kv_result *outcome;
 
     (void)slot;
+    kv_report_deletion(call, error, result);
+    outcome = kv_proposed(call, error, result);
     if (outcome != NULL)
         txn_reply(call, pending.txn, outcome, NULL);
     txn_pending_free(&pending);

@@ -70,7 +70,7 @@ int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t siz
     if (request == NULL)
         return 0;
     command.u.lease_revoke = request->id;
-    return kv_propose(call, &command, NULL);
+    return kv_propose_deletion(call, &command, NULL);
 }
 
 /* ---- LeaseTimeToLive ---- */
