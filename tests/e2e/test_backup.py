@@ -4,6 +4,7 @@ import datetime
 import glob
 import json
 import os
+import re
 import resource
 import shutil
 import signal
@@ -261,6 +262,12 @@ def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, s
     decree("backup", "verify", follower.folder)
 
 
+def test_verify_finds_the_histories_that_0_3_0_has_joined(tmp_path):
+    """Its follower saw a=first and ready=1, and continued with a cluster that had a=second and ready=1."""
+    shutil.unpack_archive(os.path.join(os.path.dirname(__file__), "joined_backup.tar.xz"), tmp_path)
+    assert "mix two histories" in decree("backup", "verify", tmp_path / "joined", status=78)
+
+
 def test_lost_files_are_noticed_and_replaced(make_cluster, follower):
     node = make_cluster(1).started().nodes[0]
     follower.start(node.endpoint)
@@ -329,3 +336,77 @@ def test_nothing_is_deleted_for_a_date_or_for_a_damaged_snapshot(make_cluster, f
     before = log[:log.index("deleted '")]
     assert "00000002.snapshot' stay, because a restore from it fails" in before
     assert "saved a full snapshot" in before[before.index("is damaged"):]
+
+
+def test_undo_puts_back_only_what_is_absent(make_cluster, follower):
+    node = make_cluster(1).started().nodes[0]
+    at = ["--endpoints", node.endpoint]
+
+    def undo(*words, status=0):
+        return decree("backup", "undo", follower.folder, "app/", *at, *words, status=status)
+
+    def pairs():
+        return {kv.key: (kv.value, kv.lease) for kv in node.client.range(b"\0", b"\0").kvs}
+
+    living, ended = (int(granted(node.endpoint, 3600), 16) for _ in range(2))
+    for i in range(100):
+        put(node, b"app/%02d" % i, b"%d" % i * (40000 if i > 95 else 1), lease={1: living, 2: ended}.get(i, 0))
+    follower.start(node.endpoint)
+    follower.reach(put(node, b"app/innocent"))
+    assert "no deletion" in undo(status=64)
+    put(node, b"aq/beside")
+    node.client.delete(b"app/innocent")
+    wanted = pairs()
+    mistake = node.client.delete(b"a", b"b").header.revision
+    decree("compact", mistake, *at)
+    put(node, b"app/00", b"newer")
+    decree("lease", "revoke", f"{ended:x}", *at)
+    script = [put(node, b"app/twice", b"old")]
+    node.client.delete(b"app/twice")
+    put(node, b"app/twice", b"new")
+    script.append(node.client.delete(b"app/twice").header.revision)
+    follower.reach(script[1])
+
+    assert undo(status=64).splitlines()[1].startswith(f"  --revision {mistake} (100 keys")
+    undo("--revision", mistake + 1, status=64)
+    dry = undo("--revision", mistake, "--dry-run")
+    assert dry.count("would come back") == 98 and '"app/00" exists' in dry and '"app/02" stays deleted' in dry
+    assert node.client.range(b"x").header.revision == script[1]
+    assert "Put back: 98; existing: 1; with an ended lease: 1" in undo("--revision", mistake)
+    del wanted[b"app/02"], wanted[b"aq/beside"]
+    assert pairs() == wanted | {b"app/00": (b"newer", 0)}
+    assert json.loads(undo("--revision", mistake, "--json"))["putBack"] == 0
+    undo("--revision", "%d-%d" % tuple(script))
+    assert pairs()[b"app/twice"] == (b"new", 0)
+    follower.reach(put(node, b"b"))
+    follower.kill()
+    wanted = pairs()
+    node.client.delete(b"app/", b"c")
+    undo("--to", "latest")
+    assert pairs() | {b"b": (b"v", 0)} == wanted and b"b" not in pairs()
+
+    # This server takes only one key in a request, and none of the large values.
+    other = make_cluster(1, ["--max-txn-ops", "2", "--max-request-bytes", "50000", "--initial-cluster-token", "other"])
+    node = other.started().nodes[0]
+    at = ["--endpoints", node.endpoint, "--revision", mistake]
+    assert "--other-cluster" in undo(status=1) and not pairs()
+    assert undo("--other-cluster", status=1).count("is refused") == 4 and len(pairs()) == 94
+
+
+def test_a_large_deletion_is_remembered_with_its_author(make_cluster):
+    node = make_cluster(1, ["--bcrypt-cost", "4"]).started().nodes[0]
+    at = ["--endpoints", node.endpoint, "--user", "root:secret"]
+    lease = granted(node.endpoint, 3600)
+    for prefix, count in ((b"plain", 100), (b"txn", 101), (b"leased", 102), (b"few", 99)):
+        for i in range(count):
+            last = put(node, b"%s/%d" % (prefix, i), lease=int(lease, 16) * (prefix == b"leased"))
+    for words in ("user add root:secret", "user grant-role root root", "auth enable"):
+        decree(*words.split(), *at[:2])
+    decree("del", "--prefix", "plain/", *at)
+    subprocess.run([DECREE, "txn", *at], input=b"\ndel --prefix txn/\n\n\n", check=True)
+    decree("lease", "revoke", lease, *at)
+    decree("del", "--prefix", "few/", *at)
+    found = re.findall(r"127.0.0.1:\d+ as user root has deleted (\d+) keys at revision (\d+), with (.*?)\.",
+                       " ".join(decree("events", *at).split()))
+    assert found == [("100", str(last + 1), 'DeleteRange from "plain/"'), ("101", str(last + 2), 'Txn from "txn/"'),
+                     ("102", str(last + 3), "LeaseRevoke")]

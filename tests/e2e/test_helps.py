@@ -11,7 +11,7 @@ from nodes import DECREE
 
 OPTION = re.compile(r"(?<![\w-])--?[A-Za-z][\w-]*")
 PARTS = {"snapshot": ["save", "status", "restore", "convert"],
-         "backup": ["follow", "status", "list", "changes", "verify", "export"],
+         "backup": ["follow", "status", "list", "changes", "undo", "verify", "export"],
          "register": ["set", "get", "cas", "history", "compact", "del"],
          "endpoint": ["health", "status", "hashkv"], "synod": ["get"],
          "alarm": ["list", "disarm"], "check": ["perf", "datascale"],

@@ -203,6 +203,7 @@ struct outcome {
     bool is_found;
     struct backup_moment moment;
     uint64_t keys, all, stand_ins;
+    int64_t rival_revision;
 };
 
 static struct outcome restore(const struct bed *bed, size_t size, struct backup_wish wish)
@@ -212,6 +213,7 @@ static struct outcome restore(const struct bed *bed, size_t size, struct backup_
     struct backup_reader reader = {.context = &source, .read = read_source};
     struct outcome outcome = {.read = backup_moments_add(&moments, &reader, 1)};
 
+    outcome.rival_revision = moments.rival_revision;
     outcome.is_found = moments.chain_count > 0 && backup_moments_find(&moments, 0, &outcome.moment);
     if (outcome.is_found) {
         struct kv *kv = store_load_snapshot(bed->snapshot.data, bed->snapshot.size, 0);
@@ -395,6 +397,22 @@ static void test_a_wrong_clock_makes_nothing_older(void **state)
     bed_end(&bed);
 }
 
+static void test_a_time_that_comes_twice_is_noticed(void **state)
+{
+    struct bed bed;
+
+    (void)state;
+    bed_begin(&bed);
+    sample_commands(SAMPLE_KEYS, take_command, &bed);
+    bed.step = 1;
+    drain(&bed);
+    bed.step = 2;
+    drain(&bed);
+    assert_int_equal(at_time(&bed, STEP_MS + 500).rival_revision, bed.after[1].revision);
+    assert_int_equal(at_time(&bed, INT64_C(3) * STEP_MS).rival_revision, 0);
+    bed_end(&bed);
+}
+
 static void test_a_torn_mark_counts_as_none(void **state)
 {
     uint8_t bytes[BACKUP_MARK_BYTES];
@@ -417,6 +435,7 @@ int main(void)
         cmocka_unit_test(test_every_cut_and_flip),
         cmocka_unit_test(test_a_gap_has_its_revisions_but_no_times),
         cmocka_unit_test(test_a_wrong_clock_makes_nothing_older),
+        cmocka_unit_test(test_a_time_that_comes_twice_is_noticed),
         cmocka_unit_test(test_a_torn_mark_counts_as_none),
     };
 

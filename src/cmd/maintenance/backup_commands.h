@@ -8,10 +8,11 @@
 struct backup_arguments {
     struct client_settings settings; /* first: see command_line_default() */
     const char *command, *folder;
-    const char *second; /* the file of export; the prefix of changes */
+    const char *second; /* the file of export; the prefix of changes and undo */
     const char *to;     /* NULL: the latest moment */
     int64_t keep_ms, full_every_ms, age_ms_max;
-    bool wants_deletions;
+    int64_t first_revision, last_revision; /* of undo; 0: none is named */
+    bool wants_deletions, is_dry_run, allows_other_cluster;
 };
 
 /* Each returns the exit status. */
@@ -20,6 +21,7 @@ int backup_status(const struct backup_arguments *arguments);
 int backup_list(const struct backup_arguments *arguments);
 int backup_changes(const struct backup_arguments *arguments);
 int backup_verify(const struct backup_arguments *arguments);
+int backup_undo(const struct backup_arguments *arguments);
 int backup_export(const struct backup_arguments *arguments);
 
 /* If *file is a backup's folder, or `to` is not NULL: writes the snapshot of that moment to a file without a name in the folder

@@ -5,6 +5,7 @@
 #include <decree/error.h>
 
 #include "backup_commands.h"
+#include "backup_revisions.h"
 #include "backup_store.h"
 #include "backup_text.h"
 #include "exit_status.h"
@@ -141,110 +142,50 @@ int backup_list(const struct backup_arguments *arguments)
 
 /* ---- changes ---- */
 
-struct revision_line {
+struct changes_table {
     const struct backup_arguments *arguments;
-    struct kv_bytes prefix;
-    int64_t revision, time_ms;
-    bool is_late, has_heading;
-    uint64_t puts, deletions;
-    struct byte_buffer key; /* the first one */
+    bool has_heading;
 };
 
-static void line_finish(struct revision_line *line)
+static bool changes_print_line(void *context, const struct backup_revision *line)
 {
+    struct changes_table *table = context;
     struct backup_text time = backup_time_text(line->time_ms);
-    ProtobufCBinaryData key = {line->key.size, line->key.data};
-    bool is_wanted = line->deletions > 0 || (line->puts > 0 && !line->arguments->wants_deletions);
+    ProtobufCBinaryData key = {line->first_key.size, line->first_key.data};
+    char *quoted;
 
-    if (is_wanted && line->arguments->settings.format == OUTPUT_JSON) {
+    if (line->deletions == 0 && table->arguments->wants_deletions)
+        return true;
+    if (table->arguments->settings.format == OUTPUT_JSON) {
         printf("{\"revision\":%" PRId64 ",\"time\":\"%s\",\"late\":%s,\"puts\":%" PRIu64
                ",\"deletions\":%" PRIu64 ",\"firstKey\":",
                line->revision, time.text, json_bool(line->is_late), line->puts, line->deletions);
         bytes_json_print(stdout, &key);
         puts("}");
-    } else if (is_wanted) {
-        char *quoted = go_quote(key.data, key.len);
-
-        if (!line->has_heading)
-            printf("%-10s  %-30s  %8s  %9s  FIRST KEY\n", "REVISION", "TIME", "PUTS", "DELETIONS");
-        printf("%-10" PRId64 "  %s%-*s  %8" PRIu64 "  %9" PRIu64 "  %s\n", line->revision,
-               line->is_late ? "<" : "", line->is_late ? 29 : 30, time.text, line->puts,
-               line->deletions, quoted != NULL ? quoted : "?");
-        line->has_heading = true;
-        free(quoted);
+        return ferror(stdout) == 0;
     }
-    line->puts = line->deletions = 0;
-}
-
-static void line_add_frame(struct revision_line *line, const struct backup_frame *frame)
-{
-    struct feed_entry entry;
-    struct reader reader;
-
-    if ((frame->flags & BACKUP_FIRST) != 0)
-        line->puts = line->deletions = 0;
-    reader_init(&reader, frame->body.data, frame->body.size);
-    while (reader_left(&reader) > 0 && feed_entry_read(&reader, &entry)) {
-        const struct kv_pair *pair = &entry.change.pair;
-
-        if (entry.kind != FEED_KEY)
-            continue;
-        if (entry.change.sub == 0) {
-            line_finish(line);
-            line->revision = pair->mod_revision;
-            line->time_ms = frame->time_ms;
-            line->is_late = (frame->flags & BACKUP_LATE) != 0;
-        }
-        if (pair->key.size < line->prefix.size ||
-            memcmp(pair->key.data, line->prefix.data, line->prefix.size) != 0)
-            continue;
-        if (line->puts + line->deletions == 0) {
-            byte_buffer_reset(&line->key, SIZE_MAX);
-            byte_buffer_append(&line->key, pair->key.data, pair->key.size);
-        }
-        line->puts += !entry.change.deleted;
-        line->deletions += entry.change.deleted;
-    }
-    if ((frame->flags & BACKUP_WHOLE) != 0)
-        line_finish(line);
+    quoted = go_quote(key.data, key.len);
+    if (!table->has_heading)
+        printf("%-10s  %-30s  %8s  %9s  FIRST KEY\n", "REVISION", "TIME", "PUTS", "DELETIONS");
+    printf("%-10" PRId64 "  %s%-*s  %8" PRIu64 "  %9" PRIu64 "  %s\n", line->revision,
+           line->is_late ? "<" : "", line->is_late ? 29 : 30, time.text, line->puts,
+           line->deletions, quoted != NULL ? quoted : "?");
+    table->has_heading = true;
+    free(quoted);
+    return ferror(stdout) == 0;
 }
 
 int backup_changes(const struct backup_arguments *arguments)
 {
-    const char *prefix = arguments->second != NULL ? arguments->second : "";
-    struct revision_line line = {.arguments = arguments,
-                                 .prefix = {(const uint8_t *)prefix, strlen(prefix)}};
+    struct changes_table table = {.arguments = arguments};
     struct backup_folder folder = {.path = arguments->folder};
-    int error = backup_folder_list(&folder), status = EXIT_OK;
+    int error = backup_revisions_visit(&folder, arguments->second != NULL ? arguments->second : "",
+                                       changes_print_line, &table);
 
-    if (error == 0 && folder.count == 0)
-        error = sentence_fail(folder.sentence, DECREE_INVALID, "'%.500s' has no backup",
-                              folder.path);
-    for (size_t i = 0; error == 0 && i < folder.count && ferror(stdout) == 0; i++) {
-        enum backup_read result = BACKUP_END;
-        struct backup_reader reader;
-        struct backup_header header;
-        struct backup_frame frame;
-
-        error = backup_folder_open_file(&folder, folder.numbers[i], &reader);
-        if (error == 0)
-            result = backup_read_header(&reader, &header);
-        while (result == BACKUP_READ &&
-               (result = backup_read_frame(&reader, &frame)) == BACKUP_READ)
-            if ((frame.flags & BACKUP_FULL) == 0)
-                line_add_frame(&line, &frame);
-        if (result != BACKUP_END)
-            status = command_fail(
-                exit_status(DECREE_CORRUPT), "%s: '%s' cannot be read after byte %" PRIu64 "\n",
-                arguments->command,
-                backup_path(folder.path, folder.numbers[i], BACKUP_CHANGES).text, reader.end);
-        error = backup_folder_close_file(&folder, folder.numbers[i], &reader, error);
-    }
-    byte_buffer_release(&line.key);
     if (error != 0)
         return report_fail(arguments, &folder, error);
     backup_folder_release(&folder);
-    if (!line.has_heading && arguments->settings.format != OUTPUT_JSON)
+    if (!table.has_heading && arguments->settings.format != OUTPUT_JSON)
         fprintf(stderr, "The backup has no such change.\n");
-    return status != EXIT_OK ? status : output_finish();
+    return folder.damaged_file != 0 ? exit_status(DECREE_CORRUPT) : output_finish();
 }

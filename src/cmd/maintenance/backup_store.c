@@ -161,6 +161,12 @@ static int find_wish(struct backup_folder *folder, const char *to, struct backup
 
     if (folder->moments.wish.kind == WISH_LATEST)
         return backup_moment_latest(folder, ret_moment);
+    if (folder->moments.wish.kind == WISH_TIME && folder->moments.rival_revision != 0)
+        return sentence_fail(
+            folder->sentence, DECREE_INVALID,
+            "the follower's clock was set back, and has shown this time twice. Choose --to %" PRId64
+            " or --to %" PRId64,
+            folder->moments.rival_revision, folder->moments.at_wish.revision);
     count = count_moments(&folder->moments, ret_moment);
     if (count > 0)
         return count == 1 ? 0 : refuse_several(folder);
@@ -199,6 +205,7 @@ int backup_store_load(struct backup_store *store, struct backup_folder *folder,
     int error;
 
     (void)pthread_mutex_lock(&one_store);
+    store->keeps_history = false;
     error = file_store_open(&store->file, path.text, near != NULL ? near : path.text,
                             folder->sentence);
     if (error == 0 && kv_revision(store->file.kv) != moment->base.full.revision)
@@ -229,6 +236,8 @@ int backup_store_replay(struct backup_store *store, struct backup_folder *folder
         if (error == 0)
             fault = backup_moment_replay(moment, &reader, number, &replay, &sum);
         error = backup_folder_close_file(folder, number, &reader, error);
+        if (store->keeps_history)
+            replay.compacted = -1;
         if (error == 0 && fault == NULL && number == moment->place.file)
             fault = change_replay_end(&replay, &store->stand_ins);
         if (error == 0 && fault != NULL)

@@ -18,6 +18,8 @@ int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret
 /* A process has one open store at a time, because each may take its whole budget of memory. Another thread waits in the load. */
 struct backup_store {
     struct file_store file;
+    bool
+        keeps_history; /* the owner may set it after the load: the replay then leaves out the compactions */
     uint64_t stand_ins; /* see change_replay_end() */
 };
 

@@ -13,12 +13,23 @@
 #define HOUR_MS INT64_C(3600000)
 #define FOLDER_STATUS "64 wrong command line; 74 DIR cannot be read"
 
-enum { KEY_FOLLOW = 0x300, KEY_KEEP, KEY_FULL_EVERY, KEY_MAX_AGE, KEY_TO, KEY_DELETIONS };
+enum {
+    KEY_FOLLOW = 0x300,
+    KEY_KEEP,
+    KEY_FULL_EVERY,
+    KEY_MAX_AGE,
+    KEY_TO,
+    KEY_DELETIONS,
+    KEY_REVISION,
+    KEY_DRY_RUN,
+    KEY_OTHER_CLUSTER
+};
 
 static const char help[] =
     "Usage: decree backup --follow DIR [OPTION...]\n"
     "  or:  decree backup follow|status|list|verify DIR [OPTION...]\n"
     "  or:  decree backup changes DIR [PREFIX] [OPTION...]\n"
+    "  or:  decree backup undo DIR PREFIX [OPTION...]\n"
     "  or:  decree backup export DIR FILE [OPTION...]\n"
     "Keeps full snapshots and every change between them in DIR, so that you can\n"
     "restore the store of any moment, with its leases and users.\n"
@@ -27,6 +38,7 @@ static const char help[] =
     "  status    test the newest copy, and print how old it is; for monitoring\n"
     "  list      print the times and revisions that can be restored\n"
     "  changes   print the revisions that have changed or deleted keys\n"
+    "  undo      put deleted keys back into the running cluster\n"
     "  verify    check every file, and restore from every snapshot as a test\n"
     "  export    write the store of one moment as an ordinary snapshot\n"
     "\n"
@@ -35,16 +47,20 @@ static const char help[] =
     "      --full-every=TIME      follow: between full snapshots (default 24h)\n"
     "      --max-age=TIME         status: fail if the copy is older (default 1m)\n"
     "      --deletions            changes: only revisions that have deleted keys\n"
+    "      --revision=REV[-REV]   undo: the deletion, if there are several\n"
+    "      --dry-run              undo: only print what would come back\n"
+    "      --other-cluster        undo: accept a cluster that was not followed\n"
     "      --to=TIME|REV          export: the moment (default latest)\n"
+    "                             undo: put back the absent keys of this moment\n"
     "      --json                 Print JSON\n"
     "      --endpoints=HOST:PORT,...\n"
-    "                             follow: the servers. `decree help connection` has\n"
-    "                             the options for logins and TLS\n"
+    "                             follow, undo: the servers. For logins and TLS,\n"
+    "                             see `decree help connection`\n"
     "\n"
-    "To go back before a wrong deletion:\n"
+    "To undo a wrong deletion:\n"
     "  decree backup --follow backups &                        (before)\n"
     "  decree backup changes backups app/ --deletions          (it prints 1043)\n"
-    "  decree snapshot restore backups --to 1042 --data ./before\n"
+    "  decree backup undo backups app/ --revision 1043\n"
     "\n"
     "`decree backup --follow --help` and so on say more. For a single file, use\n"
     "`decree snapshot save`.\n";
@@ -65,6 +81,18 @@ static const struct argp_option status_options[] = {
 
 static const struct argp_option changes_options[] = {
     {"deletions", KEY_DELETIONS, 0, 0, "Print only the revisions that have deleted keys", 1},
+    {0},
+};
+
+static const struct argp_option undo_options[] = {
+    {"revision", KEY_REVISION, "REV[-REV]", 0,
+     "The revision of the deletion, or the first and the last of several. It may be left out if the backup has only one",
+     1},
+    {"to", KEY_TO, "TIME|REV", 0,
+     "Instead of a deletion: put back all absent keys that the prefix had at this moment", 1},
+    {"dry-run", KEY_DRY_RUN, 0, 0, "Print what would happen to each key, and change nothing", 1},
+    {"other-cluster", KEY_OTHER_CLUSTER, 0, 0, "Accept a cluster that this backup has not followed",
+     1},
     {0},
 };
 
@@ -105,12 +133,22 @@ static const struct backup_part parts[] = {
      "\n"
      "Exit status: 0 success; " FOLDER_STATUS "."},
     {"changes", "decree backup changes", "DIR [PREFIX]", changes_options, backup_changes,
-     "Prints a line for each revision that has changed keys with this prefix, the oldest first. To undo one, restore the revision "
-     "before it. A < marks a change that the follower has only fetched at that time.\v"
+     "Prints a line for each revision that has changed keys with this prefix, the oldest first. `decree backup undo` takes back a "
+     "deletion. A < marks a change that the follower has only fetched at that time.\v"
      "Example:\n"
      "  decree backup changes /srv/backups app/ --deletions\n"
      "\n"
      "Exit status: 0 success; " FOLDER_STATUS "; 78 a file is damaged."},
+    {"undo", "decree backup undo", "DIR PREFIX", undo_options, backup_undo,
+     "Puts the keys with this prefix that a revision has deleted back into the running cluster, with their last values and their "
+     "leases. A key that exists again stays as it is, and a key whose lease has ended stays deleted. The keys get new revisions, in "
+     "several steps. After a failure, the same command continues.\v"
+     "Examples:\n"
+     "  decree backup undo /srv/backups app/ --dry-run\n"
+     "  decree backup undo /srv/backups app/ --revision 1043 --endpoints n1:2379\n"
+     "\n"
+     "Exit status: 0 success; 1 the servers refuse, or are of another cluster; 64 wrong command line, or DIR has no such deletion, "
+     "or several; 69 no server answered; 74 DIR cannot be read; 78 a file is damaged."},
     {"verify", "decree backup verify", "DIR", NULL, backup_verify,
      "Checks all checksums in DIR, loads each full snapshot, and applies its changes. The follower may run meanwhile.\v"
      "Example:\n"
@@ -143,16 +181,23 @@ static int64_t backup_read_duration(const char *text, const char *option, struct
     return ms;
 }
 
+static void backup_read_revisions(const char *text, struct backup_arguments *arguments,
+                                  struct argp_state *state)
+{
+    if (!backup_revisions_parse(text, &arguments->first_revision, &arguments->last_revision))
+        argp_error(state, "--revision takes a revision, or two as in 1043-1100, not '%s'", text);
+}
+
 static error_t backup_parse_option(int key, char *argument, struct argp_state *state)
 {
     struct backup_line *line = state->input;
     struct backup_arguments *arguments = &line->arguments;
-    bool is_export = line->part->run == backup_export;
+    bool is_export = line->part->run == backup_export, is_undo = line->part->run == backup_undo;
 
     if ((key == ARGP_KEY_ARG || key == KEY_FOLLOW) && arguments->folder == NULL)
         arguments->folder = argument;
     else if (key == ARGP_KEY_ARG && arguments->second == NULL &&
-             (is_export || line->part->run == backup_changes))
+             (is_export || is_undo || line->part->run == backup_changes))
         arguments->second = argument;
     else if (key == ARGP_KEY_ARG || key == KEY_FOLLOW)
         argp_error(state, "too many arguments: '%s'", argument);
@@ -166,8 +211,16 @@ static error_t backup_parse_option(int key, char *argument, struct argp_state *s
         arguments->to = argument;
     else if (key == KEY_DELETIONS)
         arguments->wants_deletions = true;
+    else if (key == KEY_REVISION)
+        backup_read_revisions(argument, arguments, state);
+    else if (key == KEY_DRY_RUN)
+        arguments->is_dry_run = true;
+    else if (key == KEY_OTHER_CLUSTER)
+        arguments->allows_other_cluster = true;
+    else if (key == ARGP_KEY_END && arguments->to != NULL && arguments->first_revision != 0)
+        argp_error(state, "give either --revision or --to");
     else if (key == ARGP_KEY_END &&
-             (arguments->folder == NULL ||
+             (arguments->folder == NULL || (is_undo && arguments->second == NULL) ||
               (is_export && (arguments->second == NULL || arguments->second[0] == '\0'))))
         argp_error(state, "an argument is missing: %s %s", line->part->command, line->part->usage);
     else
@@ -183,12 +236,14 @@ static int backup_run(const struct backup_part *part, int argc, char **argv)
     static struct backup_line line;
     char sentence[SENTENCE_BYTES];
 
-    line = (struct backup_line){.arguments = {.settings.access.is_unused = part != &parts[0],
-                                              .command = part->command,
-                                              .keep_ms = HOUR_MS * 24 * 7,
-                                              .full_every_ms = HOUR_MS * 24,
-                                              .age_ms_max = HOUR_MS / 60},
-                                .part = part};
+    line = (struct backup_line){
+        .arguments = {.settings.access.is_unused = part->run != backup_follow &&
+                                                   part->run != backup_undo,
+                      .command = part->command,
+                      .keep_ms = HOUR_MS * 24 * 7,
+                      .full_every_ms = HOUR_MS * 24,
+                      .age_ms_max = HOUR_MS / 60},
+        .part = part};
     command_line_parse(&argp, part->command, argc, argv, &line);
     if (tls_system_check(sentence) != 0)
         return command_fail(exit_status(DECREE_INVALID), "decree backup: %s\n", sentence);

@@ -46,7 +46,7 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
     return true;
 }
 
-/* If the follower's clock was set back, a time may be in two spans, and the later one counts. */
+/* If the follower's clock was set back, a time may be in two spans. */
 static bool moments_add_check(struct backup_moments *moments, const struct backup_place *place)
 {
     size_t chain = moments->chain_count - 1;
@@ -68,6 +68,11 @@ static bool moments_add_check(struct backup_moments *moments, const struct backu
         moments->is_in_span = true;
     }
     if (span->last.time_ms <= wish_ms && wish_ms <= place->time_ms) {
+        if (moments->at_wish.file != 0 && moments->span_at_wish != moments->span_count - 1 &&
+            (moments->at_wish.revision != moments->before_wish.revision ||
+             moments->chain_at_wish != chain))
+            moments->rival_revision = moments->at_wish.revision;
+        moments->span_at_wish = moments->span_count - 1;
         moments->at_wish = moments->before_wish;
         moments->chain_at_wish = chain;
     }

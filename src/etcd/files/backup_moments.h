@@ -69,6 +69,8 @@ struct backup_moments { /* all zero at first, but for the next three */
     struct backup_base *bases;
     size_t chain_count, span_count, base_count, chain_room, span_room, base_room;
     int64_t followed_ms;
+    int64_t
+        rival_revision; /* not 0: the clock has shown the wish's time before, at this other revision */
     uint64_t lost_base; /* the last file that names a snapshot which is not there; 0: none */
     bool is_torn;       /* the last file continues one that is missing, or whose end is */
 
@@ -76,7 +78,7 @@ struct backup_moments { /* all zero at first, but for the next three */
         at_wish; /* of a time: the last frame up to it; the same, once a span has it */
     struct backup_place before_file;
     int64_t checked_ms; /* the time of the last checked frame */
-    size_t chain_at_wish;
+    size_t chain_at_wish, span_at_wish;
     bool is_in_span, has_new_stream;
 };
 

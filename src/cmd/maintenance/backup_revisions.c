@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_revisions.c -- see backup_revisions.h. */
+#include "backup_revisions.h"
+
+#include <inttypes.h>
+
+#include <decree/error.h>
+
+struct revision_walk {
+    struct kv_bytes prefix;
+    backup_revision_take *take;
+    void *context;
+    bool is_stopped;
+    struct backup_revision open; /* the revision whose changes are being counted */
+};
+
+static void walk_finish_revision(struct revision_walk *walk)
+{
+    if (walk->open.puts + walk->open.deletions > 0 && !walk->is_stopped)
+        walk->is_stopped = !walk->take(walk->context, &walk->open);
+    walk->open.puts = walk->open.deletions = 0;
+}
+
+static void walk_add_frame(struct revision_walk *walk, const struct backup_frame *frame)
+{
+    struct backup_revision *open = &walk->open;
+    struct feed_entry entry;
+    struct reader reader;
+
+    if ((frame->flags & BACKUP_FIRST) != 0)
+        open->puts = open->deletions = 0;
+    reader_init(&reader, frame->body.data, frame->body.size);
+    while (reader_left(&reader) > 0 && feed_entry_read(&reader, &entry)) {
+        const struct kv_pair *pair = &entry.change.pair;
+
+        if (entry.kind != FEED_KEY)
+            continue;
+        if (entry.change.sub == 0) {
+            walk_finish_revision(walk);
+            open->revision = pair->mod_revision;
+            open->time_ms = frame->time_ms;
+            open->is_late = (frame->flags & BACKUP_LATE) != 0;
+        }
+        if (pair->key.size < walk->prefix.size ||
+            memcmp(pair->key.data, walk->prefix.data, walk->prefix.size) != 0)
+            continue;
+        if (open->puts + open->deletions == 0) {
+            byte_buffer_reset(&open->first_key, SIZE_MAX);
+            byte_buffer_append(&open->first_key, pair->key.data, pair->key.size);
+        }
+        open->puts += !entry.change.deleted;
+        open->deletions += entry.change.deleted;
+    }
+    if ((frame->flags & BACKUP_WHOLE) != 0)
+        walk_finish_revision(walk);
+}
+
+static int walk_read_file(struct revision_walk *walk, struct backup_folder *folder, uint64_t number)
+{
+    enum backup_read result = BACKUP_END;
+    struct backup_reader reader;
+    struct backup_header header;
+    struct backup_frame frame;
+    int error = backup_folder_open_file(folder, number, &reader);
+
+    walk->open.file = number;
+    if (error == 0)
+        result = backup_read_header(&reader, &header);
+    while (result == BACKUP_READ && (result = backup_read_frame(&reader, &frame)) == BACKUP_READ)
+        if ((frame.flags & BACKUP_FULL) == 0)
+            walk_add_frame(walk, &frame);
+    if (result != BACKUP_END) {
+        fprintf(stderr, "warning: '%s' cannot be read after byte %" PRIu64 "\n",
+                backup_path(folder->path, number, BACKUP_CHANGES).text, reader.end);
+        folder->damaged_file = number;
+    }
+    return backup_folder_close_file(folder, number, &reader, error);
+}
+
+int backup_revisions_visit(struct backup_folder *folder, const char *prefix,
+                           backup_revision_take *take, void *context)
+{
+    struct revision_walk walk = {
+        .prefix = {(const uint8_t *)prefix, strlen(prefix)}, .take = take, .context = context};
+    int error = backup_folder_list(folder);
+
+    if (error == 0 && folder->count == 0)
+        error = sentence_fail(folder->sentence, DECREE_INVALID, "'%.500s' has no backup",
+                              folder->path);
+    for (size_t i = 0; error == 0 && i < folder->count && !walk.is_stopped; i++)
+        error = walk_read_file(&walk, folder, folder->numbers[i]);
+    byte_buffer_release(&walk.open.first_key);
+    return error;
+}

@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_undo.c -- decree backup undo: brings the keys that some revisions have deleted back into a running cluster.
+ *
+ * It finds these revisions in the changes, and builds the store up to the last of them with all its history. Each key gets the value
+ * that it had before its last deletion among them. If several revisions have deleted keys with the prefix, the user must choose.
+ * With --to, it takes all keys that the prefix had at that moment instead. So it can undo a deletion that no follower has seen.
+ */
+#include <inttypes.h>
+
+#include <decree/error.h>
+
+#include "array.h"
+#include "backup_commands.h"
+#include "backup_revisions.h"
+#include "backup_store.h"
+#include "backup_text.h"
+#include "client_connection.h"
+#include "exit_status.h"
+#include "go_quote.h"
+#include "output_finish.h"
+#include "put_back.h"
+
+#define STALE_MS 10000 /* a backup that ends earlier may lack the deletion that the user means */
+#define OFFERS_MAX 8u  /* deletions that a refusal lists */
+
+struct deletion {
+    int64_t revision, time_ms;
+    uint64_t keys, file;
+};
+
+struct undo {
+    const struct backup_arguments *arguments;
+    struct backup_folder folder;
+    struct client *client;
+
+    struct deletion largest[OFFERS_MAX]; /* of all with the prefix, the largest first */
+    uint64_t deletion_count;
+    struct deletion first, last; /* of those to undo; revision 0: none */
+
+    struct backup_moment moment;
+    struct backup_store store;
+    struct kv_pair *pairs; /* they borrow from the store */
+    size_t count, room;
+    bool lacks_memory;
+    uint64_t fates[PUT_REFUSED + 1];
+};
+
+/* ---- which deletions ---- */
+
+static void undo_offer(struct undo *undo, struct deletion deletion)
+{
+    undo->deletion_count++;
+    for (size_t i = 0; i < OFFERS_MAX; i++) {
+        struct deletion displaced = undo->largest[i];
+
+        if (deletion.keys < displaced.keys)
+            continue;
+        undo->largest[i] = deletion;
+        deletion = displaced;
+    }
+}
+
+/* After a restore of the cluster, the backup may have a revision twice. The later one counts. */
+static bool undo_take_revision(void *context, const struct backup_revision *revision)
+{
+    struct deletion deletion = {revision->revision, revision->time_ms, revision->deletions,
+                                revision->file};
+    struct undo *undo = context;
+    const struct backup_arguments *arguments = undo->arguments;
+
+    if (deletion.keys == 0)
+        return true;
+    undo_offer(undo, deletion);
+    if (arguments->first_revision != 0 && (deletion.revision < arguments->first_revision ||
+                                           deletion.revision > arguments->last_revision))
+        return true;
+    if (undo->first.revision == 0 || deletion.revision <= undo->last.revision)
+        undo->first = deletion;
+    undo->last = deletion;
+    return true;
+}
+
+static int undo_refuse_choice(const struct undo *undo)
+{
+    const struct backup_arguments *arguments = undo->arguments;
+
+    if (undo->deletion_count == 0)
+        return command_fail(
+            EXIT_USAGE,
+            "%s: the backup has no deletion of keys with the prefix '%s'. --to latest puts back what it has last seen\n",
+            arguments->command, arguments->second);
+    fprintf(stderr, "%s: %s. The largest deletions of keys with this prefix are:\n",
+            arguments->command,
+            arguments->first_revision != 0 ? "the backup has no such deletion at this revision"
+                                           : "there are several deletions, so choose one");
+    for (size_t i = 0; i < OFFERS_MAX && undo->largest[i].keys > 0; i++)
+        fprintf(stderr, "  --revision %" PRId64 " (%" PRIu64 " key%s, %s)\n",
+                undo->largest[i].revision, undo->largest[i].keys,
+                undo->largest[i].keys == 1 ? "" : "s",
+                backup_time_text(undo->largest[i].time_ms).text);
+    return command_fail(EXIT_USAGE,
+                        "`decree backup changes %s '%s' --deletions` lists all, and --revision "
+                        "FIRST-LAST undoes several\n",
+                        arguments->folder, arguments->second);
+}
+
+/* ---- their keys and values ---- */
+
+/* The moment has the last deletion, and a snapshot from before the first one. */
+static int undo_find_moment(struct undo *undo)
+{
+    struct backup_folder *folder = &undo->folder;
+    const struct backup_moments *moments = &folder->moments;
+    const struct backup_base *base = NULL;
+    size_t chain = 0;
+    int error;
+
+    folder->moments.wish = (struct backup_wish){WISH_REVISION, .revision = undo->last.revision};
+    error = backup_folder_read(folder);
+    if (error != 0)
+        return error;
+    while (chain < moments->chain_count && moments->chains[chain].last.file < undo->last.file)
+        chain++;
+    for (size_t i = 0; i < moments->base_count; i++)
+        if (moments->bases[i].chain == chain && moments->bases[i].file <= undo->first.file &&
+            moments->bases[i].full.revision < undo->first.revision)
+            base = &moments->bases[i];
+    if (base == NULL || !backup_moments_find(moments, chain, &undo->moment))
+        return sentence_fail(folder->sentence, DECREE_INVALID,
+                             "the backup does not have every revision from %" PRId64 " to %" PRId64
+                             "; `decree backup list %.500s` shows all that it has",
+                             undo->first.revision - 1, undo->last.revision, folder->path);
+    undo->moment.base = *base;
+    return 0;
+}
+
+static bool undo_has_prefix(const struct undo *undo, struct kv_bytes key)
+{
+    const char *prefix = undo->arguments->second;
+
+    return key.size >= strlen(prefix) && memcmp(key.data, prefix, strlen(prefix)) == 0;
+}
+
+static void undo_add_pair(void *context, const struct kv_pair *pair)
+{
+    struct undo *undo = context;
+
+    if (!undo_has_prefix(undo, pair->key))
+        return;
+    if (ARRAY_RESERVE(undo->pairs, undo->room, undo->count + 1, 256))
+        undo->pairs[undo->count++] = *pair;
+    else
+        undo->lacks_memory = true;
+}
+
+static bool undo_take_change(void *context, const struct kv_change *change)
+{
+    struct undo *undo = context;
+    const struct kv_range_request before = {.key = change->pair.key,
+                                            .revision = change->pair.mod_revision - 1};
+    struct kv_range_result result;
+
+    if (change->deleted && undo_has_prefix(undo, before.key))
+        (void)kv_range(undo->store.file.kv, &before, undo_add_pair, undo, &result);
+    return !undo->lacks_memory;
+}
+
+static int undo_compare_keys(const struct kv_pair *a, const struct kv_pair *b)
+{
+    int order = memcmp(a->key.data, b->key.data,
+                       a->key.size < b->key.size ? a->key.size : b->key.size);
+
+    return order != 0 ? order : (a->key.size > b->key.size) - (a->key.size < b->key.size);
+}
+
+/* By key, and the newest value first. */
+static int undo_compare_pairs(const void *left, const void *right)
+{
+    const struct kv_pair *a = left, *b = right;
+    int order = undo_compare_keys(a, b);
+
+    return order != 0 ? order
+                      : (a->mod_revision < b->mod_revision) - (a->mod_revision > b->mod_revision);
+}
+
+/* It reads all keys from the prefix on, and undo_add_pair() leaves out the others. */
+static void undo_add_prefix(struct undo *undo)
+{
+    const struct kv_bytes zero = {(const uint8_t *)"", 1};
+    size_t size = strlen(undo->arguments->second);
+    struct kv_range_request request = {.key = {(const uint8_t *)undo->arguments->second, size},
+                                       .range_end = zero};
+    struct kv_range_result result;
+
+    request.key = size > 0 ? request.key : zero;
+    (void)kv_range(undo->store.file.kv, &request, undo_add_pair, undo, &result);
+}
+
+/* The store needs a close after an error too. */
+static int undo_collect_pairs(struct undo *undo)
+{
+    const struct backup_moment *moment = &undo->moment;
+    int error = backup_store_load(&undo->store, &undo->folder, moment, NULL);
+    size_t kept = 0;
+
+    undo->store.keeps_history = true;
+    if (error == 0)
+        error = backup_store_replay(&undo->store, &undo->folder, moment);
+    if (error != 0)
+        return error;
+    if (undo->arguments->to != NULL)
+        undo_add_prefix(undo);
+    else
+        kv_changes(undo->store.file.kv, undo->first.revision, undo->last.revision, undo_take_change,
+                   undo);
+    if (undo->lacks_memory)
+        return sentence_explain(undo->folder.sentence, DECREE_NOMEM);
+    if (undo->count > 0)
+        qsort(undo->pairs, undo->count, sizeof(undo->pairs[0]), undo_compare_pairs);
+    for (size_t i = 0; i < undo->count; i++)
+        if (kept == 0 || undo_compare_keys(&undo->pairs[kept - 1], &undo->pairs[i]) != 0)
+            undo->pairs[kept++] = undo->pairs[i];
+    undo->count = kept;
+    return 0;
+}
+
+/* ---- the cluster; these return an exit status ---- */
+
+static int undo_check_cluster(const struct undo *undo)
+{
+    const struct backup_moments *moments = &undo->folder.moments;
+    Etcdserverpb__StatusResponse *response;
+    enum grpc_status code = client_status(undo->client, &response);
+    bool is_known = undo->arguments->allows_other_cluster, is_stale;
+    struct backup_place end = backup_moments_end(moments);
+
+    if (code != GRPC_OK)
+        return client_failure(undo->client, code);
+    for (size_t i = 0; i < moments->chain_count && response->header != NULL; i++)
+        is_known = is_known || moments->chains[i].cluster_id == response->header->cluster_id;
+    is_stale = response->header != NULL && response->header->revision > end.revision &&
+               llabs(backup_now_ms() - end.time_ms) > STALE_MS;
+    etcdserverpb__status_response__free_unpacked(response, NULL);
+    if (is_known && is_stale && undo->arguments->first_revision == 0 && undo->arguments->to == NULL)
+        return command_fail(EXIT_USAGE,
+                            "%s: the backup ends at revision %" PRId64
+                            ", and may lack the deletion that you mean. Choose "
+                            "--revision %" PRId64 ", which it has, or --to latest\n",
+                            undo->arguments->command, end.revision, undo->first.revision);
+    if (is_known)
+        return EXIT_OK;
+    return command_fail(EXIT_FAILED,
+                        "%s: %s is not of the cluster that this backup has followed. Correct "
+                        "--endpoints, or add --other-cluster\n",
+                        undo->arguments->command, client_endpoint(undo->client));
+}
+
+static void undo_report_pair(void *context, const struct kv_pair *pair, enum put_fate fate)
+{
+    static const char *const words[] = {
+        [PUT_DONE] = "would come back",
+        [PUT_EXISTS] = "exists, and stays as it is",
+        [PUT_LEASE_ENDED] = "stays deleted, because its lease has ended"};
+    struct undo *undo = context;
+    bool is_shown = undo->arguments->settings.format != OUTPUT_JSON &&
+                    (fate != PUT_DONE || undo->arguments->is_dry_run);
+    char *quoted;
+
+    undo->fates[fate]++;
+    if (!is_shown && fate != PUT_REFUSED)
+        return;
+    quoted = go_quote(pair->key.data, pair->key.size);
+    if (fate == PUT_REFUSED)
+        fprintf(stderr, "%s: %s is refused: %s\n", undo->arguments->command,
+                quoted != NULL ? quoted : "?", client_error_text(undo->client));
+    else
+        printf("%s %s\n", quoted != NULL ? quoted : "?", words[fate]);
+    free(quoted);
+}
+
+static void undo_print_sums(const struct undo *undo)
+{
+    bool is_dry_run = undo->arguments->is_dry_run;
+    const uint64_t *fates = undo->fates;
+
+    if (undo->arguments->settings.format == OUTPUT_JSON) {
+        printf("{\"revision\":%" PRId64 ",\"dryRun\":%s,\"keys\":%zu,\"putBack\":%" PRIu64
+               ",\"existing\":%" PRIu64 ",\"leaseEnded\":%" PRIu64 "}\n",
+               undo->moment.revision, is_dry_run ? "true" : "false", undo->count, fates[PUT_DONE],
+               fates[PUT_EXISTS], fates[PUT_LEASE_ENDED]);
+        return;
+    }
+    if (undo->arguments->to != NULL)
+        printf("Keys at revision %" PRId64 ": %zu\n", undo->moment.revision, undo->count);
+    else if (undo->first.revision == undo->last.revision)
+        printf("Keys deleted at revision %" PRId64 " (%s): %zu\n", undo->first.revision,
+               backup_time_text(undo->first.time_ms).text, undo->count);
+    else
+        printf("Keys deleted at revisions %" PRId64 " to %" PRId64 ": %zu\n", undo->first.revision,
+               undo->last.revision, undo->count);
+    printf("%s: %" PRIu64 "; existing: %" PRIu64 "; with an ended lease: %" PRIu64 "\n",
+           is_dry_run ? "Nothing was changed. To put back" : "Put back", fates[PUT_DONE],
+           fates[PUT_EXISTS], fates[PUT_LEASE_ENDED]);
+}
+
+static int undo_put_back(struct undo *undo)
+{
+    struct put_back back = {.client = undo->client,
+                            .is_dry_run = undo->arguments->is_dry_run,
+                            .report = undo_report_pair,
+                            .context = undo};
+    enum grpc_status code = put_back_pairs(&back, undo->pairs, undo->count);
+    int status;
+
+    if (code != GRPC_OK) {
+        status = client_failure(undo->client, code);
+        if (!back.is_dry_run)
+            fprintf(stderr,
+                    "At least %" PRIu64 " of %zu keys are back. The same command continues.\n",
+                    undo->fates[PUT_DONE], undo->count);
+        return status;
+    }
+    undo_print_sums(undo);
+    status = output_finish();
+    return undo->fates[PUT_REFUSED] > 0 ? EXIT_FAILED : status;
+}
+
+static int undo_fail(const struct undo *undo, int error)
+{
+    return command_fail(exit_status(error), "%s: %s\n", undo->arguments->command,
+                        undo->folder.sentence);
+}
+
+static int undo_choose(struct undo *undo)
+{
+    const struct backup_arguments *arguments = undo->arguments;
+    int error;
+
+    if (arguments->to != NULL) {
+        error = backup_moment_find(&undo->folder, arguments->to, &undo->moment);
+        return error != 0 ? undo_fail(undo, error) : EXIT_OK;
+    }
+    error = backup_revisions_visit(&undo->folder, arguments->second, undo_take_revision, undo);
+    if (error != 0)
+        return undo_fail(undo, error);
+    if (undo->first.revision == 0 || (arguments->first_revision == 0 && undo->deletion_count > 1))
+        return undo_refuse_choice(undo);
+    error = undo_find_moment(undo);
+    return error != 0 ? undo_fail(undo, error) : EXIT_OK;
+}
+
+static int undo_run(struct undo *undo)
+{
+    int error, status = undo_choose(undo);
+
+    if (status == EXIT_OK)
+        status = undo_check_cluster(undo);
+    if (status != EXIT_OK)
+        return status;
+    error = undo_collect_pairs(undo);
+    status = error != 0 ? undo_fail(undo, error) : undo_put_back(undo);
+    backup_store_close(&undo->store);
+    return status;
+}
+
+int backup_undo(const struct backup_arguments *arguments)
+{
+    struct undo undo = {.arguments = arguments, .folder.path = arguments->folder};
+    int status = client_connect(&arguments->settings, &undo.client);
+
+    if (status != EXIT_OK)
+        return status;
+    status = undo_run(&undo);
+    free(undo.pairs);
+    backup_folder_release(&undo.folder);
+    client_free(undo.client);
+    return status;
+}
