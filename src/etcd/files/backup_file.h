@@ -29,6 +29,7 @@
  *
  * MARK. A file that has lost its end looks like one whose writer was killed, so the mark says what was durable. It is written in
  * place after the sync of the changes. It may be behind them, and a mark with a wrong checksum counts as none.
+ * Commit 9be04cbe is the first that writes it.
  *      0  8  "decreeE\n"
  *      8  8  the number of the newest file of changes
  *     16  8  the bytes of that file up to its last whole frame with entries
