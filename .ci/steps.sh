@@ -8,7 +8,7 @@
 scratch=$(mktemp -d)
 failed_steps=()
 background=
-trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null; rm -rf "$scratch"' EXIT
+trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null || true; rm -rf "$scratch"' EXIT
 touch "$scratch"/{failures,not_run,results}
 
 idle_seconds() {

@@ -7,3 +7,5 @@ test('scripts-profile', import('python').find_installation(), suite: ['scripts',
   args: [files('test_profile.py'), files('../../scripts/profile-build')])
 test('scripts-run-tests', import('python').find_installation(), suite: ['scripts', 'thorough'], timeout: 120,
   args: [files('test_run_tests.py'), files('../../scripts/run-tests')])
+test('scripts-steps', import('python').find_installation(), suite: 'scripts', timeout: 60,
+  args: [files('test_steps.py'), files('../../.ci/steps.sh')])
