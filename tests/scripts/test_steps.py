@@ -22,8 +22,12 @@ run_steps
 
 class StepsTest(unittest.TestCase):
     def test_a_run_passes_only_if_each_step_does(self):
-        for steps, status, last in [("passes builds", 0, "2 passed, 0 failed"), ("has_failed_test passes", 1, "3 passed, 1 failed"),
-                                    ("stops_at_once passes", 1, "2 passed, 1 failed"), ("does_not_build", 1, "0 passed, 1 failed")]:
+        for steps, status, last in [
+            ("passes builds", 0, "2 passed, 0 failed"),
+            ("has_failed_test passes", 1, "3 passed, 1 failed"),
+            ("stops_at_once passes", 1, "2 passed, 1 failed"),
+            ("does_not_build", 1, "0 passed, 1 failed"),
+        ]:
             done = subprocess.run(["bash", "-c", RUN, SCRIPT, *steps.split()], capture_output=True, text=True)
             self.assertEqual((done.returncode, done.stdout.splitlines()[-1]), (status, last), done.stdout + done.stderr)
 
