@@ -40,13 +40,3 @@ const ProtobufCServiceDescriptor *const method_services[] = {
 #define ROW_STREAM(route, name, ...) {.path = route, .stream = &name, __VA_ARGS__},
 
 const struct method method_table[] = {METHOD_TABLE(ROW_UNARY, ROW_STREAM){0}};
-
-bool method_path_has_data(const char *path)
-{
-    size_t size = strlen(path);
-
-    for (const struct method *row = method_table; row->path != NULL; row++)
-        if (strncmp(row->path, path, size) == 0)
-            return row->moves == MOVES_WITH_DATA;
-    return false;
-}

@@ -94,9 +94,6 @@ static inline bool method_moves_with_store(const struct method *method)
     return method->moves != METHOD_STAYS;
 }
 
-/* Whether a path is one of keys, watches, leases or locks. It may be that of a service: "/package.Service/". */
-bool method_path_has_data(const char *path);
-
 /* clang-format off */
 #define METHOD_TABLE(UNARY, STREAM)                                                                \
     UNARY("/etcdserverpb.KV/Range", kv_range_call, .need = RIGHTS_KEYS, .on_learner = true,        \
@@ -324,5 +321,16 @@ METHOD_TABLE(METHOD_DECLARE_UNARY, METHOD_DECLARE_STREAM)
 
 extern const struct method method_table[];                               /* ends with a NULL path */
 extern const struct ProtobufCServiceDescriptor *const method_services[]; /* ends with NULL */
+
+/* Whether a path is one of keys, watches, leases or locks. It may be that of a service: "/package.Service/". */
+static inline bool method_path_has_data(const char *path)
+{
+    size_t size = strlen(path);
+
+    for (const struct method *row = method_table; row->path != NULL; row++)
+        if (strncmp(row->path, path, size) == 0)
+            return row->moves == MOVES_WITH_DATA;
+    return false;
+}
 
 #endif

@@ -406,7 +406,7 @@ void engine_leave_lead(struct engine *engine)
             to = member->id;
     }
     if (to != 0)
-        engine_resign(engine, to);
+        preference_hand_over(&engine->preference, to, false);
 }
 
 uint64_t engine_holder_wake_at(const struct engine *engine)
