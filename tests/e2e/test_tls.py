@@ -284,7 +284,8 @@ socket-options:
     return ["--config-file", f"{node.data}/config"]
 
 
-@pytest.mark.parametrize("flags, warning", [(kubeadm_flags, "ca_shared"), (k3s_flags, 'config_key_unknown key="socket-options"')])
+@pytest.mark.parametrize("flags, warning", [(kubeadm_flags, "ca_shared"),
+                                            (k3s_flags, 'config_key_unknown","key":"socket-options')])
 def test_settings_of_kubernetes(make_cluster, flags, warning):
     cluster = make_cluster(1).with_tls()
     node, (probes,) = cluster.nodes[0], free_ports(1)
