@@ -72,7 +72,8 @@ def test_a_recovery_refuses_a_store_that_would_not_start(make_cluster):
     assert values(node) == ALL
 
 
-@pytest.mark.parametrize("name", ["5f3a9c0e12b47d68.slabs", "member/5f3a9c0e12b47d68.slabs", "member/decree/5f3a9c0e12b47d68.slabs",
+@pytest.mark.parametrize("name", ["5f3a9c0e12b47d68.slabs", "member/5f3a9c0e12b47d68.slabs",
+                                  "member/decree/5f3a9c0e12b47d68.slabs",
                                   "0000000007.checkpoint", "0000000001.journal.1.aside", "0000000001.journal.1.kept",
                                   "synced"])
 def test_remains_of_data_are_no_new_member(make_cluster, name):
