@@ -16,11 +16,11 @@ silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', dependen
 
 # Each name stands for the file test_NAME.py. `make test` runs these.
 e2e_usual = ['abuse', 'admin_outputs', 'admin_tools', 'as_etcd', 'auth_commands', 'backup', 'cert', 'command_line', 'compacted',
-  'damage', 'etcd_names', 'etcdctl', 'etcdctl_scripts', 'failing_disk',
-  'files', 'finding_servers', 'from_etcd', 'full_disk', 'gateway', 'helps',
-  'http2', 'insight', 'kill', 'lock', 'log', 'login', 'machines', 'maintenance', 'member_command', 'members', 'metrics', 'migrate',
-  'old_copies', 'partition', 'pictures', 'readme', 'refusals', 'register_trust', 'remedies', 'rights', 'snapshot', 'stop', 'streams', 'synod',
-  'takeover', 'tls', 'to_etcd', 'watch', 'watch_command', 'lost_links']
+  'damage', 'etcd_names', 'etcdctl', 'etcdctl_scripts', 'failing_disk', 'files', 'finding_servers', 'from_etcd', 'full_disk',
+  'gateway', 'helps', 'http2', 'insight', 'kill', 'lock', 'log', 'login', 'lost_links', 'machines', 'maintenance',
+  'member_command', 'members', 'metrics', 'migrate', 'old_copies', 'partition', 'pictures', 'readme', 'refusals',
+  'register_trust', 'remedies', 'rights', 'snapshot', 'stop', 'streams', 'synod', 'takeover', 'tls', 'to_etcd', 'watch',
+  'watch_command']
 # These take long or need further packages, and `make test` has another test of the same part.
 e2e_thorough = ['auto_join', 'certificate_forms', 'checkpoint', 'client_access', 'demo', 'divergence', 'etcd_members',
   'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'memory', 'peer_tls', 'register', 'relay', 'slow_links',
