@@ -120,7 +120,7 @@ cross cross-quick:
 asan:
 	scripts/install-deps build test
 	test -f $(BUILD)-asan/build.ninja || meson setup $(BUILD)-asan $(ASAN)
-	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 $(RUN_TESTS) $(BUILD)-asan --timeout-multiplier 4 --no-suite e2e --no-suite go --no-suite mutants --no-suite tidy --no-suite ui --no-suite unsanitized $(TEST_OPTIONS)
+	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 $(RUN_TESTS) $(BUILD)-asan --timeout-multiplier 4 --no-suite bench --no-suite e2e --no-suite go --no-suite mutants --no-suite tidy --no-suite ui --no-suite unsanitized $(TEST_OPTIONS)
 
 tsan:
 	scripts/install-deps build test

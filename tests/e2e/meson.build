@@ -15,16 +15,15 @@ silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', dependen
   override_options: ['b_sanitize=none', 'b_lto=false'])
 
 # Each name stands for the file test_NAME.py. `make test` runs these.
-e2e_usual = ['abuse', 'admin_outputs', 'admin_tools', 'as_etcd', 'auth_commands', 'backup', 'cert', 'command_line', 'compacted',
-  'damage', 'etcd_names', 'etcdctl', 'etcdctl_scripts', 'failing_disk', 'files', 'finding_servers', 'from_etcd', 'full_disk',
-  'gateway', 'helps', 'http2', 'insight', 'kill', 'lock', 'log', 'login', 'lost_links', 'machines', 'maintenance',
-  'member_command', 'members', 'metrics', 'migrate', 'old_copies', 'partition', 'pictures', 'readme', 'refusals',
-  'register_trust', 'remedies', 'rights', 'snapshot', 'stop', 'streams', 'synod', 'takeover', 'tls', 'to_etcd', 'watch',
-  'watch_command']
+e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'cert', 'command_line', 'compacted', 'etcd_names',
+  'etcdctl', 'etcdctl_scripts', 'failing_disk', 'files', 'finding_servers', 'from_etcd', 'full_disk', 'gateway', 'helps', 'http2',
+  'insight', 'kill', 'lock', 'log', 'login', 'lost_links', 'machines', 'maintenance', 'member_command', 'metrics', 'migrate',
+  'old_copies', 'partition', 'pictures', 'readme', 'refusals', 'register_trust', 'remedies', 'rights', 'snapshot', 'stop',
+  'streams', 'synod', 'tls', 'to_etcd', 'watch', 'watch_command']
 # These take long or need further packages, and `make test` has another test of the same part.
-e2e_thorough = ['auto_join', 'certificate_forms', 'checkpoint', 'client_access', 'demo', 'divergence', 'etcd_members',
-  'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'memory', 'peer_tls', 'register', 'relay', 'slow_links',
-  'start_scripts', 'synod_partition', 'tls_advice', 'transports', 'users_certificates']
+e2e_thorough = ['admin_tools', 'auto_join', 'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
+  'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
+  'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
 
 # These need ports and mounts of their own.
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',

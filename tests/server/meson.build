@@ -25,7 +25,7 @@ memory_server = executable('memory_server', 'memory_server.c', 'memory_backend.c
   link_args: ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc'])
 
 # These take long, and `make test` has another test of the same service.
-server_thorough = ['flow', 'lock', 'snapshot', 'watch_like_etcd']
+server_thorough = ['flow', 'gateway', 'lock', 'snapshot', 'watch_like_etcd']
 server_python = import('python').find_installation()
 foreach name : ['auth', 'calls', 'cluster', 'compression', 'election', 'every_field', 'flow', 'gateway', 'gateway_streams', 'hostile', 'jwt', 'lease', 'leaderless', 'like_etcd', 'lock', 'lock_like_etcd', 'maintenance', 'metrics', 'no_memory', 'range_stream', 'slices', 'snapshot', 'reflection', 'rights', 'watch', 'watch_large', 'watch_like_etcd', 'web_access']
   test('server-' + name, server_python, suite: ['server', 'processes'] + (name in server_thorough ? ['thorough'] : []),
