@@ -11,7 +11,7 @@
 
 #define BIT(place) (UINT32_C(1) << (place))
 
-/* What all members see. Places are those in the best diagnosis, and a set has a bit for each place. */
+/* The views of all members. A member has its index from the best diagnosis, and a set has one bit for each index. */
 struct views {
     const Decree__V1__Diagnosis *best;
     uint32_t count;

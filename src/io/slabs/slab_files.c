@@ -274,7 +274,7 @@ static void files_unmap(void *context, const uint8_t *mapped, uint64_t size)
     safe_unmap(mapped, (size_t)size);
 }
 
-/* What a short file lacks is lost, and so is damage. A file without a name cannot be read again. */
+/* Bytes beyond the end of a short file count as damage. A file without a name cannot be read again. */
 static int files_reread(void *context, uint64_t number, const uint8_t *bytes, size_t size)
 {
     const struct slab_files *files = context;

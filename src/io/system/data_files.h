@@ -18,7 +18,7 @@ struct disk_space { /* UINT64_MAX: unknown */
     uint64_t bytes, free_bytes;
 };
 
-/* The directory's disk. What it keeps for root does not count as free, because even root gets only a part of that. */
+/* The directory's disk. Its reserve for root does not count as free, because even root gets only a part of that. */
 struct disk_space data_files_space(const char *directory);
 
 #endif

@@ -73,7 +73,7 @@ static void pipe_see_hello(struct pipe *pipe, uint8_t *data)
     hello_write(&hello, data);
 }
 
-/* What is too much for a slow line waits in the kernel's buffer of the proxy, and is acknowledged. */
+/* The proxy's kernel acknowledges and buffers the bytes that a slow line cannot carry yet. */
 static void flow_pump(struct pipe *pipe, struct flow *flow)
 {
     static uint8_t data[1 << 14];
