@@ -3,6 +3,7 @@
 #include "fake_resolver.h"
 
 #include <netdb.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -11,13 +12,17 @@ struct answer { /* in one piece, so that freeaddrinfo() is one free() */
     struct address_list addresses;
 };
 
+/* A member repeats a failed look-up by itself, so a test cannot know whether one is under way. */
+static pthread_mutex_t addresses_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct address_list fake_addresses;
 static atomic_bool is_paused;
 static uv_sem_t has_begun, may_answer;
 
 void fake_resolver_set(const struct address_list *addresses)
 {
+    pthread_mutex_lock(&addresses_lock);
     fake_addresses = *addresses;
+    pthread_mutex_unlock(&addresses_lock);
 }
 
 void fake_resolver_pause(void)
@@ -39,7 +44,6 @@ void fake_resolver_resume(void)
 
 static void fill_answer(struct answer *answer, int kind)
 {
-    answer->addresses = fake_addresses;
     for (uint32_t i = 0; i < answer->addresses.count; i++) {
         struct sockaddr *address = (struct sockaddr *)&answer->addresses.list[i];
 
@@ -64,11 +68,16 @@ int getaddrinfo(const char *restrict host, const char *restrict service,
         uv_sem_post(&has_begun);
         uv_sem_wait(&may_answer);
     }
-    if (fake_addresses.count == 0)
-        return EAI_NONAME;
     answer = calloc(1, sizeof(*answer));
     if (answer == NULL)
         return EAI_MEMORY;
+    pthread_mutex_lock(&addresses_lock);
+    answer->addresses = fake_addresses;
+    pthread_mutex_unlock(&addresses_lock);
+    if (answer->addresses.count == 0) {
+        free(answer);
+        return EAI_NONAME;
+    }
     fill_answer(answer, hints->ai_socktype);
     *ret_found = answer->items;
     return 0;

@@ -5,8 +5,8 @@
 
 #include "address_list.h"
 
-/* Every name has these addresses from now on, in this order and with their own ports. None: names are
- * unknown. Not while a lookup is under way. */
+/* Every name has these addresses from now on, in this order and with their own ports. With an
+ * empty list, names are unknown. */
 void fake_resolver_set(const struct address_list *addresses);
 
 /* The next lookup gets no answer before fake_resolver_resume(), as if the name server were silent. */
