@@ -94,7 +94,6 @@ void grpc_call_close(struct grpc_call *call);
 /* As grpc_meter.hint. */
 bool grpc_hint(const struct grpc_call *call, const char *text, char ret_hint[GRPC_HINT_BYTES]);
 
-void grpc_token_set(struct grpc_call *call, const uint8_t *value, size_t size);
 void grpc_fail_not_implemented(struct grpc_call *call);
 void grpc_fail_too_large(struct grpc_call *call, size_t size);
 
@@ -108,8 +107,25 @@ int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t s
 bool grpc_stream_admit(struct grpc_call *call);
 void grpc_stream_half_close(struct grpc_call *call);
 
+/* ---- grpc_token.c ---- */
+
+void grpc_token_set(struct grpc_call *call, const uint8_t *value, size_t size);
+void grpc_token_forget(struct grpc_call *call);
+void grpc_spare_tokens_free(struct grpc_server *server);
+
+/* ---- grpc_counters.c ---- */
+
+/* Errors: NOMEM. */
+int grpc_counters_init(struct grpc_counters *counters, const struct grpc_methods *methods);
+void grpc_counters_release(struct grpc_counters *counters);
+
+/* Copies the beginning of the request for the meter, because the first piece of an answer makes the wire drop the request. */
+void grpc_keep_head(struct grpc_call *call);
+
 uint8_t grpc_count_version(struct grpc_counters *counters, const uint8_t *version, size_t size);
 void grpc_count_started(struct grpc_call *call);
 void grpc_count_received(struct grpc_call *call, size_t size);
+void grpc_count_sent(struct grpc_call *call, size_t size);
+void grpc_count_handled(struct grpc_call *call, enum grpc_status status);
 
 #endif

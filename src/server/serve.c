@@ -1,11 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* serve.c -- opens all parts of a member, and closes them on SIGTERM.
- *
- *     SIGTERM --> front: no more connections, open calls may end --> node: journal synced, open proposals
- *             LOST --> handles closed --> the loop is empty, serve_run() returns
- *
- * A member that is removed closes its front at once, so that clients move while their open calls can
- * still end. Its node goes on until the others do not need it.
+/* serve.c -- opens all parts of a member, and runs its loop until serve_stop.c has closed them.
  *
  * Node and front share one loop. The node's turn applies commands and so completes calls; their
  * responses are written right after it, before the loop waits for events. One log has the commands
@@ -20,7 +14,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base_annex.h"
 #include "chronicle_file.h"
@@ -36,12 +29,12 @@
 #include "machines.h"
 #include "member_annex.h"
 #include "member_exchange.h"
-#include "notify.h"
 #include "publisher.h"
 #include "repair_limit.h"
 #include "replica_admit.h"
 #include "serve_learners.h"
 #include "serve_listen.h"
+#include "serve_parts.h"
 #include "serve_warnings.h"
 #include "services.h"
 #include "snapshot_file.h"
@@ -50,159 +43,19 @@
 #include "start_report.h"
 #include "store_checks.h"
 
-#define GRACE_MS 2000u
 #define START_REPORT_MS 5000u
 #define ACCEPTING_NS_MAX UINT64_C(60000000000)
 #define REQUEST_TIMEOUT_BASE_MS 5000u /* as etcd: 5 s and two election timeouts */
 #define VALUE_BYTES_DEFAULT ((size_t)2 << 20)
 #define VALUE_OVERHEAD_BYTES ((size_t)512 << 10)
 
-struct member {
-    uv_loop_t loop;
-    struct spinner spinner;
-    uv_signal_t signals[2], hangup;
-    struct member_memory memory;
-    struct host_store store;
-    struct log_backend log_backend;
-    struct annex_source annex;
-    struct machines machines;
-    struct member_exchange exchange;
-    struct store_checks checks;
-    struct serve_learners learners;
-    struct host *host;
-    struct etcd_front *front;
-    struct log_service *log_service; /* NULL: not served here */
-    struct failpoints *failpoints;   /* NULL: none */
-    struct failpoint_port *failpoint_port;
-    struct serve_tls tls;
-    struct replica_admitter admitter;
-    struct start_report start_report;
-    const struct serve_options *options;
-    struct chronicle_file *chronicle;
-    uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
-    uint16_t log_port;
-    bool stopping, has_signal;
-    bool has_seen_auth;
-    bool front_is_closing, front_is_closed;
-    enum engine_fate fate;
-    char fate_text[SENTENCE_BYTES];
-    bool begins_with_base; /* the data directory was restored from a snapshot */
-    bool lacks_base;       /* ... which a checkpoint has replaced */
-    char token
-        [SNAPSHOT_TOKEN_BYTES]; /* the cluster's, which depends on the base that it began with */
-};
-
-/* ---- stopping ---- */
-
-/* For parts that no other part waits for: the loop ends, and serve_run() returns, when all are
- * closed. */
-static void on_member_part_closed(void *context)
-{
-    assert(context != NULL);
-}
-
-static void close_handles(struct member *member)
-{
-    if (member->front != NULL)
-        etcd_front_end_turns(member->front, on_member_part_closed, member);
-    spinner_close(&member->spinner);
-    for (size_t i = 0; i < 2; i++)
-        uv_close((uv_handle_t *)&member->signals[i], NULL);
-    uv_close((uv_handle_t *)&member->hangup, NULL);
-    signal(SIGHUP, SIG_IGN); /* libuv has restored the default, which kills */
-}
-
-/* Closes the next part, which calls this again. The node comes first, because it completes what the log's
- * service waits for. */
-static void member_close_next(void *context)
-{
-    struct member *member = context;
-    struct host *host = member->host;
-    struct log_service *log_service = member->log_service;
-
-    if (host != NULL) {
-        member->host = NULL;
-        host_close(host, member_close_next, member);
-    } else if (log_service != NULL) {
-        member->log_service = NULL;
-        log_service_close(log_service, member_close_next, member);
-    } else {
-        close_handles(member);
-    }
-}
-
-static void on_front_closed(void *context)
-{
-    struct member *member = context;
-
-    member->front_is_closed = true;
-    if (!member->stopping)
-        return;
-    kv_backend_detach(&member->store.backend);
-    log_backend_detach(&member->log_backend);
-    member_close_next(member);
-}
-
-static bool member_has_front(const struct member *member)
-{
-    return member->front != NULL && !member->front_is_closed;
-}
-
-static void member_close_front(struct member *member)
-{
-    if (member->front_is_closing)
-        return;
-    member->front_is_closing = true;
-    etcd_front_close(member->front, GRACE_MS, on_front_closed, member);
-}
-
-static void stop_member(struct member *member)
-{
-    assert(!member->stopping);
-    member->stopping = true;
-    serve_tls_unwatch(&member->tls);
-    replica_admitter_close(&member->admitter);
-    if (member->failpoint_port != NULL)
-        failpoint_port_close(member->failpoint_port, on_member_part_closed, member);
-    if (member->log_service != NULL)
-        log_service_drain(member->log_service, NULL, NULL);
-    if (member_has_front(member))
-        member_close_front(member);
-    else
-        on_front_closed(member);
-}
-
-/* Notifies systemd, if it has started this process and asked for it. */
-static void notify_service_manager(const struct member *member, const char *state)
-{
-    int error = notify_manager(state);
-
-    if (error != 0)
-        log_warn(member->options->logger, "manager_not_told", "state=%s reason=\"%s\"", state,
-                 strerror(error));
-}
+/* ---- callbacks ---- */
 
 static void on_member_loading(void *context, const char *text)
 {
     struct member *member = context;
 
     start_report_detail(&member->start_report, text);
-}
-
-static void on_member_signal(uv_signal_t *handle, int number)
-{
-    struct member *member = handle->data;
-
-    if (member->has_signal) {
-        log_warn(member->options->logger, "killed", "signal=%d reason=\"the second one\"", number);
-        _exit(128 + number);
-    }
-    log_info(member->options->logger, "draining", "node=%s signal=%d",
-             cluster_spec_name(&member->options->cluster, member->options->self), number);
-    notify_service_manager(member, "STOPPING=1");
-    member->has_signal = true;
-    if (!member->stopping)
-        stop_member(member);
 }
 
 static void on_member_hangup(uv_signal_t *handle, int number)
@@ -213,7 +66,7 @@ static void on_member_hangup(uv_signal_t *handle, int number)
         return;
     log_info(member->options->logger, "reloading", "signal=%d", number);
     serve_tls_reload(&member->tls);
-    if (member_has_front(member))
+    if (serve_has_front(member))
         etcd_front_reopen_audit(member->front);
 }
 
@@ -223,19 +76,7 @@ static void on_member_roster(void *context)
 
     kv_backend_follow_roster(&member->store.backend);
     if (member->store.backend.base.role == BACKEND_GONE)
-        member_close_front(member);
-}
-
-static void on_member_fate(void *context, enum engine_fate fate, const char *text)
-{
-    struct member *member = context;
-
-    member->fate = fate;
-    (void)snprintf(member->fate_text, sizeof(member->fate_text), "%s", text);
-    if (!repair_mends(fate))
-        notify_service_manager(member, "STOPPING=1");
-    if (!member->stopping)
-        stop_member(member);
+        serve_close_front(member);
 }
 
 /* ---- starting ---- */
@@ -268,7 +109,7 @@ static void after_node_turn(void *context)
     struct member *member = context;
 
     kv_backend_after_turn(&member->store.backend);
-    if (member_has_front(member))
+    if (serve_has_front(member))
         etcd_front_flush(member->front);
     if (member->log_service != NULL)
         log_service_flush(member->log_service);
@@ -297,8 +138,8 @@ static int init_loop(struct member *member, char *error_text)
  * once. */
 static void start_signals(struct member *member)
 {
-    uv_signal_start(&member->signals[0], on_member_signal, SIGTERM);
-    uv_signal_start(&member->signals[1], on_member_signal, SIGINT);
+    uv_signal_start(&member->signals[0], serve_on_signal, SIGTERM);
+    uv_signal_start(&member->signals[1], serve_on_signal, SIGINT);
 }
 
 /* A command may be a little larger than the request that it is made from. 0: the default. */
@@ -353,7 +194,7 @@ static struct host_member_options member_roster_options(struct member *member)
                                           .public_id = backend_cluster_id(member->token),
                                           .rank = member_rank(options->settings.lead),
                                           .on_roster = on_member_roster,
-                                          .on_fate = on_member_fate,
+                                          .on_fate = serve_on_fate,
                                           .may_promote = member_has_published,
                                           .on_query = on_member_query,
                                           .context = member};
@@ -569,54 +410,6 @@ static void member_log_console(const struct member *member)
     console_log_url(member->options->console, urls, member->options->logger);
 }
 
-static void member_write_ready(const struct member *member, FILE *line)
-{
-    const struct serve_options *options = member->options;
-    const struct cluster_member *self = &options->cluster.members[options->self - 1];
-    char *path = realpath(options->given_dir, NULL);
-
-    fprintf(line, "ready name=%s clients=",
-            options->public_name != NULL ? options->public_name : self->name);
-    for (size_t i = 0; i < options->clients.count; i++) {
-        const struct serve_address *address = &options->clients.list[i];
-
-        if (address->is_unix)
-            fprintf(line, "%s%s://%s", i > 0 ? "," : "", address->has_tls ? "unixs" : "unix",
-                    address->host);
-        else
-            fprintf(line, "%s%s%s:%u", i > 0 ? "," : "", address->has_tls ? "https://" : "",
-                    address->host, (unsigned)member->ports[i]);
-    }
-    fprintf(line, " peers=%s%s:%u data=%s", member->tls.peers.context != NULL ? "https://" : "",
-            self->host, (unsigned)self->port, options->given_dir);
-    if (member->failpoint_port != NULL)
-        fprintf(line, " failpoints=%s:%u", options->failpoints_host,
-                (unsigned)failpoint_port_number(member->failpoint_port));
-    if (member->log_service != NULL)
-        fprintf(line, " log=%s:%u", options->log_host, (unsigned)member->log_port);
-    fprintf(line, " path=%s", path != NULL ? path : options->given_dir);
-    free(path);
-}
-
-static void member_print_ready(const struct member *member)
-{
-    char *text = NULL;
-    size_t size;
-    FILE *line = open_memstream(&text, &size);
-    bool is_whole = false;
-
-    if (line != NULL) {
-        member_write_ready(member, line);
-        is_whole = fclose(line) == 0 && text != NULL;
-    }
-    if (member->options->print_ready != NULL)
-        member->options->print_ready(is_whole ? text : "ready");
-    else
-        puts(is_whole ? text : "ready");
-    fflush(stdout);
-    free(text);
-}
-
 static int open_all(struct member *member, char *error_text)
 {
     /* The front first: if its port is taken, the member fails before the node sends anything. */
@@ -650,7 +443,7 @@ static int member_run(struct member *member, char *error_text)
     bool has_status = start_report_end(&member->start_report);
 
     if (error != 0) {
-        stop_member(member);
+        serve_stop(member);
     } else if (!member->stopping) {
         start_signals(member);
         if (member->begins_with_base && data_files_have_checkpoint(member->options->data_dir))
@@ -658,10 +451,10 @@ static int member_run(struct member *member, char *error_text)
         serve_warn_of_hosts(member->options, &member->tls);
         member_notice_auth(member);
         member_log_console(member);
-        member_print_ready(member);
-        notify_service_manager(member, "READY=1");
+        serve_print_ready(member);
+        serve_notify_manager(member, "READY=1");
         if (has_status)
-            notify_service_manager(member, "STATUS=Ready");
+            serve_notify_manager(member, "STATUS=Ready");
     }
     uv_run(&member->loop, UV_RUN_DEFAULT);
     if (error == 0 && member->fate != ENGINE_FATE_NONE && member->fate != ENGINE_FATE_REMOVED)
@@ -772,7 +565,7 @@ static int serve_once(const struct serve_options *options, struct chronicle_file
         *is_outdated = repair_mends(member->fate) && !member->has_signal;
     } else {
         (void)start_report_end(&member->start_report);
-        stop_member(member);
+        serve_stop(member);
         uv_run(&member->loop, UV_RUN_DEFAULT);
     }
     if (member->front != NULL)

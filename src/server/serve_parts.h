@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: MIT */
+/* serve_parts.h -- a running member, for the files behind serve.h.
+ *
+ *     serve.c          opens the parts in their order, and runs the loop
+ *     serve_stop.c     closes them
+ *     serve_ready.c    prints the line that says where the member serves
+ */
+#ifndef DECREE_SERVER_SERVE_PARTS_H
+#define DECREE_SERVER_SERVE_PARTS_H
+
+#include "chronicle_file.h"
+#include "etcd_front.h"
+#include "failpoint_port.h"
+#include "host_store.h"
+#include "log_service.h"
+#include "machines.h"
+#include "member_annex.h"
+#include "member_exchange.h"
+#include "replica_admit.h"
+#include "serve_learners.h"
+#include "serve_listen.h"
+#include "snapshot_file.h"
+#include "spinner.h"
+#include "start_report.h"
+#include "store_checks.h"
+
+struct member {
+    uv_loop_t loop;
+    struct spinner spinner;
+    uv_signal_t signals[2], hangup;
+    struct member_memory memory;
+    struct host_store store;
+    struct log_backend log_backend;
+    struct annex_source annex;
+    struct machines machines;
+    struct member_exchange exchange;
+    struct store_checks checks;
+    struct serve_learners learners;
+    struct host *host;
+    struct etcd_front *front;
+    struct log_service *log_service; /* NULL: not served here */
+    struct failpoints *failpoints;   /* NULL: none */
+    struct failpoint_port *failpoint_port;
+    struct serve_tls tls;
+    struct replica_admitter admitter;
+    struct start_report start_report;
+    const struct serve_options *options;
+    struct chronicle_file *chronicle;
+    uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
+    uint16_t log_port;
+    bool stopping, has_signal;
+    bool has_seen_auth;
+    bool front_is_closing, front_is_closed;
+    enum engine_fate fate;
+    char fate_text[SENTENCE_BYTES];
+    bool begins_with_base; /* the data directory was restored from a snapshot */
+    bool lacks_base;       /* ... which a checkpoint has replaced */
+    /* The cluster's token depends on the base that the cluster began with. */
+    char token[SNAPSHOT_TOKEN_BYTES];
+};
+
+/* ---- serve_stop.c ---- */
+
+/* Begins to close all parts that are open. The loop ends when they are closed. */
+void serve_stop(struct member *member);
+
+/* The front is the part that serves clients. It closes first. */
+bool serve_has_front(const struct member *member);
+void serve_close_front(struct member *member);
+
+/* Both stop the member. A second signal ends the process at once. */
+void serve_on_signal(uv_signal_t *handle, int number);
+void serve_on_fate(void *context, enum engine_fate fate, const char *text);
+
+/* Notifies systemd, if it has started this process and asked for it. */
+void serve_notify_manager(const struct member *member, const char *state);
+
+/* ---- serve_ready.c ---- */
+
+void serve_print_ready(const struct member *member);
+
+#endif

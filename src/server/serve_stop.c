@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: MIT */
+/* serve_stop.c -- closes the parts of a member, after a signal or when its engine cannot go on.
+ *
+ *     SIGTERM --> front: no more connections, open calls may end --> node: journal synced, open proposals
+ *             LOST --> handles closed --> the loop is empty, serve_run() returns
+ *
+ * A member that is removed closes its front at once, so that clients move while their open calls can
+ * still end. Its node goes on until the others do not need it.
+ */
+#include <assert.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "notify.h"
+#include "repair_limit.h"
+#include "serve_parts.h"
+
+#define GRACE_MS 2000u
+
+/* For parts that no other part waits for: the loop ends, and serve_run() returns, when all are
+ * closed. */
+static void on_member_part_closed(void *context)
+{
+    assert(context != NULL);
+}
+
+static void close_handles(struct member *member)
+{
+    if (member->front != NULL)
+        etcd_front_end_turns(member->front, on_member_part_closed, member);
+    spinner_close(&member->spinner);
+    for (size_t i = 0; i < 2; i++)
+        uv_close((uv_handle_t *)&member->signals[i], NULL);
+    uv_close((uv_handle_t *)&member->hangup, NULL);
+    signal(SIGHUP, SIG_IGN); /* libuv has restored the default, which kills */
+}
+
+/* Closes the next part, which calls this again. The node comes first, because it completes what the log's
+ * service waits for. */
+static void member_close_next(void *context)
+{
+    struct member *member = context;
+    struct host *host = member->host;
+    struct log_service *log_service = member->log_service;
+
+    if (host != NULL) {
+        member->host = NULL;
+        host_close(host, member_close_next, member);
+    } else if (log_service != NULL) {
+        member->log_service = NULL;
+        log_service_close(log_service, member_close_next, member);
+    } else {
+        close_handles(member);
+    }
+}
+
+static void on_front_closed(void *context)
+{
+    struct member *member = context;
+
+    member->front_is_closed = true;
+    if (!member->stopping)
+        return;
+    kv_backend_detach(&member->store.backend);
+    log_backend_detach(&member->log_backend);
+    member_close_next(member);
+}
+
+bool serve_has_front(const struct member *member)
+{
+    return member->front != NULL && !member->front_is_closed;
+}
+
+void serve_close_front(struct member *member)
+{
+    if (member->front_is_closing)
+        return;
+    member->front_is_closing = true;
+    etcd_front_close(member->front, GRACE_MS, on_front_closed, member);
+}
+
+void serve_stop(struct member *member)
+{
+    assert(!member->stopping);
+    member->stopping = true;
+    serve_tls_unwatch(&member->tls);
+    replica_admitter_close(&member->admitter);
+    if (member->failpoint_port != NULL)
+        failpoint_port_close(member->failpoint_port, on_member_part_closed, member);
+    if (member->log_service != NULL)
+        log_service_drain(member->log_service, NULL, NULL);
+    if (serve_has_front(member))
+        serve_close_front(member);
+    else
+        on_front_closed(member);
+}
+
+void serve_notify_manager(const struct member *member, const char *state)
+{
+    int error = notify_manager(state);
+
+    if (error != 0)
+        log_warn(member->options->logger, "manager_not_told", "state=%s reason=\"%s\"", state,
+                 strerror(error));
+}
+
+void serve_on_signal(uv_signal_t *handle, int number)
+{
+    struct member *member = handle->data;
+
+    if (member->has_signal) {
+        log_warn(member->options->logger, "killed", "signal=%d reason=\"the second one\"", number);
+        _exit(128 + number);
+    }
+    log_info(member->options->logger, "draining", "node=%s signal=%d",
+             cluster_spec_name(&member->options->cluster, member->options->self), number);
+    serve_notify_manager(member, "STOPPING=1");
+    member->has_signal = true;
+    if (!member->stopping)
+        serve_stop(member);
+}
+
+void serve_on_fate(void *context, enum engine_fate fate, const char *text)
+{
+    struct member *member = context;
+
+    member->fate = fate;
+    (void)snprintf(member->fate_text, sizeof(member->fate_text), "%s", text);
+    if (!repair_mends(fate))
+        serve_notify_manager(member, "STOPPING=1");
+    if (!member->stopping)
+        serve_stop(member);
+}
