@@ -10,7 +10,7 @@
 /* A peer that wakes up has the time between these checks to read its other connection too. */
 #define WITNESSED_CHECKS 3u
 
-/* A slow line carries so much between two checks: 64 KiB a second with the default timeout. */
+/* A slow line carries this many bytes between two checks. With the default timeout, that is 64 KiB a second. */
 #define SLOW_BYTES_PER_CHECK (48u << 10)
 #define SLOW_CHECKS_MAX (8u * LINK_CHECKS)
 

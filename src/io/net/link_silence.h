@@ -18,17 +18,22 @@
 
 #define LINK_CHECKS 4u
 
-struct link_silence {    /* all zero when something has just come back */
-    uint32_t checks;     /* since then */
-    uint32_t witnessed;  /* the last so many of these have found the peer responsive */
-    uint64_t sent_bytes; /* since then */
+/* The owner sets it to all zero whenever something comes back on the connection. */
+struct link_silence {
+    /* The number of checks since then. */
+    uint32_t checks;
+    /* The number of the latest checks in a row at which the peer was answering on the urgent link. */
+    uint32_t witnessed;
+    /* The bytes that were sent since then. */
+    uint64_t sent_bytes;
 };
 
-struct link_facts { /* at a check */
+/* What the link knows at a check. */
+struct link_facts {
     bool is_urgent;
-    bool has_receipts;      /* the peer has promised them in its hello */
+    bool has_receipts;      /* the peer has promised receipts in its hello */
     bool has_backlog;       /* the kernel holds bytes that have not been acknowledged */
-    bool is_peer_answering; /* on the urgent link; see link_silence_is_short() */
+    bool is_peer_answering; /* the urgent link works; see link_silence_is_short() */
 };
 
 enum link_verdict {

@@ -301,6 +301,17 @@ static uint64_t reading_ms(struct peer_link *link)
                : 0;
 }
 
+/* A connection on which the peer has never answered gets no time for a slow line, because it may lead nowhere. */
+static uint64_t patience_ms(struct peer_link *link)
+{
+    const struct peer_links *links = link->links;
+    uint64_t slow_ms = link->has_answered
+                           ? link_pace_delay_ms(&link->pace, links->wire->pending_bytes(link))
+                           : 0;
+
+    return links->config.delivery_timeout_ms + reading_ms(link) + slow_ms;
+}
+
 /* A lookup may take longer than connecting: the resolver has a timeout of its own. */
 static bool is_looking_up(const struct peer_link *link)
 {
@@ -331,7 +342,7 @@ static bool is_stuck(struct peer_link *link)
     link->progress_ms = min_u64(link->progress_ms + (now_ms - link->timer_due_ms), now_ms);
     if (links->wire->pending_bytes(link) == 0 || is_arriving(link))
         peer_link_note_progress(link);
-    return now_ms - link->progress_ms >= links->config.delivery_timeout_ms + reading_ms(link);
+    return now_ms - link->progress_ms >= patience_ms(link);
 }
 
 static enum link_verdict judge_silence(struct peer_link *link)
@@ -382,6 +393,8 @@ static void check_connection(struct peer_link *link)
     case LINK_IS_DEAD:
         log_replacement(link);
         link->is_doubted = true;
+        if (link->has_answered)
+            link_pace_note_timeout(&link->pace, links->wire->pending_bytes(link));
         peer_link_fail(link, "no answer in time");
         break;
     case LINK_IS_UNPROVED:

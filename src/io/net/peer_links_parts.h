@@ -29,6 +29,7 @@
 
 #include "drop_log.h"
 #include "endpoints.h"
+#include "link_pace.h"
 #include "link_silence.h"
 #include "log_bound.h"
 #include "loop_part.h"
@@ -108,10 +109,11 @@ struct peer_link {
     bool was_up;         /* the connection that is closing */
     bool has_answered;   /* the peer, on this connection */
     bool is_unwelcome;   /* the last call was refused: the address may belong to another node now */
-    bool has_receipts;   /* tcp: the peer sends them on this connection */
+    bool has_receipts;   /* tcp: the peer sends receipts on this connection */
     bool is_doubted;     /* a connection has timed out, and the peer has proved no later one */
     bool is_renewing;    /* an unproved connection is being replaced, which is no outage */
-    struct link_silence quiet; /* tcp: since the peer last proved this connection */
+    struct link_silence quiet; /* tcp: how long the peer has not proved this connection */
+    struct link_pace pace;     /* http and grpc: how slow the line may be */
     uint32_t silences;         /* in a row; see peer_link_note_silence() */
     uint64_t silence_ms;       /* the time of the last one */
     uint32_t backoff_ms;

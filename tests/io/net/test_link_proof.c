@@ -14,6 +14,7 @@
 #include "codec.h"
 #include "grpc_transport.h"
 #include "http_transport.h"
+#include "link_pace.h"
 #include "link_silence.h"
 #include "loop_node.h"
 #include "sentence.h"
@@ -231,6 +232,27 @@ static void a_message_may_wait_in_a_slow_proxy_for_many_timeouts(void **state)
     assert_int_equal(proxy.count, 2);
 }
 
+/* The protocols send again what a replaced connection has lost, and so does this test. */
+static void a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end(void **state)
+{
+    struct decree_message run = message_run(1, 1, 40000);
+
+    (void)state;
+    expect_command_to_arrive(10);
+    RUN_UNTIL(loop_node_counters(&caller).messages_sent == 1);
+    proxy.slow_bytes = 200;
+    for (unsigned attempt = 0; loop_node_counters(&caller).messages_sent == 1; attempt++) {
+        uint64_t dropped = loop_node_counters(&caller).messages_dropped;
+
+        assert_true(attempt < 8);
+        loop_node_send(&caller, &run);
+        RUN_UNTIL(loop_node_counters(&caller).messages_sent > 1 ||
+                  loop_node_counters(&caller).messages_dropped > dropped);
+    }
+    message_release(&run);
+    expect_replacement(true, true); /* an idle connection gets no more time on a slow line */
+}
+
 /* Otherwise a leader that no peer can follow would stay. */
 static void heartbeats_pass_only_where_commands_do(void **state)
 {
@@ -308,6 +330,29 @@ static void a_renewal_waits_for_what_may_be_under_way(void **state)
     assert_int_equal(last_check(&(struct link_silence){0}, facts), 0);
 }
 
+static void only_large_calls_get_time_and_only_while_the_line_is_slow(void **state)
+{
+    const uint64_t large = 1u << 20;
+    struct link_pace pace = {0};
+
+    (void)state;
+    link_pace_note_call(&pace, 1000);
+    link_pace_note_timeout(&pace, large); /* many small calls */
+    link_pace_note_call(&pace, large);
+    assert_int_equal(link_pace_delay_ms(&pace, large), 0);
+    link_pace_note_timeout(&pace, large);
+    assert_int_equal(link_pace_delay_ms(&pace, 2 * large), large / 64);
+    assert_int_equal(link_pace_delay_ms(&pace, 1000), 0);
+    for (unsigned i = 0; i < 10; i++)
+        link_pace_note_timeout(&pace, large);
+    assert_int_equal(link_pace_delay_ms(&pace, large), large / 4);
+    link_pace_note_answer(&pace, 1000, 0);
+    link_pace_note_answer(&pace, large, large / 64);
+    assert_int_equal(link_pace_delay_ms(&pace, large), large / 16);
+    link_pace_note_answer(&pace, large, large / 64 + 10);
+    assert_int_equal(link_pace_delay_ms(&pace, large), 0);
+}
+
 static int open_tls(void **state)
 {
     struct tls_fixture *fixture = tls_fixture_new();
@@ -350,10 +395,13 @@ int main(void)
         OVER(grpc, idle_connections_that_work_stay),
         OVER(tcp_tls, idle_connections_that_work_stay),
         OVER(tcp, a_message_may_wait_in_a_slow_proxy_for_many_timeouts),
+        OVER(http, a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end),
+        OVER(grpc, a_call_that_waits_in_a_slow_proxy_is_answered_in_the_end),
         OVER(tcp, heartbeats_pass_only_where_commands_do),
         OVER(tcp, connections_to_a_peer_without_receipts_are_renewed_quietly),
         OVER(tcp, the_idle_connection_of_a_peer_without_probes_is_kept_alive),
         cmocka_unit_test(a_busy_peer_keeps_its_ordinary_connection),
+        cmocka_unit_test(only_large_calls_get_time_and_only_while_the_line_is_slow),
         cmocka_unit_test(a_renewal_waits_for_what_may_be_under_way),
     };
 

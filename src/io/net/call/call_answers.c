@@ -26,8 +26,11 @@ struct frame *call_new_probe(struct call_link *link)
 
 void call_note_begun(struct call_link *link, uint64_t bytes, uint32_t messages)
 {
-    if (link->pending_calls == 0)
+    if (link->pending_calls == 0) {
         peer_link_note_progress(&link->base);
+        link_pace_restart(&link->base.pace, uv_now(link->base.links->loop));
+    }
+    link_pace_note_call(&link->base.pace, bytes);
     link->pending_calls++;
     link->pending_bytes += bytes;
     link->base.links->counters.writes += messages > 0;
@@ -88,10 +91,12 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
     link->pending_calls--;
     link->pending_bytes -= bytes;
     peer_link_note_progress(&link->base);
-    if (fault == NULL)
+    if (fault == NULL) {
         link->base.links->counters.messages_sent += messages;
-    else
+        link_pace_note_answer(&link->base.pace, bytes, uv_now(link->base.links->loop));
+    } else {
         peer_link_note_dropped(&link->base, messages);
+    }
     if (link->base.state == PEER_LINK_CLOSED)
         return;
     /* One call without an answer may only mean that the peer has just ended. */
