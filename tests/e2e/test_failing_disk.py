@@ -2,6 +2,7 @@
 """test_failing_disk.py -- disks that fail their syncs or reads, and file systems that lack something; see failing_disk.c."""
 import contextlib
 import errno
+import json
 import os
 import re
 import subprocess
@@ -44,6 +45,19 @@ def test_each_error_of_the_journal_ends_the_member(make_cluster, tmp_path, magic
     assert f"journal_sync_failed errno={number} " in node.text_of_log()
     cluster.started()
     assert node.client.range(b"before", timeout=60).kvs[0].value == b"x"
+
+
+def test_the_last_line_of_a_log_in_json_is_json(make_cluster, tmp_path):
+    node = start(make_cluster(1), "--log-format=json", f"--log-outputs=stderr,{tmp_path}/copy",
+                 DISK_MAGIC=EXT4, DISK_TRIGGER=str(tmp_path / "fail"), DISK_FILES=".journal")
+    wait_until(lambda: '"event":"serving"' in node.text_of_log(), 60, "it serves")
+    (tmp_path / "fail").write_text(str(errno.EIO))
+    with pytest.raises(rpc.Failure):
+        node.client.put(b"after", b"y", timeout=60)
+    assert node.wait() == 74
+    for text in node.text_of_log(), (tmp_path / "copy").read_text():
+        lines = [json.loads(line) for line in text.splitlines() if not line.startswith("ready ")]
+        assert any(line["event"] == "ended" and "the last writes may be lost" in line["reason"] for line in lines), text
 
 
 def put_much(node):

@@ -19,15 +19,10 @@
 #include "serve_folder.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
+#include "sudden_end.h"
 #include "system_ports.h"
 #include "tls_system.h"
 #include "version.h"
-
-static int serve_complain(const char *command, int error, const char *sentence)
-{
-    assert(sentence[0] != '\0');
-    return command_fail(exit_status(error), "%s: %s\n", command, sentence);
-}
 
 static void log_settings(const struct serve_settings *settings, const struct serve_flags *flags,
                          const struct logger *logger)
@@ -91,23 +86,50 @@ static void explain_busy_port(FILE *stream, const struct serve_flags *flags,
                                    is_etcd ? "--initial-cluster" : "--cluster");
 }
 
-/* Collectors of etcd's log take standard error for JSON, so the cause of the end must be JSON too. */
-static void log_end_as_etcd(const struct serve_flags *flags, const struct serve_options *options,
-                            bool is_port_busy, const char *sentence)
+/* Collectors take all of standard error for JSON if the log is, so the cause of the end must be JSON too. */
+static void print_end(enum log_format format, const char *command, const char *sentence)
 {
     struct logger_stderr plain;
-    char hint[SENTENCE_BYTES] = "";
-    FILE *stream = is_port_busy ? fmemopen(hint, sizeof(hint) - 1, "w") : NULL;
 
-    if (stream != NULL) {
-        explain_busy_port(stream, flags, options);
-        (void)fclose(stream);
-        hint[strcspn(hint, "\n")] = '\0';
-    }
-    logger_stderr_init(&plain, DECREE_LOG_ERROR, LOG_FORMAT_ETCD);
-    log_error(&plain.logger, "ended", "msg=\"%s\"", sentence);
+    assert(sentence[0] != '\0');
+    logger_stderr_init(&plain, DECREE_LOG_ERROR, format);
+    if (format == LOG_FORMAT_TEXT)
+        (void)command_fail(EXIT_FAILED, "%s: %s\n", command, sentence);
+    else
+        log_error(&plain.logger, "ended", "%s=\"%.900s\"",
+                  format == LOG_FORMAT_ETCD ? "msg" : "reason", sentence);
+}
+
+static void print_busy_port(const struct serve_settings *settings, const struct serve_flags *flags)
+{
+    char hint[SENTENCE_BYTES] = "";
+    FILE *stream = settings->format == LOG_FORMAT_TEXT ? NULL
+                                                       : fmemopen(hint, sizeof(hint) - 1, "w");
+
+    if (settings->format == LOG_FORMAT_TEXT)
+        explain_busy_port(stderr, flags, &settings->options);
+    if (stream == NULL)
+        return;
+    explain_busy_port(stream, flags, &settings->options);
+    (void)fclose(stream);
+    hint[strcspn(hint, "\n")] = '\0';
     if (hint[0] != '\0')
-        log_error(&plain.logger, "ended", "msg=\"%s\"", hint);
+        print_end(settings->format, "decree", hint);
+}
+
+/* Standard error always gets the cause of the end from print_end(). This copies it to the other places of the log. */
+static void log_end(const struct log_outputs *outputs, const char *sentence)
+{
+    if (outputs->count > 0)
+        log_error(&outputs->logger, "ended", "reason=\"%.900s\"", sentence);
+}
+
+static void on_sudden_end(void *context, const char *sentence)
+{
+    const struct log_outputs *outputs = context;
+
+    print_end(outputs->format, "decree", sentence);
+    log_end(outputs, sentence);
 }
 
 /* A replica learns only from the others whether it founds a cluster. */
@@ -166,9 +188,11 @@ static int serve_logged(struct serve_settings *settings, const struct serve_flag
     settings->options.logger = flags->as_etcd ? &lines.logger : &outputs.logger;
     if (settings->format == LOG_FORMAT_ETCD)
         settings->options.print_ready = log_outputs_print_ready;
+    sudden_end_redirect(on_sudden_end, &outputs);
     error = serve_from_folder(settings, flags, &outputs.logger, sentence);
-    if (error != 0 && outputs.count > 0)
-        log_error(&outputs.logger, "ended", "reason=\"%.900s\"", sentence);
+    sudden_end_redirect(NULL, NULL);
+    if (error != 0)
+        log_end(&outputs, sentence);
     if (flags->as_etcd)
         etcd_lines_tell_failure(&lines, error, sentence);
     log_outputs_close(&outputs);
@@ -176,36 +200,40 @@ static int serve_logged(struct serve_settings *settings, const struct serve_flag
     return error;
 }
 
+static int serve_check(const struct serve_settings *settings, char *sentence)
+{
+    const struct serve_options *options = &settings->options;
+    int error;
+
+    if (options->failpoints_host != NULL &&
+        !failpoint_host_is_safe(options->failpoints_host, sentence))
+        return DECREE_INVALID;
+    error = folder_layout_check(&settings->layout, sentence);
+    return error != 0 ? error
+                      : system_ports_check(&options->settings, is_founding(options), sentence);
+}
+
 static int serve_with(const struct serve_flags *flags, const char *command)
 {
     struct serve_settings settings;
     char sentence[SENTENCE_BYTES];
-    int error = serve_settings_read(&settings, flags, sentence), status;
-    bool is_port_busy;
+    int error = serve_settings_read(&settings, flags, sentence);
 
-    if (error == 0 && settings.options.failpoints_host != NULL &&
-        !failpoint_host_is_safe(settings.options.failpoints_host, sentence))
-        error = DECREE_INVALID;
-    if (error == 0)
-        error = folder_layout_check(&settings.layout, sentence);
-    if (error == 0)
-        error = system_ports_check(&settings.options.settings, is_founding(&settings.options),
-                                   sentence);
-    if (error != 0)
-        return serve_complain(command, error, sentence);
-    member_memory_prepare_process(&settings.options.memory_limit);
-    error = serve_logged(&settings, flags, sentence);
-    if (error == 0)
-        return EXIT_OK;
-    is_port_busy = error == DECREE_IO && strstr(sentence, "cannot listen") != NULL;
-    if (settings.format == LOG_FORMAT_ETCD) {
-        log_end_as_etcd(flags, &settings.options, is_port_busy, sentence);
+    if (error != 0) { /* wrong settings name no format */
+        print_end(LOG_FORMAT_TEXT, command, sentence);
         return exit_status(error);
     }
-    status = serve_complain(command, error, sentence);
-    if (is_port_busy)
-        explain_busy_port(stderr, flags, &settings.options);
-    return status;
+    error = serve_check(&settings, sentence);
+    if (error == 0) {
+        member_memory_prepare_process(&settings.options.memory_limit);
+        error = serve_logged(&settings, flags, sentence);
+    }
+    if (error == 0)
+        return EXIT_OK;
+    print_end(settings.format, command, sentence);
+    if (error == DECREE_IO && strstr(sentence, "cannot listen") != NULL)
+        print_busy_port(&settings, flags);
+    return exit_status(error);
 }
 
 static int serve(struct serve_flags *flags, const char *command, int argc, char **argv)

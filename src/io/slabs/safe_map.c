@@ -13,6 +13,8 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "sudden_end.h"
+
 #define MAPPINGS_MAX 65536u /* about what Linux allows by default */
 #define RESCUED_BYTES \
     ((size_t)64 << 10) /* move to memory together, because each piece is a mapping for the kernel */
@@ -66,13 +68,9 @@ static bool replace_page(struct mapping *mapping, uintptr_t page)
 
 static _Noreturn void end_without_pages(void)
 {
-    static const char TEXT[] =
-        "decree: the disk has failed to read or write a temporary file that continues the memory; check "
-        "the disk, and start again\n";
-    ssize_t ignored = write(STDERR_FILENO, TEXT, sizeof(TEXT) - 1);
-
-    (void)ignored;
-    _exit(EX_IOERR);
+    sudden_end(EX_IOERR,
+               "the disk has failed to read or write a temporary file that continues the memory; "
+               "check the disk, and start again");
 }
 
 /* Other threads may read meanwhile, so the copy takes the place of the pages in one step. If the fault was a read error, the

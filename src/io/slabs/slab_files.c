@@ -22,6 +22,7 @@
 #include "fs_util.h"
 #include "safe_map.h"
 #include "slab_job.h"
+#include "sudden_end.h"
 #include "thread_util.h"
 #include "unnamed_file.h"
 
@@ -411,11 +412,9 @@ static void end_if_unreadable(const struct slab_event *event, const char *path)
 {
     if (event->error == 0)
         return;
-    (void)fprintf(
-        stderr,
-        "decree: the disk cannot read the slab file %s: %s; check the disk, and start again\n",
-        path, strerror(event->error));
-    _exit(EX_IOERR);
+    sudden_end(EX_IOERR,
+               "the disk cannot read the slab file %s: %s; check the disk, and start again", path,
+               strerror(event->error));
 }
 
 static int errno_of(int error)
@@ -455,22 +454,20 @@ static void files_report(void *context, const struct slab_event *event)
     case SLAB_TABLE_NEEDED:
         report_damage(files, event, path, "the process ends");
         end_if_unreadable(event, path);
-        (void)fprintf(
-            stderr,
-            "decree: %s is damaged or missing; start the member again, so that other members repair it. "
-            "If there are none, put back a copy of this file, or restore a snapshot\n",
+        sudden_end(
+            EX_IOERR,
+            "%s is damaged or missing; start the member again, so that other members repair it. "
+            "If there are none, put back a copy of this file, or restore a snapshot",
             path);
-        _exit(EX_IOERR);
     case SLAB_VALUE_NEEDED:
         end_if_unreadable(event, path);
         files->options.show_key(event->key, key);
-        (void)fprintf(
-            stderr,
-            "decree: %s has a damaged value of the key \"%s\", which a write in the journal needs, and "
+        sudden_end(
+            EX_IOERR,
+            "%s has a damaged value of the key \"%s\", which a write in the journal needs, and "
             "there is no other member; put back a copy of this file, or start once with "
-            "--accept-damaged-values, so that this write uses the damaged bytes\n",
+            "--accept-damaged-values, so that this write uses the damaged bytes",
             path, key);
-        _exit(EX_IOERR);
     case SLAB_MENDED:
         log_info(logger, "slab_mended", "path=%s first_revision=%" PRId64 " last_revision=%" PRId64,
                  path, event->first, event->last);

@@ -4,6 +4,7 @@
 
 #include "arithmetic.h"
 #include "member_memory.h"
+#include "sudden_end.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -78,11 +79,8 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
         return &backend->result;
     }
     backend->result = ordered_log_apply(backend->items, data + head, size - head);
-    if (backend->result.error == DECREE_NOMEM) {
-        (void)fputs("decree: there is no memory for an item of the log, so the process ends\n",
-                    stderr);
-        _Exit(EX_OSERR);
-    }
+    if (backend->result.error == DECREE_NOMEM)
+        sudden_end(EX_OSERR, "there is no memory for an item of the log, so the process ends");
     ordered_log_sweep(backend->items, lowest_needed(backend));
     return &backend->result;
 }
