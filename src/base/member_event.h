@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* member_event.h -- events of a member as data, for a server that keeps them for its operator.
  *
- * A log line is for people, and may be reworded. So code that has something to be remembered also tells it as a struct:
+ * A log line is for people, and may be reworded. So code also reports each event that an operator should find later as a struct:
  *
  *     member_event_tell(logger, &(struct member_event){MEMBER_REPAIRED, .node = name, .text = how});
  *
@@ -15,47 +15,48 @@
 
 #include "logger.h"
 
-/* The comments name the fields that an event has. */
+/* Each comment says what has happened. The words in capitals are the fields that the event has. */
 enum member_event_kind {
-    MEMBER_STARTED = 1,         /* node */
-    MEMBER_LINK_DOWN,           /* number: the id of the peer */
-    MEMBER_LEADER_CHANGED,      /* peer: the leader; number: its round */
-    MEMBER_RESIGNED,            /* node; text: why */
-    MEMBER_VOTERS_CHANGING,     /* number: the configuration; text: its voters */
-    MEMBER_VOTERS_SETTLED,      /* likewise */
-    MEMBER_REMOVED,             /* text */
-    MEMBER_RECOVERED,           /* node */
-    MEMBER_CHECKPOINT_BEGUN,    /* node; peer: the sender */
-    MEMBER_CHECKPOINT_RECEIVED, /* likewise */
-    MEMBER_CHECKPOINT_REFUSED,  /* likewise; text: why */
-    MEMBER_CHECKPOINT_FAILED,   /* text: why */
-    MEMBER_JOURNAL_STUCK,       /* text: why */
-    MEMBER_JOURNAL_UNSTUCK,
-    MEMBER_JOURNAL_HELD_UP, /* number: milliseconds */
-    MEMBER_MEMORY_FULL,     /* text: the effect */
-    MEMBER_MEMORY_FREE,
-    MEMBER_DATA_DAMAGED,   /* node; text: how */
-    MEMBER_STATE_DAMAGED,  /* text */
-    MEMBER_DIVERGED,       /* text */
-    MEMBER_FOLDER_REFUSED, /* text */
-    MEMBER_REPAIR_BEGUN,   /* node */
-    MEMBER_REPAIR_WAITS,   /* node, peer */
-    MEMBER_REPAIR_FAILS,   /* node; text: why */
-    MEMBER_REPAIRED,       /* node; text: how */
-    MEMBER_VERSIONS_LOST,  /* number: of versions of registers */
-    MEMBER_PEER_DIVERGED,  /* peer; number: the slot */
-    MEMBER_PEER_EMPTIED,   /* peer */
-    MEMBER_PEER_FOREIGN,   /* peer */
-    MEMBER_DISPUTE,        /* node, peer; number: the slot */
-    MEMBER_DISPUTE_ENDED,
-    MEMBER_MIGRATION, /* text: the phase */
-    MEMBER_ROOT_PASSWORD_RESET,
+    MEMBER_STARTED = 1,         /* NODE has started. */
+    MEMBER_LINK_DOWN,           /* The link to the peer with the id NUMBER has ended. */
+    MEMBER_LEADER_CHANGED,      /* PEER leads in round NUMBER. */
+    MEMBER_RESIGNED,            /* NODE has given up the lead, and TEXT says why. */
+    MEMBER_VOTERS_CHANGING,     /* Configuration NUMBER, with the voters TEXT, is under way. */
+    MEMBER_VOTERS_SETTLED,      /* Configuration NUMBER, with the voters TEXT, has settled. */
+    MEMBER_REMOVED,             /* This member was removed, as TEXT explains. */
+    MEMBER_RECOVERED,           /* NODE has begun a new cluster with its data. */
+    MEMBER_CHECKPOINT_BEGUN,    /* NODE begins to receive a checkpoint from PEER. */
+    MEMBER_CHECKPOINT_RECEIVED, /* NODE has received a checkpoint from PEER. */
+    MEMBER_CHECKPOINT_REFUSED,  /* NODE refuses the checkpoint of PEER, and TEXT says why. */
+    MEMBER_CHECKPOINT_FAILED,   /* A checkpoint was not written, and TEXT says why. */
+    MEMBER_JOURNAL_STUCK,       /* The journal cannot write, and TEXT says why. */
+    MEMBER_JOURNAL_UNSTUCK,     /* The journal writes again. */
+    MEMBER_JOURNAL_HELD_UP,     /* The file system has delayed the loop for NUMBER ms. */
+    MEMBER_MEMORY_FULL,         /* The memory is full, and TEXT has the effect. */
+    MEMBER_MEMORY_FREE,         /* The memory has room again. */
+    MEMBER_DATA_DAMAGED,        /* The files of NODE are damaged, and TEXT says how. */
+    MEMBER_STATE_DAMAGED,       /* This member's state is damaged, as TEXT explains. */
+    MEMBER_DIVERGED,            /* This member differs from its peers, as TEXT explains. */
+    MEMBER_FOLDER_REFUSED,      /* The data folder cannot be used, as TEXT explains. */
+    MEMBER_REPAIR_BEGUN,        /* NODE begins to repair its data. */
+    MEMBER_REPAIR_WAITS,        /* The repair of NODE waits for PEER. */
+    MEMBER_REPAIR_FAILS,        /* The repair of NODE fails, and TEXT says why. */
+    MEMBER_REPAIRED,            /* NODE is repaired, and TEXT says how. */
+    MEMBER_VERSIONS_LOST,       /* NUMBER versions of registers are lost. */
+    MEMBER_PEER_DIVERGED,       /* PEER differs from the others at slot NUMBER. */
+    MEMBER_PEER_EMPTIED,        /* PEER has lost its data. */
+    MEMBER_PEER_FOREIGN,        /* PEER has the data of another cluster. */
+    MEMBER_DISPUTE,             /* NODE and PEER differ at slot NUMBER, and no majority decides. */
+    MEMBER_DISPUTE_ENDED,       /* That dispute has ended. */
+    MEMBER_MIGRATION,           /* A live migration has entered the phase TEXT. */
+    MEMBER_ROOT_PASSWORD_RESET, /* The start has replaced the password of root. */
     MEMBER_EVENT_KINDS
 };
 
-struct member_event { /* the texts are borrowed for the call */
+/* The receiver borrows the texts for the call. */
+struct member_event {
     enum member_event_kind kind;
-    const char *node, *peer; /* the names of this member and of another */
+    const char *node, *peer; /* the names of this member and of another one */
     const char *text;
     uint64_t number;
 };
@@ -63,11 +64,11 @@ struct member_event { /* the texts are borrowed for the call */
 struct event_tap {
     struct logger logger;       /* passes lines on to inner, and events to on_event */
     const struct logger *inner; /* borrowed; may be NULL */
-    void (*on_event)(void *context, const struct member_event *event); /* on any thread */
+    void (*on_event)(void *context, const struct member_event *event); /* any thread may call it */
     void *context;
 };
 
-/* Fills tap->logger. The other fields are set. */
+/* Fills tap->logger. The caller has set the other fields before. */
 void event_tap_init(struct event_tap *tap);
 
 void member_event_tell(const struct logger *logger, const struct member_event *event);

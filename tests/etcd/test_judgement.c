@@ -272,6 +272,60 @@ static void a_voter_that_is_heard_but_does_not_work_counts_as_failed(void **stat
     assert_non_null(strstr(judgement.text, "their leader decides nothing"));
 }
 
+static void expect_states(const char *first, const char *second, const char *third,
+                          const char *stop)
+{
+    assert_string_equal(judgement_state(&judgement, 0), first);
+    assert_string_equal(judgement_state(&judgement, 1), second);
+    assert_string_equal(judgement_state(&judgement, 2), third);
+    assert_string_equal(judgement.stop, stop);
+}
+
+static void the_verdict_has_the_state_of_each_member_and_the_cause_of_a_stop(void **state)
+{
+    (void)state;
+    begin(3, "31 32 13 23");
+    judge(3);
+    expect_states("runs", "runs", "down", "");
+    judge(4);
+    expect_states("unheard", "unheard", "runs", "no_quorum");
+    world.told[2].diagnosis.started_at_ms = world.told[2].diagnosis.now_at_ms - 100;
+    judge(7);
+    expect_states("runs", "runs", "runs", "");
+    begin(3, "31");
+    judge(7);
+    expect_states("runs", "runs", "cut_off", "");
+    begin(3, "");
+    tell_finding(0, "disk_full", 0, 100);
+    tell_finding(1, "disk_stuck", 1, 4000);
+    tell_finding(2, "disk_stuck", 2, 1000);
+    judge(7);
+    expect_states("runs", "runs", "runs", "disks");
+    assert_int_equal(judgement.failed_disks, 3);
+}
+
+static void a_leader_may_go_on_where_no_election_could_succeed(void **state)
+{
+    (void)state;
+    begin(5, "31 41 51 32 42 52");
+    world.told[0].diagnosis.leader_id = world.told[1].diagnosis.leader_id = 1;
+    world.told[0].quorum.needed_by_leader = 3;
+    judge(3);
+    assert_string_equal(judgement.stop, "no_quorum");
+    judge(2); /* a follower alone does not know whom its leader reaches */
+    assert_string_equal(judgement.stop, "");
+    world.told[0].quorum.needed = 4;
+    world.told[0].quorum.needed_by_leader = 2;
+    judge(3);
+    assert_string_equal(judgement.stop, "");
+    assert_string_equal(
+        judgement.text,
+        "n1 still leads, but only 2 of 5 voters are known to work, and an election needs 4.");
+    tell_finding(0, "undecided", 0, 2000);
+    judge(3);
+    assert_string_equal(judgement.stop, "no_quorum");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -282,6 +336,8 @@ int main(void)
         cmocka_unit_test(a_member_is_down_only_if_nobody_hears_it),
         cmocka_unit_test(a_margin_from_too_few_views_says_so),
         cmocka_unit_test(a_voter_that_is_heard_but_does_not_work_counts_as_failed),
+        cmocka_unit_test(the_verdict_has_the_state_of_each_member_and_the_cause_of_a_stop),
+        cmocka_unit_test(a_leader_may_go_on_where_no_election_could_succeed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

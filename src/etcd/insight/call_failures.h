@@ -15,13 +15,17 @@ enum call_end {
     CALL_REFUSED /* the request was wrong, or lacked a right */
 };
 
-struct call_failures {               /* of one method; all zero at first */
-    uint64_t handled[GRPC_STATUSES]; /* the counters at the last reading */
+/* The ends of the calls of one method. It is all zero at first. */
+struct call_failures {
+    /* The server's counters, as they were at the last reading. */
+    uint64_t handled[GRPC_STATUSES];
+    /* How many calls have ended in each way, for each period of the last minute. */
     uint32_t ends[PERIODS][CALL_REFUSED + 1];
-    enum grpc_status latest[CALL_REFUSED + 1]; /* the status of each end that came last */
-    uint64_t period;                           /* the number of the present one */
-    uint64_t failed_ms;                        /* when the last call failed */
-    uint64_t failed_in_row;                    /* calls that have failed since one was served */
+    /* For each way to end, the status of the latest such call. */
+    enum grpc_status latest[CALL_REFUSED + 1];
+    uint64_t period;        /* the number of the present period */
+    uint64_t failed_ms;     /* when the last call failed */
+    uint64_t failed_in_row; /* how many calls have failed since one was served */
 };
 
 void call_failures_take(struct call_failures *failures, const uint64_t handled[GRPC_STATUSES],

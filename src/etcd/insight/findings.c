@@ -10,7 +10,7 @@
 #define BREAKS_MANY 3u
 #define LEADERS_MANY 3u
 #define STARTS_MANY 3u
-#define DISK_NOTABLE_US 10500u /* the least that is shown as more than 10 ms */
+#define DISK_NOTABLE_US 10500u /* a shorter time would be printed as 10 ms, which is fine */
 #define DISK_STUCK_MS 500u
 #define UNDECIDED_MS 2000u
 #define LINK_SLOW_US 50000u
@@ -47,14 +47,16 @@ bool insight_is_counted(struct backend *backend, const struct roster_member *mem
 struct quorum_view insight_quorum(struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
-    struct quorum_view quorum = {0, 0, 1};
+    struct quorum_view quorum = {.needed = 1, .needed_by_leader = 1};
 
     for (uint32_t i = 0; roster != NULL && i < roster->count; i++) {
         quorum.voters += (roster->members[i].flags & ROSTER_VOTER) != 0;
         quorum.running += insight_is_counted(backend, &roster->members[i]);
     }
-    if (quorum.voters > 0)
+    if (quorum.voters > 0) {
         quorum.needed = roster_quorums_need(roster->quorums, quorum.voters);
+        quorum.needed_by_leader = roster_quorum_sizes(roster->quorums, quorum.voters).vote;
+    }
     return quorum;
 }
 

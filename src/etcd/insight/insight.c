@@ -419,6 +419,17 @@ void insight_free(struct insight *insight)
     free(insight);
 }
 
+uint64_t insight_link_breaks(const struct insight *insight, uint64_t member_id)
+{
+    const struct roster_member *member =
+        insight != NULL ? backend_find_member(insight->services->backend, member_id) : NULL;
+    const struct peer_vitals *peer = member != NULL
+                                         ? &insight->vitals.peers[roster_seat(member->id)]
+                                         : NULL;
+
+    return peer != NULL && peer->id == member->id ? peer->breaks.count : 0;
+}
+
 uint64_t insight_slow_requests(const struct insight *insight)
 {
     return insight->meter.slow_count;

@@ -24,4 +24,7 @@ void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint6
 
 uint64_t insight_slow_requests(const struct insight *insight);
 
+/* Returns how often the link to this member has broken, in the sense of vitals.h. */
+uint64_t insight_link_breaks(const struct insight *insight, uint64_t member_id);
+
 #endif

@@ -52,7 +52,7 @@ struct known_finding { /* one that was found lately */
 };
 
 struct quorum_view {
-    uint32_t voters, running, needed;
+    uint32_t voters, running, needed, needed_by_leader;
 };
 
 struct insight {

@@ -92,6 +92,7 @@ static void quorum_write(struct byte_buffer *out, struct quorum_view quorum, con
     number_write(out, 3, quorum.needed);
     number_write(out, 4, quorum.running > quorum.needed ? quorum.running - quorum.needed : 0);
     text_write(out, 5, text);
+    number_write(out, 6, quorum.needed_by_leader);
     message_end(out, begun);
 }
 
@@ -183,6 +184,18 @@ int insight_diagnose_call(struct grpc_call *call, const uint8_t *message, size_t
 
 /* ---- Judge ---- */
 
+static void member_verdicts_write(struct byte_buffer *out, const struct judgement *judgement)
+{
+    for (uint32_t i = 0; i < judgement->best->n_members && i < MARGIN_MEMBERS_MAX; i++) {
+        size_t begun = message_begin(out, 5);
+
+        number_write(out, 1, judgement->best->members[i]->id);
+        text_write(out, 2, judgement_state(judgement, i));
+        number_write(out, 3, judgement->failed_disks >> i & 1);
+        message_end(out, begun);
+    }
+}
+
 static void judgement_write(struct byte_buffer *out, const struct judgement *judgement)
 {
     size_t begun = message_begin(out, 1);
@@ -207,6 +220,8 @@ static void judgement_write(struct byte_buffer *out, const struct judgement *jud
         number_write(out, 2, entry->age_ms);
         message_end(out, outer);
     }
+    text_write(out, 4, judgement->stop);
+    member_verdicts_write(out, judgement);
 }
 
 /* Anybody may call, so the work of one call has to be small. */

@@ -9,6 +9,9 @@
 /* A voter whose write has waited this long for its disk counts as failed. */
 #define DISK_FAILED_MS 3000u
 
+/* A member that has just started answers calls before its peers hear it. */
+#define STARTING_MS 3000u
+
 #define BIT(place) (UINT32_C(1) << (place))
 
 /* The views of all members. A member has its index from the best diagnosis, and a set has one bit for each index. */
@@ -40,6 +43,13 @@ int judgement_gravity(const struct judgement_finding *finding)
 bool judgement_is_grave(const struct judgement *judgement)
 {
     return judgement->count > 0 && judgement_gravity(&judgement->list[0]) > 0;
+}
+
+const char *judgement_state(const struct judgement *judgement, uint32_t place)
+{
+    if ((judgement->alive & BIT(place)) != 0)
+        return (judgement->cut_off & BIT(place)) != 0 ? "cut_off" : "runs";
+    return judgement->margin.works ? "down" : "unheard";
 }
 
 /* ---- the views ---- */
@@ -111,6 +121,20 @@ static uint32_t views_with(const struct views *views, const char *kind, uint64_t
     return set;
 }
 
+static uint32_t views_cut_off(const struct views *views)
+{
+    uint32_t missed = 0, starting = 0;
+
+    for (uint32_t i = 0; i < views->count; i++) {
+        if (views->own[i] != NULL &&
+            views->own[i]->now_at_ms - views->own[i]->started_at_ms < STARTING_MS)
+            starting |= BIT(i);
+        else
+            missed |= views->missed[i];
+    }
+    return missed & views->alive & ~starting;
+}
+
 /* "n1", "n1 and n2", "n1, n2 and n3" */
 static struct shown views_names(const struct views *views, uint32_t set, const char *last_joint)
 {
@@ -144,6 +168,11 @@ static uint32_t views_voting(const struct views *views)
     return set;
 }
 
+static uint32_t views_failed_disks(const struct views *views)
+{
+    return views_with(views, "disk_full", 0) | views_with(views, "disk_stuck", DISK_FAILED_MS);
+}
+
 /* A member that has not answered is taken to hear those that have. is_hopeful: it also hears the other silent ones. */
 static struct margin views_margin(const struct views *views, uint32_t voters, bool is_hopeful)
 {
@@ -175,13 +204,39 @@ static struct shown margin_outlook(const struct views *views, struct margin marg
     return outlook;
 }
 
+/* Whether the leader still decides with these voters, although the views show no quorum for an election. With flexible quorums it
+ * needs fewer. And a leader that has not answered may reach voters that no view shows. */
+static bool leader_goes_on(const struct views *views, uint32_t voters)
+{
+    uint32_t leader = views_place(views, views->best->leader_id);
+    const Decree__V1__Diagnosis *own = leader < views->count ? views->own[leader] : NULL;
+
+    if (leader == views->count || (voters & BIT(leader)) == 0 ||
+        views_with(views, "undecided", 0) != 0)
+        return false;
+    return own == NULL ||
+           (own->leader_id == own->member_id && own->quorum->needed_by_leader != 0 &&
+            margin_count(views->counted[leader] & voters) >= own->quorum->needed_by_leader);
+}
+
+/* The margin does not work with these voters. voting also has those whose disks have failed. */
+static const char *views_stop(const struct views *views, uint32_t voters, uint32_t voting)
+{
+    if (leader_goes_on(views, voters))
+        return "";
+    if (!views_margin(views, voting, true).works)
+        return "no_quorum";
+    return views_margin(views, voting & ~views_failed_disks(views), true).works ? "undecided"
+                                                                                : "disks";
+}
+
 /* Commands also wait if there is no quorum. So they count against a member only if nothing else explains them. */
 static void judgement_set_margin(struct judgement *judgement, const struct views *views)
 {
     const Decree__V1__Quorum *quorum = views->best->quorum;
     uint32_t voting = views_voting(views), cut = 0;
     uint32_t with_space = voting & ~views_with(views, "disk_full", 0);
-    uint32_t voters = with_space & ~views_with(views, "disk_stuck", DISK_FAILED_MS);
+    uint32_t voters = voting & ~views_failed_disks(views);
     uint32_t undecided = views_with(views, "undecided", 0);
     uint32_t leader = views_place(views, views->best->leader_id);
     struct margin margin = views_margin(views, voters, true);
@@ -191,6 +246,7 @@ static void judgement_set_margin(struct judgement *judgement, const struct views
             judgement->text, sizeof(judgement->text),
             "%u of %u voters run, but their leader decides nothing: the cluster takes no writes.",
             margin_count(voting), quorum->voters);
+        judgement->stop = "undecided";
         return;
     }
     if (margin.works) {
@@ -200,10 +256,17 @@ static void judgement_set_margin(struct judgement *judgement, const struct views
     for (uint32_t i = 0; i < views->count; i++)
         cut |= (voters & BIT(i)) != 0 ? views->missed[i] & voters : 0;
     judgement->margin = margin;
+    judgement->stop = margin.works ? "" : views_stop(views, voters, voting);
     if (margin.survives != views_margin(views, voters, false).survives)
         judgement->assumption =
             "This assumes that the voters that gave no answer reach each other.";
-    if (voters == voting && cut == 0 && margin.running == quorum->running)
+    if (!margin.works && judgement->stop[0] == '\0')
+        (void)snprintf(
+            judgement->text, sizeof(judgement->text),
+            "%.120s still leads, but only %u of %u voters are known to work, and an election needs %u.",
+            views->best->members[leader]->name, margin_count(voters), quorum->voters,
+            quorum->needed);
+    else if (voters == voting && cut == 0 && margin.running == quorum->running)
         shown_copy(judgement->text, sizeof(judgement->text), quorum->text);
     else
         (void)snprintf(judgement->text, sizeof(judgement->text), "%u of %u voters %s%s: %s.",
@@ -412,7 +475,7 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
     struct views views = {.best = NULL};
 
     memset(ret_judgement, 0, sizeof(*ret_judgement));
-    ret_judgement->assumption = "";
+    ret_judgement->assumption = ret_judgement->stop = "";
     for (size_t i = 0; i < count; i++)
         if (diagnosis_is_usable(diagnoses[i]) && diagnosis_is_better(diagnoses[i], views.best))
             views.best = diagnoses[i];
@@ -425,6 +488,8 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
             views_add(&views, diagnoses[i]);
     ret_judgement->best = views.best;
     ret_judgement->alive = views.alive;
+    ret_judgement->cut_off = views_cut_off(&views);
+    ret_judgement->failed_disks = views_failed_disks(&views);
     judgement_set_margin(ret_judgement, &views);
     judgement_add_cuts(ret_judgement, &views);
     for (size_t i = 0; i < count; i++)

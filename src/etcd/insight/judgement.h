@@ -3,7 +3,7 @@
  *
  * A member cannot tell a peer that is down from a link that is cut, and does not know the links between its peers. All
  * views together show both. The commands call this code themselves, and the console has a member run it (Insight.Judge).
- * So the diagnoses may be anything.
+ * Anybody may make that call, so no field of a diagnosis is trusted.
  */
 #ifndef DECREE_ETCD_JUDGEMENT_H
 #define DECREE_ETCD_JUDGEMENT_H
@@ -17,7 +17,7 @@
 
 struct judgement_finding {
     const char *kind, *key, *severity, *text, *advice;
-    uint64_t since_at_ms, age_ms; /* the earliest of all members; 0: unknown */
+    uint64_t since_at_ms, age_ms; /* as the member has them that found it first; 0: unknown */
     char seen_by[SHOWN_BYTES];
 };
 
@@ -25,9 +25,12 @@ struct judgement_finding {
 struct judgement {
     /* The diagnosis of the member that reaches most, and among equals the leader's. NULL: there is none, and all is empty. */
     const Decree__V1__Diagnosis *best;
-    uint32_t
-        alive; /* a bit for each of best->members that has answered, or that another one hears */
+    /* These sets have a bit for each of best->members. A member is alive if it has answered, or if another one hears it. It is cut off
+     * if it is alive, and a peer has lost it all the same. */
+    uint32_t alive, cut_off, failed_disks;
     struct margin margin;
+    /* Why the cluster takes no writes, in the words of Verdict.stop; may be empty. */
+    const char *stop;
     char text[JUDGEMENT_TEXT_BYTES]; /* the margin in a sentence */
     const char *assumption; /* a sentence on what the margin takes for granted; may be empty */
     size_t count;
@@ -41,6 +44,9 @@ struct judgement {
 /* Diagnoses that are NULL, or lack their quorum, are left out. */
 void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
                   size_t count);
+
+/* Returns the state of the member at this place of best->members, in the words of MemberVerdict.state. */
+const char *judgement_state(const struct judgement *judgement, uint32_t place);
 
 /* 0 for a notice, 1 for a warning, 2 if it is critical. */
 int judgement_gravity(const struct judgement_finding *finding);

@@ -15,15 +15,15 @@
 /* A set of members has the bit 1 << i for the member at place i. */
 struct margin_links {
     uint32_t needed;                    /* the size of a quorum; not 0 */
-    uint32_t voters;                    /* the set of those that run and can vote */
-    uint32_t hears[MARGIN_MEMBERS_MAX]; /* for each member, the set of those that it hears */
+    uint32_t voters;                    /* the set of the members that run and can vote */
+    uint32_t hears[MARGIN_MEMBERS_MAX]; /* for each member, the set of the members that it hears */
 };
 
 struct margin {
-    bool works;
-    uint32_t
-        running; /* voters that a possible leader reaches; without one, the most that any voter reaches */
-    uint32_t survives; /* further failures */
+    bool works; /* some voter reaches a quorum */
+    /* The number of voters that a possible leader reaches. If there is none, it is the most that any voter reaches. */
+    uint32_t running;
+    uint32_t survives; /* the number of further failures that the cluster survives */
     uint32_t critical; /* the set of the voters whose loss alone stops a working cluster */
 };
 

@@ -67,9 +67,10 @@ struct vitals {
     bool is_quorum_reported;
     bool was_led; /* it has had a leader, and has not reported its loss yet */
     uint64_t disk_slow_ms, disk_waits_ms; /* likewise */
-    uint64_t
-        undecided_ms;  /* since when own commands wait while no slot is decided; 0: they do not */
-    uint64_t probe_ms; /* when the oldest probe that is not decided yet began; the owner sets it */
+    /* Since this time, commands of this member have waited while no slot was decided. It is 0 if none waits. */
+    uint64_t undecided_ms;
+    /* The owner sets this to the time at which the oldest open probe began, and to 0 when a probe is decided. */
+    uint64_t probe_ms;
     uint64_t stall_length_ms; /* of the last one */
     struct occasions leaders, stalls;
     struct node_figures last;

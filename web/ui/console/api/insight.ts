@@ -26,11 +26,19 @@ export interface Diagnosis {
   syncs?: Int64;
 }
 
+export interface MemberVerdict {
+  id: Int64;
+  state: "runs" | "cut_off" | "down" | "unheard";
+  has_failed_disk?: boolean;
+}
+
 /** The diagnoses of all members, as one of them has joined them. */
 export interface Verdict {
   quorum: Diagnosis["quorum"];
   assumption?: string;
   findings?: { finding: Finding; age_ms?: Int64 }[];
+  stop?: "no_quorum" | "disks" | "undecided";
+  members?: MemberVerdict[];
 }
 
 export interface LoadRow {

@@ -18,7 +18,6 @@ import { conditionText, isStranded, roleText } from "./parts";
 
 const STATES: Partial<Record<Condition, RingNode["state"]>> = {
   ready: "up",
-  frozen: "frozen",
   down: "down",
   unstarted: "down",
   replaced: "down",

@@ -5,7 +5,7 @@ import { api } from "../api";
 import { say as sayInsight } from "../insight/say";
 import { PlainText } from "../keys/bytes-view";
 import { monitor } from "../live";
-import { hasQuorum, isGrave } from "../model/findings";
+import { isGrave } from "../model/findings";
 import { healthOf, marginOf } from "../model/health";
 import { page } from "../route";
 import { say } from "../say";
@@ -49,14 +49,14 @@ export function HealthBanner() {
 export function PublicBanner() {
   const verdict = monitor.verdict.value;
   if (!verdict) return null;
-  const tone = !hasQuorum(verdict) ? "bad" : monitor.findings.value.some(isGrave) ? "warn" : "plain";
+  const tone = verdict.stop ? "bad" : monitor.findings.value.some(isGrave) ? "warn" : "plain";
   return (
     <div class={`card health tone-${tone}`}>
       <ToneSign tone={tone} />
       <div>
         <p role="status" aria-label={say("health")}>
-          <strong>{hasQuorum(verdict) ? verdict.quorum.text : say("margin.unknown")} </strong>
-          {hasQuorum(verdict) ? say("login.public") : say("login.alone", { reason: verdict.quorum.text })}
+          <strong>{verdict.stop ? say("margin.unknown") : verdict.quorum.text} </strong>
+          {verdict.stop ? say("login.alone", { reason: verdict.quorum.text }) : say("login.public")}
         </p>
         {verdict.assumption && <p class="muted">{verdict.assumption}</p>}
       </div>

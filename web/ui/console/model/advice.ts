@@ -104,11 +104,14 @@ function remedies(member: Member, view: ClusterView): Step[] {
       return [...(member === view.leader ? handOver(view, "relieve") : []), step(member.condition, SHOW_LOG)];
     case "cutOff":
       return [step("network", SHOW_LOG, { address: row.address ?? "" })];
-    case "frozen":
-      return [step("frozen", "ps -o pid,stat,args -C decree"), step("restart", "sudo systemctl restart decree")];
     case "down":
     case "unheard":
-      return [step("log", SHOW_LOG), step("start", "sudo systemctl start decree"), ...change("replace")];
+      return [
+        step("log", SHOW_LOG),
+        step("frozen", "ps -o pid,stat,args -C decree"),
+        step("start", "sudo systemctl start decree"),
+        ...change("replace"),
+      ];
     case "emptied":
       return [step("mounts"), ...change("replace")];
     case "unstarted": {

@@ -17,7 +17,6 @@ export type AgedFinding = Finding & { ageMs: number };
 
 const gravityOf = ({ severity }: Finding) => SEVERITIES[severity].gravity;
 export const isGrave = (finding: Finding) => gravityOf(finding) > 0;
-export const hasQuorum = ({ quorum }: Diagnosis | Verdict) => (quorum.running ?? 0) >= (quorum.needed ?? 1);
 export const ageAt = ({ now_at_ms }: Diagnosis, atMs?: string) =>
   atMs ? Math.max(0, amount(now_at_ms) - amount(atMs)) : 0;
 

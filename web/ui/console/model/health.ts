@@ -4,7 +4,6 @@
 import type { Parts } from "../../shared/words";
 import { count, duration, names } from "../format";
 import { say, type Word } from "../say";
-import { hasQuorum } from "./findings";
 import { latency } from "./measures";
 import { troubleOf } from "./reading";
 import { type ClusterView, currentReading, isVoter, type Member, type Tone } from "./view";
@@ -25,11 +24,14 @@ export type Risk = (typeof RISKS)[keyof typeof RISKS];
 const hasFound = ({ findings }: Member, ...kinds: string[]) => findings.some(({ kind }) => kinds.includes(kind));
 export const isStuck = ({ members }: ClusterView) => members.some((member) => hasFound(member, "undecided"));
 
+/** A member that nobody could ask may belong to a quorum elsewhere. */
+const isCertain = ({ members }: ClusterView) => !members.some(({ verdict }) => verdict?.state === "unheard");
+
 /** The sentence has no running figures, because a screen reader reads each change aloud. */
 export function healthOf(view: ClusterView, hasFindings = false): Statement {
   const { leader, quorum, members, witness } = view;
   const fallen = members.find(
-    ({ id, condition }) => id === view.formerLeader?.id && ["down", "frozen", "unheard"].includes(condition),
+    ({ id, condition }) => id === view.formerLeader?.id && ["down", "unheard"].includes(condition),
   );
   const sick = members.filter(({ condition }) => condition !== "ready" && condition !== "replaced");
   const state = (tone: Tone, word: Word, parts?: Parts): Statement => ({
@@ -38,8 +40,7 @@ export function healthOf(view: ClusterView, hasFindings = false): Statement {
     parts: { leader: leader?.name ?? "", fallen: fallen?.name ?? "", witness: view.witnessName, ...parts },
   });
   if (quorum.isLost) {
-    const isCertain = !members.some(({ condition }) => condition === "unheard");
-    return state("bad", isCertain ? "health.noQuorum" : "health.isolated", {
+    return state("bad", isCertain(view) ? "health.noQuorum" : "health.isolated", {
       heard: quorum.heard,
       voters: quorum.voters,
     });
@@ -64,14 +65,9 @@ export function healthOf(view: ClusterView, hasFindings = false): Statement {
 
 /** The members compute the margin. It is undefined until they have. */
 export function marginOf(view: ClusterView): Statement | undefined {
-  const { verdict, leader } = view;
-  // With flexible quorums, a leader may go on with fewer voters than an election needs.
-  const hasStopped = verdict && !hasQuorum(verdict) && (!leader || isStuck(view));
-  if (view.quorum.isLost || blockingDisks(view).length > 0 || hasStopped) {
-    const isCertain = !view.members.some(({ condition }) => condition === "unheard");
-    return { tone: "bad", word: isCertain ? "margin.stopped" : "margin.unknown" };
-  }
+  const { verdict } = view;
   if (!verdict) return undefined;
+  if (verdict.stop) return { tone: "bad", word: isCertain(view) ? "margin.stopped" : "margin.unknown" };
   const { survives: spare = 0, voters = 0, running: working = 0, needed = 0 } = verdict.quorum;
   const parts = { spare, voters, working };
   if (voters === 1) return { tone: "plain", word: "margin.alone" };
@@ -79,23 +75,9 @@ export function marginOf(view: ClusterView): Statement | undefined {
   return { tone: "good", word: spare === 1 ? "margin.one" : "margin.several", parts };
 }
 
-function waitingDisks({ members }: ClusterView): Member[] {
-  return members
-    .filter(isVoter)
-    .filter(
-      (member) =>
-        member.condition === "stalled" ||
-        (member.condition === "troubled" && hasFound(member, "disk_full", "disk_stuck")),
-    );
-}
-
-/** Returns the voters whose disks have stalled or failed, if the others are no quorum. They are still heard. */
-export function blockingDisks(view: ClusterView): Member[] {
-  const { quorum, leader } = view;
-  const waiting = waitingDisks(view);
-  const needed = leader ? quorum.vote : Math.max(quorum.prepare, quorum.vote);
-  return quorum.heard - waiting.length < needed ? waiting : [];
-}
+/** Returns the voters whose disks have stalled or failed, if that has stopped the cluster. */
+export const blockingDisks = ({ verdict, members }: ClusterView): Member[] =>
+  verdict?.stop === "disks" ? members.filter((member) => isVoter(member) && member.verdict?.has_failed_disk) : [];
 
 /** Returns the dangers for a member that still works. */
 export function risksOf(member: Member): Risk[] {

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: MIT
 // Joins the members' answers into one view of the cluster.
 //
-// Members judge each other, because the browser may be unable to reach a healthy one. The best informed member that
-// answers is the witness. The browser's own contact only refines the reason why the witness misses a member.
+// The console judges nothing, because the browser may be unable to reach a healthy member. The best informed member that
+// answers is the witness, and its report lists the members. The members' verdict says why one is missing, and whether the
+// cluster has stopped.
 
 import type { Reach } from "../api/endpoint";
-import type { Diagnosis, Verdict } from "../api/insight";
+import type { Diagnosis, MemberVerdict, Verdict } from "../api/insight";
 import { hex, type MemberReport, type MembersReport } from "../api/messages";
 import { type AgedFinding, diagnosisOf, ownFindings, type Tone } from "./findings";
 import { ALARM, type Reading } from "./reading";
 
-const STALL_MS = 3000;
 const SUCCESSION_MS = 5000;
 
 export type { Tone };
@@ -24,7 +24,6 @@ export const CONDITIONS = {
   stalled: { runs: true, votes: true, tone: "bad" },
   repairing: { runs: true, votes: false, tone: "warn" },
   cutOff: { runs: true, votes: false, tone: "bad" },
-  frozen: { runs: false, votes: false, tone: "bad" },
   down: { runs: false, votes: false, tone: "bad" },
   unheard: { runs: false, votes: false, tone: "warn" },
   unstarted: { runs: false, votes: false, tone: "warn" },
@@ -52,9 +51,10 @@ export interface Member extends Contact {
   condition: Condition;
   /** What the member itself has found. */
   findings: readonly AgedFinding[];
+  verdict?: MemberVerdict;
 }
 
-/** What the members have found. The console judges no figure by itself. */
+/** What the members have found. It is empty until they have answered. */
 export interface Judgement {
   diagnoses: readonly Diagnosis[];
   verdict?: Verdict;
@@ -96,19 +96,10 @@ export function viewOf(
   const members = (report.members ?? []).map((row): Member => {
     const id = hex(row.id);
     const contact = contacts.get(id) ?? { reach: "untried" };
-    const before = previous?.members.find((member) => member.id === id);
     const findings = currentReading(contact) ? ownFindings(diagnosisOf(diagnoses, id)) : [];
-    const condition = conditionOf(row, { ...contact, findings }, witness, witnesses);
-    // A member that returns may answer the browser before the witness hears it. It gets one more round.
-    const isReturning = condition === "cutOff" && before && !isPunctual(before) && isPunctual(contact);
-    return {
-      ...contact,
-      id,
-      name: row.name || id,
-      row,
-      findings,
-      condition: isReturning ? before.condition : condition,
-    };
+    const judged = verdict?.members?.find((member) => hex(member.id) === id);
+    const condition = conditionOf(row, contact, judged, witnesses);
+    return { ...contact, id, name: row.name || id, row, findings, verdict: judged, condition };
   });
   const leader = members.find(({ row, condition }) => row.id === report.leader_id && CONDITIONS[condition].runs);
   return {
@@ -119,7 +110,7 @@ export function viewOf(
     leader,
     ballot: leader && `${witness.round}.${leader.name}`,
     formerLeader: formerLeaderOf(previous, members, leader),
-    quorum: quorumOf(report, members, leader),
+    quorum: quorumOf(report, members, verdict),
     verdict,
     alarms: (["CORRUPT", "NOSPACE"] as const).filter((type) =>
       witness.errors.some((text) => ALARM.exec(text)?.[2] === type),
@@ -158,51 +149,35 @@ function witnessesOf(contacts: readonly Contact[]): Witness[] {
     );
 }
 
-/** A report lists a dead member as heard for one more election timeout, but its connection closes at once. */
-function hears({ report, metrics }: Witness, id: string, contact: Contact): boolean {
-  const row = rowOf(report, id);
-  const link = metrics.all("etcd_network_active_peers").find(({ labels }) => labels.Remote === id);
-  const hasJustDied = link?.value === 0 && contact.reach === "failed" && contact.reading !== undefined;
-  return row !== undefined && isHeard(row) && !hasJustDied;
-}
-
 function conditionOf(
   row: MemberReport,
-  contact: Contact & Pick<Member, "findings">,
-  witness: Witness,
+  contact: Contact,
+  verdict: MemberVerdict | undefined,
   witnesses: readonly Witness[],
 ): Condition {
   if (row.state === "emptied" || row.state === "replaced" || row.state === "unstarted") return row.state;
-  const id = hex(row.id);
   const own = currentReading(contact);
-  if (!hears(witness, id, contact)) {
+  if (!isHeard(row)) {
     // Only the members that have met an emptied one report it.
-    if (!own && witnesses.some(({ report }) => rowOf(report, id)?.state === "emptied")) return "emptied";
-    const isOverdue = contact.reach === "silent" || (contact.isLate && (own || contact.reach === "untried"));
-    if (contact.reading && isOverdue) return "frozen";
-    if (own || witnesses.some((other) => hears(other, id, contact))) return "cutOff";
-    return contact.reading || witness.report.leader_id === witness.report.member_id ? "down" : "unheard";
+    if (!own && witnesses.some(({ report }) => rowOf(report, hex(row.id))?.state === "emptied")) return "emptied";
+    if (verdict?.state === "cut_off") return "cutOff";
+    return verdict?.state === "down" ? "down" : "unheard";
   }
   if (row.state === "repairing" || own?.metrics.get("decree_repairing")) return "repairing";
   if (own?.metrics.get("etcd_server_snapshot_apply_in_progress_total")) return "receiving";
   if (own?.metrics.get("decree_trouble")) return "troubled";
-  if (contact.findings.some(({ kind, ageMs }) => kind === "disk_stuck" && ageMs >= STALL_MS)) return "stalled";
+  if (verdict?.has_failed_disk) return "stalled";
   return row.state === "ready" ? "ready" : "behind";
 }
 
-function quorumOf(report: MembersReport, members: readonly Member[], leader?: Member): ClusterView["quorum"] {
+function quorumOf(report: MembersReport, members: readonly Member[], verdict?: Verdict): ClusterView["quorum"] {
   const voters = members.filter(isVoter);
   const majority = Math.floor(voters.length / 2) + 1;
-  const prepare = report.prepare_quorum || majority;
-  const vote = report.vote_quorum || majority;
-  const heard = voters.filter(({ condition }) => CONDITIONS[condition].votes).length;
-  // A follower's leader may hear voters that the follower does not. A leader without a quorum soon resigns.
-  const follows = leader !== undefined && leader.row.id !== report.member_id;
   return {
     voters: voters.length,
-    heard,
-    prepare,
-    vote,
-    isLost: !follows && heard < (leader ? vote : Math.max(prepare, vote)),
+    heard: voters.filter(({ condition }) => CONDITIONS[condition].votes).length,
+    prepare: report.prepare_quorum || majority,
+    vote: report.vote_quorum || majority,
+    isLost: verdict?.stop === "no_quorum",
   };
 }

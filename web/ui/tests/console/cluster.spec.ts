@@ -59,10 +59,10 @@ test("under load, the leader that served the page dies, returns, and the cluster
   await expectNoSidewaysScroll(page);
   await page.getByRole("button", { name: `${second.name}:` }).press("Enter");
   await expect(card(page, second.name)).toBeFocused();
-  await expectHealth(page, `There is no quorum: ${first.name} can count on only 1 of 3 voters`);
+  await expectHealth(page, `${first.name} has no quorum: it can count on only 1 of 3 voters`);
   await expect(card(page, first.name)).toContainText("No quorum");
   await shell(await page.getByText("decree snapshot save").innerText(), cluster.folder);
-  await expect(card(page, second.name)).toContainText("Its process is frozen");
+  await expect(card(page, second.name)).toContainText("It may be down, or cut off");
   await expectNoSidewaysScroll(page);
   await expectAccessible(page);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 // The console's conclusions from figures, for cases that real members do not produce on request.
 
-import type { Diagnosis, MemberEvent, Verdict } from "../../console/api/insight";
+import type { Diagnosis, MemberEvent, MemberVerdict, Verdict } from "../../console/api/insight";
 import type { MemberReport, MembersReport } from "../../console/api/messages";
 import { Metrics } from "../../console/api/metrics";
 import { clusterAdvice, memberAdvice, routineAdvice } from "../../console/model/advice";
@@ -73,6 +73,22 @@ function seeJudged(kinds: string[][], verdict: Verdict | undefined, ...contacts:
   return view;
 }
 
+/** The members' verdict on n1, n2, ... The word "disk" stands for a member that runs with a failed disk. */
+const verdictOf = (states: string, stop?: Verdict["stop"]): Verdict => ({
+  quorum: { text: "" },
+  stop,
+  members: states
+    .split(" ")
+    .map(
+      (state, index) =>
+        ({
+          id: `${index + 1}`,
+          state: state === "disk" ? "runs" : state,
+          has_failed_disk: state === "disk",
+        }) as MemberVerdict,
+    ),
+});
+
 const conditions = (view: ClusterView) => view.members.map(({ condition }) => condition).join(" ");
 const reasons = (view: ClusterView) => view.members.flatMap((member) => reasonsOf(member, view)).join(" ");
 const remedies = (view: ClusterView) =>
@@ -87,13 +103,21 @@ test("a member that only the browser misses is healthy", () => {
   ).toBe(all);
 });
 
-test("a closed connection shows the leader's death before the report does", () => {
-  const now = { 'etcd_network_active_peers{Local="2",Remote="1"}': 0 };
-  const view = see(
-    { ...answering(1, "ready ready ready"), reach: "failed" },
-    answering(2, "ready ready ready", { now }),
-  );
-  expect([conditions(view), view.leader]).toEqual(["down ready ready", undefined]);
+test("only the members' verdict calls a member down or cut off, or the quorum lost", () => {
+  const lone = answering(1, "ready unreachable unreachable", { report: { leader_id: undefined } });
+  const contacts: Contact[] = [lone, { ...lone, reach: "failed" }, { ...lone, reach: "silent" }];
+  const unjudged = see(...contacts);
+  expect([conditions(unjudged), unjudged.quorum.isLost, marginOf(unjudged)]).toEqual([
+    "ready unheard unheard",
+    false,
+    undefined,
+  ]);
+  const judged = seeJudged([], verdictOf("runs down cut_off", "no_quorum"), ...contacts);
+  expect([conditions(judged), healthOf(judged).word, marginOf(judged)?.word]).toEqual([
+    "ready down cutOff",
+    "health.noQuorum",
+    "margin.stopped",
+  ]);
 });
 
 test("a successor that is known before the failure has still taken over", () => {
@@ -116,19 +140,10 @@ test("one member's report of a lost folder is enough", () => {
   );
 });
 
-test("a member that thaws counts as cut off only if it stays unheard", () => {
-  const [leader, thawed] = [answering(1, "ready unreachable"), answering(2, "ready ready")];
-  const next = (previous?: ClusterView) => viewOf(new Map(Object.entries({ 1: leader, 2: thawed })), 5000, previous);
-  const first = see(leader, { ...thawed, isLate: true });
-  expect([first, next(first), next(next(first))].map((view) => view?.members[1]?.condition)).toEqual([
-    "frozen",
-    "frozen",
-    "cutOff",
-  ]);
-});
-
 test("a deposed leader does not speak for the cluster", () => {
-  const view = see(
+  const view = seeJudged(
+    [],
+    verdictOf("cut_off cut_off cut_off"),
     answering(1, "ready unreachable unreachable"),
     answering(2, "unreachable ready ready", { round: 2, report: { leader_id: "3" } }),
   );
@@ -136,7 +151,13 @@ test("a deposed leader does not speak for the cluster", () => {
 });
 
 test("a lone witness does not declare the others dead, and nobody is replaced without a quorum", () => {
-  const view = see(answering(1, "ready unreachable unreachable", { report: { leader_id: undefined } }), FAILED, FAILED);
+  const view = seeJudged(
+    [],
+    verdictOf("runs unheard unheard", "no_quorum"),
+    answering(1, "ready unreachable unreachable", { report: { leader_id: undefined } }),
+    FAILED,
+    FAILED,
+  );
   expect([conditions(view), healthOf(view).word, remedies(view)[0]]).toEqual([
     "ready unheard unheard",
     "health.isolated",
@@ -145,18 +166,15 @@ test("a lone witness does not declare the others dead, and nobody is replaced wi
   expect(remedies(view)).not.toContain("replace");
 });
 
-test("flexible quorums count, and a member under repair does not", () => {
-  const isLost = (report: Partial<MembersReport>) =>
-    see(answering(1, "ready ready repairing unreachable unreachable", { report })).quorum.isLost;
-  const sizes = { prepare_quorum: 4, vote_quorum: 2 };
-  expect([isLost({}), isLost(sizes), isLost({ ...sizes, leader_id: undefined })]).toEqual([true, false, true]);
-});
-
 test("the margin is the members', and without one nobody is told to stop the leader", () => {
   const outcome = (states: string, running: number, survives: number) => {
     const voters = states.split(" ").length;
     const quorum = { voters, running, survives, needed: (voters + 1) / 2, text: "" };
-    const view = seeJudged([], { quorum }, answering(1, states));
+    const view = seeJudged(
+      [],
+      { quorum, stop: running < quorum.needed ? "no_quorum" : undefined },
+      answering(1, states),
+    );
     return `${marginOf(view)?.word} ${marginOf(view)?.tone} ${routineAdvice(view).at(-1)?.id}`;
   };
   expect(outcome("ready ready ready ready ready", 5, 2)).toBe("margin.several good handOver");
@@ -241,7 +259,11 @@ const SYMPTOMS: [Figures, string[], string, string][] = [
 
 test("each symptom has its sentence and its remedy", () => {
   for (const [now, kinds, word, steps] of SYMPTOMS) {
-    const view = seeJudged([kinds], undefined, answering(1, "ready ready ready", { now }));
+    const view = seeJudged(
+      [kinds],
+      verdictOf(kinds.includes("disk_stuck") ? "disk" : "runs"),
+      answering(1, "ready ready ready", { now }),
+    );
     expect([healthOf(view).word, remedies(view).join(" ")]).toEqual([`health.${word}`, steps]);
   }
 });
@@ -250,10 +272,10 @@ test("full or stalled disks of a majority are not taken for an election", () => 
   const member = (id: number, now: Figures) =>
     answering(id, "ready ready ready", { now, report: { leader_id: undefined } });
   const full = member(1, { decree_trouble: 1 });
-  const view = seeJudged([["disk_full"], ["disk_stuck"]], undefined, full, member(2, {}));
+  const view = seeJudged([], verdictOf("disk disk runs", "disks"), full, member(2, {}));
   expect(healthOf(view)).toMatchObject({ word: "health.disks", parts: { names: "n1, n2" } });
   expect(remedies(view)).toEqual(["disks", "troubled", "stalled"]);
-  expect(healthOf(seeJudged([["disk_full"]], undefined, full, member(2, { decree_trouble: 1 }))).word).toBe(
+  expect(healthOf(seeJudged([], verdictOf("disk runs runs"), full, member(2, { decree_trouble: 1 }))).word).toBe(
     "health.noLeader",
   );
 });

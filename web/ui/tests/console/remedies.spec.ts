@@ -76,7 +76,7 @@ test("everyday commands, a lost disk and a lost majority", async () => {
   await expectHealth("health.ready");
 
   await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
-  await expectHealth("health.noQuorum");
+  await expectHealth("health.isolated");
   await follow("rescue");
   expect(await follow("recover")).toContain("Usage: decree recover");
 });
