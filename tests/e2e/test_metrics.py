@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: MIT
 """test_metrics.py -- /metrics of real clusters: what dashboards made for etcd ask for is there and moves, and what etcd counts
 too has the same type here as with etcd itself."""
+import contextlib
 import os
 import subprocess
 import sys
 import tempfile
+import urllib.error
 import urllib.request
 
 import pytest
@@ -113,8 +115,41 @@ def test_a_lost_leader_is_counted(cluster):
     for node in others:
         name = "etcd_server_leader_changes_seen_total"
         wait_until(lambda: read(node.endpoint)[name].value() > before[node][name].value(), 60, "the new leader is counted")
+        name = "etcd_network_disconnected_peers_total"
+        wait_until(lambda: total(read(node.endpoint)[name]) > 0, 60, "the lost link is counted")
     assert sum(read(node.endpoint)["decree_ballots_adopted_total"].value() -
                before[node]["decree_ballots_adopted_total"].value() for node in others) >= 1
+
+
+def test_checks_of_health_are_counted_by_path_and_outcome(single):
+    node = single.nodes[0]
+
+    def sample(family, **labels):
+        samples = read(node.endpoint)[family].samples
+        return [number for (_, has), number in samples.items() if labels.items() <= dict(has).items()]
+
+    def check(path):
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with contextlib.suppress(urllib.error.HTTPError):
+            opener.open(f"http://{node.endpoint}{path}", timeout=60).close()
+
+    check("/livez")
+    check("/readyz/data_corruption")
+    assert sample("etcd_server_healthcheck", type="readyz", name="data_corruption") == [1]
+    alarm = urllib.request.Request(f"http://{node.endpoint}/v3/maintenance/alarm",
+                                   b'{"action": "ACTIVATE", "memberID": "1", "alarm": "CORRUPT"}')
+    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(alarm, timeout=60).close()
+    check("/readyz/data_corruption")
+    check("/readyz/data_corruption")
+    assert sample("etcd_server_healthcheck", type="readyz", name="data_corruption") == [0]
+    assert sample("etcd_server_healthchecks_total", name="data_corruption", status="error") == [2]
+    assert sample("etcd_server_healthchecks_total", type="livez", status="success") == [1]
+
+
+def test_an_empty_store_has_one_size_in_use(single):
+    node = single.nodes[0]
+    status = node.client.status()
+    assert 0 < status.dbSizeInUse == read(node.endpoint)["etcd_mvcc_db_total_size_in_use_in_bytes"].value() <= status.dbSize
 
 
 def test_requests_are_counted_by_type_and_success(single):

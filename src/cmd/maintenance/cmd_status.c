@@ -23,7 +23,7 @@ static const char doc[] =
     "its log, and problems. Endpoints that do not answer are named on standard error.\n"
     "\n"
     "On a terminal, or with --names, `decree status` prints a narrow table with names, releases, and rows for members that are down. "
-    "Standard error then has what `decree diagnose` would warn of.\v"
+    "Standard error then has what `decree diagnose` would warn of. A pipe gets a wide table, whose columns stay as they are for scripts.\v"
     "Examples:\n"
     "  decree status\n"
     "  decree status --cluster\n"
@@ -152,7 +152,7 @@ static void status_add_silent(struct table *table, const char *endpoint,
 {
     table_add(table, "%s", view != NULL ? shown_text(view->name).text : "-");
     table_add(table, "%s", state);
-    for (size_t i = 0; i < 3; i++)
+    for (size_t i = 0; i < 4; i++)
         table_add(table, "-");
     table_add(table, "%s", shown_text(url_address(endpoint)).text);
 }
@@ -172,6 +172,7 @@ static void status_add_asked(struct table *table, const struct status_row *row,
     table_add(table, "%s", leads ? "leader" : response->islearner ? "learner" : "voter");
     table_add(table, "%s", row->diagnosis != NULL ? shown_text(row->diagnosis->version).text : "-");
     table_add(table, "%s", shown_size((uint64_t)response->dbsize).text);
+    table_add(table, "%" PRIu64, response->raftindex);
     table_add(table, "%" PRId64, response->header->revision);
     table_add(table, "%s", shown_text(url_address(row->endpoint)).text);
 }
@@ -207,8 +208,8 @@ static void status_print_problems(const struct status_row *row, const Decree__V1
 /* Servers that have not answered are already named on standard error, with the reason. */
 static int status_print_rows(const struct status_rows *rows, size_t width)
 {
-    static const char *const heads[] = {"NAME",    "STATE",    "DECREE",
-                                        "DB SIZE", "REVISION", "ENDPOINT"};
+    static const char *const heads[] = {"NAME", "STATE",    "DECREE",  "DB SIZE",
+                                        "SLOT", "REVISION", "ENDPOINT"};
     const Decree__V1__Diagnosis *best = rows->judgement.best;
     size_t answered = 0;
     struct table table;
@@ -220,7 +221,7 @@ static int status_print_rows(const struct status_rows *rows, size_t width)
     for (size_t i = 0; i < rows->count && answered > 0; i++)
         status_add_asked(&table, &rows->list[i], status_view_of(&rows->list[i], best));
     status_add_missed(&table, rows);
-    status = table_print_columns(&table, stdout, "lllrrl");
+    status = table_print_columns(&table, stdout, "lllrrrl");
     for (size_t i = 0; i < rows->count; i++)
         status_print_problems(&rows->list[i], status_view_of(&rows->list[i], best), width);
     return status;
@@ -344,7 +345,7 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     const struct client_settings *client = &arguments.each.client;
 
     command_line_parse(&argp, command, argc, argv, &arguments);
-    /* Programs count the rows and columns that 0.2.0 prints. */
+    /* Scripts count the rows and columns that 0.2.0 prints, so a pipe gets that wide table unless --names is given. */
     if (client->format == OUTPUT_DEFAULT &&
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return status_show(&arguments.each);

@@ -50,8 +50,7 @@ static void fill_status(Etcdserverpb__StatusResponse *response, const struct bac
     response->version = (char *)(uintptr_t)ETCD_VERSION;
     response->storageversion = (char *)(uintptr_t)STORAGE_VERSION;
     response->dbsize = (int64_t)now->storage_bytes;
-    /* JSON leaves a zero out. etcd's size is never zero, and scripts divide by it. */
-    response->dbsizeinuse = now->storage_in_use_bytes > 0 ? (int64_t)now->storage_in_use_bytes : 1;
+    response->dbsizeinuse = (int64_t)now->storage_in_use_bytes;
     response->dbsizequota = now->storage_quota_bytes;
     response->journalsize = (int64_t)now->journal_bytes;
     response->checkpointsize = (int64_t)now->checkpoint_bytes;

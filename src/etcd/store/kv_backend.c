@@ -21,6 +21,7 @@
 #include "memory_budget.h"
 #include "migration.h"
 #include "slab_folder.h"
+#include "snapshot.h"
 
 #define JOBS_CHECK_MS 2u
 #define RETRY_FILES_MS 2000u
@@ -146,7 +147,9 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
     kv_stats(backend->stores.kv, &stats);
     ret_status->storage_bytes = stats.memory_bytes + stats.file_bytes +
                                 backend->quota.register_bytes;
-    ret_status->storage_in_use_bytes = stats.record_bytes + backend->quota.register_bytes;
+    /* A store without records still has its revisions, which a snapshot keeps in its header. */
+    ret_status->storage_in_use_bytes = SNAPSHOT_HEADER_BYTES + stats.record_bytes +
+                                       backend->quota.register_bytes;
     ret_status->storage_quota_bytes = backend->quota.bytes;
     if (node->context == NULL)
         return;

@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "metrics_text.h"
 #include "protobuf_json.h"
 #include "web.h"
 
@@ -31,15 +32,14 @@ static const char *const CHECK_NAMES[] = {
     [NON_LEARNER] = "non_learner",
 };
 
-#define CHECKS_MAX 4
-
 /* One request. */
 struct examination {
     struct web *web;
     struct http_call *call;
-    enum check checks[CHECKS_MAX + 1]; /* ends with 0 */
-    unsigned at;                       /* of them */
-    bool as_json;                      /* /health */
+    enum check checks[HEALTH_CHECKS + 1]; /* ends with 0 */
+    unsigned at;                          /* of them */
+    bool as_json;                         /* /health */
+    struct health_tally *tallies;         /* of its path; NULL for /health */
     bool verbose, failed;
     char lines[1024];
 };
@@ -120,12 +120,65 @@ static void finish(struct examination *examination)
     free(examination);
 }
 
+/* ---- metrics ---- */
+
+static void tally_add(struct health_tally *tally, bool has_passed)
+{
+    tally->successes += has_passed;
+    tally->failures += !has_passed;
+    tally->has_passed = has_passed;
+}
+
+static void put_last_outcomes(const struct health_tally *tallies, const char *type,
+                              struct byte_buffer *out)
+{
+    char labels[METRICS_LABELS_BYTES];
+
+    for (unsigned i = 0; i < HEALTH_CHECKS; i++) {
+        if (tallies[i].successes + tallies[i].failures == 0)
+            continue;
+        (void)snprintf(labels, sizeof(labels), "name=\"%s\",type=\"%s\"", CHECK_NAMES[i + 1], type);
+        metrics_number(out, "etcd_server_healthcheck", labels, tallies[i].has_passed);
+    }
+}
+
+static void put_totals(const struct health_tally *tallies, const char *type,
+                       struct byte_buffer *out)
+{
+    char labels[METRICS_LABELS_BYTES];
+
+    for (unsigned i = 0; i < HEALTH_CHECKS; i++) {
+        const uint64_t counts[] = {tallies[i].successes, tallies[i].failures};
+
+        for (unsigned j = 0; j < 2 && counts[0] + counts[1] > 0; j++) {
+            (void)snprintf(labels, sizeof(labels), "name=\"%s\",status=\"%s\",type=\"%s\"",
+                           CHECK_NAMES[i + 1], j == 0 ? "success" : "error", type);
+            metrics_number(out, "etcd_server_healthchecks_total", labels, counts[j]);
+        }
+    }
+}
+
+void health_put_metrics(const struct health_tallies *tallies, struct byte_buffer *out)
+{
+    metrics_family(out, "etcd_server_healthcheck", "gauge",
+                   "1 if the check of /livez or /readyz passed the last time, otherwise 0.");
+    put_last_outcomes(tallies->livez, "livez", out);
+    put_last_outcomes(tallies->readyz, "readyz", out);
+    metrics_family(out, "etcd_server_healthchecks_total", "counter",
+                   "Total number of checks of /livez and /readyz, by their outcome.");
+    put_totals(tallies->livez, "livez", out);
+    put_totals(tallies->readyz, "readyz", out);
+}
+
 /* ---- checks ---- */
 
 static void note(struct examination *examination, const char *reason)
 {
-    const char *name = CHECK_NAMES[examination->checks[examination->at++]];
+    enum check check = examination->checks[examination->at++];
+    const char *name = CHECK_NAMES[check];
 
+    if (examination->tallies != NULL)
+        tally_add(&examination->tallies[check - 1], reason == NULL);
     if (reason != NULL)
         examination->failed = true;
     if (examination->as_json) {
@@ -298,7 +351,8 @@ void health(struct http_call *call)
 }
 
 /* The checks that the path and the query leave of all. */
-static void examine(struct http_call *call, const char *path, const enum check *all)
+static void examine(struct http_call *call, const char *path, const enum check *all,
+                    struct health_tally *tallies)
 {
     const struct http_request *request = http_call_request(call);
     const char *one = request->path[strlen(path)] == '/' ? request->path + strlen(path) + 1 : NULL;
@@ -308,12 +362,13 @@ static void examine(struct http_call *call, const char *path, const enum check *
 
     if (examination == NULL)
         return;
+    examination->tallies = tallies;
     examination->verbose = query_has(request->query, "verbose", NULL);
     for (; *all != 0; all++) {
         if (one != NULL && strcmp(one, CHECK_NAMES[*all]) != 0)
             continue;
         found = true;
-        assert(count < CHECKS_MAX);
+        assert(count < HEALTH_CHECKS);
         if (one != NULL || !query_has(request->query, "exclude", CHECK_NAMES[*all]))
             examination->checks[count++] = *all;
     }
@@ -328,14 +383,16 @@ static void examine(struct http_call *call, const char *path, const enum check *
 void livez(struct http_call *call)
 {
     static const enum check CHECKS[] = {SERIALIZABLE_READ, 0};
+    struct web *web = http_call_context(call);
 
-    examine(call, "/livez", CHECKS);
+    examine(call, "/livez", CHECKS, web->health_checks.livez);
 }
 
 void readyz(struct http_call *call)
 {
     static const enum check CHECKS[] = {DATA_CORRUPTION, SERIALIZABLE_READ, LINEARIZABLE_READ,
                                         NON_LEARNER, 0};
+    struct web *web = http_call_context(call);
 
-    examine(call, "/readyz", CHECKS);
+    examine(call, "/readyz", CHECKS, web->health_checks.readyz);
 }

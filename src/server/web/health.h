@@ -13,7 +13,24 @@
 #ifndef DECREE_SERVER_HEALTH_H
 #define DECREE_SERVER_HEALTH_H
 
+#include "byte_buffer.h"
 #include "http_call.h"
+
+#define HEALTH_CHECKS 4u
+
+/* The outcomes of one check of /livez or /readyz. */
+struct health_tally {
+    uint64_t successes, failures;
+    bool has_passed; /* the last time */
+};
+
+/* The outcomes of all checks. It is all zero at first. */
+struct health_tallies {
+    struct health_tally livez[HEALTH_CHECKS], readyz[HEALTH_CHECKS];
+};
+
+/* Writes etcd's metrics of the checks that have been made. */
+void health_put_metrics(const struct health_tallies *tallies, struct byte_buffer *out);
 
 /* Handlers; the context is a struct web. */
 void health(struct http_call *call);

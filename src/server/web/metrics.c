@@ -423,12 +423,14 @@ void metrics(struct http_call *call)
     put_version_metrics(&out, web->backend->member_id);
     metrics_auth_put(web->auth, web->system, &out);
     metrics_members_put(web->backend, &out);
-    metrics_node_put(web->backend, &out);
+    metrics_node_put(web->backend, web->insight, &out);
     metrics_memory_put(web->backend->memory, &out);
     metrics_space_put(web->space, &out);
     metrics_grpc_put(&web->calls, web->grpc, is_brief, &out);
-    if (!is_brief)
+    if (!is_brief) {
         metrics_requests_put(web->grpc, &out);
+        health_put_metrics(&web->health_checks, &out);
+    }
     metrics_alarms_put(web->backend, &out);
     metrics_tls_put(web->client_tls, web->peer_tls, &out);
     metrics_process_put(&out);

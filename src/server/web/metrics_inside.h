@@ -5,6 +5,7 @@
  *     metrics_grpc.c      calls of clients, by method
  *     metrics_node.c      what the node below counts: roles, disk, peers, loop
  *     metrics_process.c   what the system knows of the process
+ *     metrics_requests.c  durations of requests, under the names that etcd 3.6 has for them
  *     metrics_space.c     free space on the disk
  *     metrics_text.c      how all of it is written
  */
@@ -13,6 +14,7 @@
 
 #include "backend.h"
 #include "grpc_counters.h"
+#include "insight.h"
 #include "method_table.h"
 #include "metrics.h"
 #include "metrics_text.h"
@@ -26,7 +28,8 @@ void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum);
 
 void metrics_requests_put(const struct grpc_server *grpc, struct byte_buffer *out);
-void metrics_node_put(struct backend *backend, struct byte_buffer *out);
+void metrics_node_put(struct backend *backend, const struct insight *insight,
+                      struct byte_buffer *out);
 void metrics_process_put(struct byte_buffer *out);
 
 #endif

@@ -156,10 +156,11 @@ struct peer {
     char to[METRICS_LABELS_BYTES], from[METRICS_LABELS_BYTES], both[METRICS_LABELS_BYTES];
     const struct peer_traffic *traffic;
     const struct histogram *round_trips;
+    uint64_t breaks;
 };
 
-static size_t list_peers(struct backend *backend, const struct host_metrics *node,
-                         struct peer *ret_peers)
+static size_t list_peers(struct backend *backend, const struct insight *insight,
+                         const struct host_metrics *node, struct peer *ret_peers)
 {
     size_t count = 0;
 
@@ -175,6 +176,7 @@ static size_t list_peers(struct backend *backend, const struct host_metrics *nod
                        "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"", backend->member_id, id);
         peer->traffic = &node->traffic[i];
         peer->round_trips = &node->round_trips[i];
+        peer->breaks = insight_link_breaks(insight, id);
         count++;
     }
     return count;
@@ -187,6 +189,11 @@ static void put_peers(const struct peer *peers, size_t count, struct byte_buffer
     for (size_t i = 0; i < count; i++)
         metrics_number(out, "etcd_network_active_peers", peers[i].both,
                        peers[i].traffic->connected);
+    metrics_family(out, "etcd_network_disconnected_peers_total", "counter",
+                   "Total number of times that the link to the peer ended or fell silent.");
+    for (size_t i = 0; i < count; i++)
+        metrics_number(out, "etcd_network_disconnected_peers_total", peers[i].both,
+                       peers[i].breaks);
     metrics_family(out, "decree_peer_plaintext", "gauge",
                    "1 if this member has a connection without TLS to the peer, otherwise 0.");
     for (size_t i = 0; i < count; i++)
@@ -214,7 +221,8 @@ static void put_peers(const struct peer *peers, size_t count, struct byte_buffer
                           peers[i].round_trips, NS_PER_SECOND);
 }
 
-void metrics_node_put(struct backend *backend, struct byte_buffer *out)
+void metrics_node_put(struct backend *backend, const struct insight *insight,
+                      struct byte_buffer *out)
 {
     struct host_metrics *node = malloc(sizeof(*node));
     struct peer *peers = calloc(DECREE_MEMBERS_MAX, sizeof(*peers));
@@ -229,7 +237,7 @@ void metrics_node_put(struct backend *backend, struct byte_buffer *out)
         metrics_histogram(out, "decree_turn_seconds", NULL, &node->turn_ns, NS_PER_SECOND);
         if (node->has_journal)
             put_disk(&node->journal, out);
-        put_peers(peers, list_peers(backend, node, peers), out);
+        put_peers(peers, list_peers(backend, insight, node, peers), out);
     }
     free(node);
     free(peers);

@@ -15,6 +15,7 @@
 
 #include "etcd_front_options.h"
 #include "gateway.h"
+#include "health.h"
 #include "http1.h"
 #include "metrics.h"
 #include "metrics_space.h"
@@ -47,6 +48,7 @@ struct web {
     struct metrics_space *space;
     struct web_access access;
     uint64_t health_successes, health_failures;
+    struct health_tallies health_checks;
 };
 
 /* Opens the HTTP/1.1 server that grpc_port_options.http1 gets. Errors: NOMEM, INVALID: one
