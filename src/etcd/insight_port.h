@@ -15,7 +15,7 @@ struct node_figures { /* sums since the start */
     uint64_t syncs, sync_ns, long_syncs;
     uint64_t durable;    /* the number of the last durable record */
     bool waits_for_disk; /* a vote or promise does */
-    uint64_t decided;    /* slots */
+    uint64_t decided;    /* the last slot that is decided */
     bool has_proposals;  /* commands of this member wait for their decision */
     uint64_t leader_changes;
     struct link_figures {
@@ -31,20 +31,22 @@ enum certificate_file {
     CERTIFICATE_FILES
 };
 
+/* What the member's machine reports about its disk and its certificates. */
 struct machine_figures {
-    uint64_t disk_bytes, disk_free_bytes; /* of the data folder's file system; both 0: unknown */
+    /* The size and the free space of the data folder's file system. Both are 0 if they are unknown. */
+    uint64_t disk_bytes, disk_free_bytes;
     struct tls_figures {
-        /* Seconds since 1970 at which each file ends, and from which it should be renewed. 0: there is none. */
+        /* The times at which each file ends, and from which it should be renewed, in seconds since 1970. They are 0 without the file. */
         int64_t ends[CERTIFICATE_FILES], dues[CERTIFICATE_FILES];
-        bool
-            has_unusable_files; /* the files have changed, and the member keeps the previous ones */
+        /* The files have changed, but the member cannot use them and keeps the previous ones. */
+        bool has_unusable_files;
     } tls[CERTIFICATE_SIDES];
 };
 
 struct insight_port {
     /* Returns false if there is no node now. NULL: the member does not have the service. */
     bool (*read_node)(struct backend *backend, struct node_figures *ret_figures);
-    /* Gets figures that are all zero. It never waits for a disk. May be NULL. */
+    /* Fills in the figures, which are all zero before. It never waits for a disk. May be NULL. */
     void (*read_machine)(void *machine, struct machine_figures *figures);
     void *machine;
     /* Other threads add to the chronicle too, so it is used only between these two, which never wait for a disk.

@@ -11,6 +11,7 @@
 #include "directory.h"
 #include "exit_status.h"
 #include "os.h"
+#include "sudden_end.h"
 #include "thread_util.h"
 
 #define PORTION_BYTES ((size_t)1 << 20)
@@ -266,10 +267,10 @@ void base_file_mind_signals(bool minds)
 static void out_of_room(void *context, size_t size)
 {
     (void)context;
-    _Exit(command_fail(exit_status(DECREE_NOMEM),
-                       "decree: out of memory, of %zu bytes more; raise the limit of memory, "
-                       "or free space on the disk\n",
-                       size));
+    sudden_end(
+        exit_status(DECREE_NOMEM),
+        "out of memory, of %zu bytes more; raise the limit of memory, or free space on the disk",
+        size);
 }
 
 int base_store_init(struct base_store *store, const struct memory_limit *limit, const char *folder)

@@ -83,7 +83,7 @@ static void add_member_row(struct table *table, const struct survey *survey,
         own = survey->members[i].id == view->id ? survey->members[i].diagnosis : NULL;
     table_add(table, "%s", view->name);
     table_add(table, "%s",
-              !view->is_heard ? ((judgement->alive >> place & 1) != 0 ? "cut off" : "down")
+              !view->is_heard               ? judgement_absence(judgement, place)
               : view->id == best->leader_id ? "leader"
               : view->is_voter              ? "voter"
                                             : "learner");

@@ -43,6 +43,15 @@ void paragraph_print(FILE *stream, const char *label, const char *sentence, size
     } while (*text != '\0');
 }
 
+const char *judgement_absence(const struct judgement *judgement, size_t place)
+{
+    const char *state = judgement_state(judgement, (uint32_t)place);
+
+    if (strcmp(state, "down") == 0)
+        return "down";
+    return strcmp(state, "cut_off") == 0 ? "cut off" : "not heard";
+}
+
 void judgement_print_margin(const struct judgement *judgement, FILE *stream, size_t width)
 {
     if (judgement->best != NULL)

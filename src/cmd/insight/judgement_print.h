@@ -18,6 +18,9 @@ void judgement_print_findings(const struct judgement *judgement, FILE *stream,
 /* Prints the members "quorum" and "findings" of an object. */
 void judgement_print_json(const struct judgement *judgement);
 
+/* Returns the word of a table for a member that the best informed one does not hear. */
+const char *judgement_absence(const struct judgement *judgement, size_t place);
+
 /* Breaks the sentence at the width, and indents its lines if there is a label. */
 void paragraph_print(FILE *stream, const char *label, const char *sentence, size_t width);
 

@@ -189,7 +189,7 @@ static void status_add_missed(struct table *table, const struct status_rows *row
             is_left_out = is_left_out || status_row_is(&rows->list[j], view);
         if (!is_left_out)
             status_add_silent(table, view->n_client_urls > 0 ? view->client_urls[0] : "-", view,
-                              (rows->judgement.alive >> i & 1) != 0 ? "cut off" : "not heard");
+                              judgement_absence(&rows->judgement, i));
     }
 }
 

@@ -5,7 +5,7 @@
 #include "insight_inside.h"
 #include "kv_usage.h"
 
-/* A disk is nearly full with less than the journal and a copy of the store may need, or a fifth of a small disk. */
+/* A disk is nearly full if it has no room for the journal and a copy of the store. On a small disk, a fifth of its size is enough. */
 #define JOURNAL_ROOM_BYTES (UINT64_C(350) << 20)
 #define DISK_FREE_BYTES_MIN (UINT64_C(16) << 20)
 
@@ -15,7 +15,8 @@
 
 /* ---- certificates ---- */
 
-/* Only an own certificate that others check stops something for sure. A file of CAs may have an old one that nobody uses. */
+/* An expiry is critical only for the member's own certificate, and only if somebody checks it. A file of CAs may have an old one that
+ * nobody uses. */
 static void find_in_tls_file(struct findings *findings, const struct tls_figures *tls,
                              enum certificate_side side, enum certificate_file file)
 {

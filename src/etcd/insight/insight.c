@@ -32,7 +32,7 @@ static void insight_record(struct insight *insight, const struct chronicle_news 
 
 /* ---- large deletions ---- */
 
-/* A client that has not waited for its answer has taken its address and its request along. The revision is the subject, so that no
+/* If the client has left before the answer, its address and its request are no longer known. The revision is the subject, so that no
  * deletion is folded into another. */
 void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint64_t keys)
 {

@@ -17,7 +17,7 @@
 
 struct judgement_finding {
     const char *kind, *key, *severity, *text, *advice;
-    uint64_t since_at_ms, age_ms; /* as the member has them that found it first; 0: unknown */
+    uint64_t since_at_ms, age_ms; /* by the clock of the first member to find it; 0: unknown */
     char seen_by[SHOWN_BYTES];
 };
 
