@@ -77,16 +77,14 @@ function seeJudged(kinds: string[][], verdict: Verdict | undefined, ...contacts:
 const verdictOf = (states: string, stop?: Verdict["stop"]): Verdict => ({
   quorum: { text: "" },
   stop,
-  members: states
-    .split(" ")
-    .map(
-      (state, index) =>
-        ({
-          id: `${index + 1}`,
-          state: state === "disk" ? "runs" : state,
-          has_failed_disk: state === "disk",
-        }) as MemberVerdict,
-    ),
+  members: states.split(" ").map(
+    (state, index) =>
+      ({
+        id: `${index + 1}`,
+        state: state === "disk" ? "runs" : state,
+        has_failed_disk: state === "disk",
+      }) as MemberVerdict,
+  ),
 });
 
 const conditions = (view: ClusterView) => view.members.map(({ condition }) => condition).join(" ");
