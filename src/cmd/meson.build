@@ -33,7 +33,7 @@ cmd_sources = cmd_sim_sources + files(
   'maintenance/backup_build.c', 'maintenance/backup_folder.c', 'maintenance/backup_follow.c', 'maintenance/backup_full.c',
   'maintenance/backup_proof.c', 'maintenance/backup_reports.c', 'maintenance/backup_retention.c', 'maintenance/backup_store.c',
   'maintenance/backup_revisions.c', 'maintenance/backup_text.c', 'maintenance/backup_undo.c', 'maintenance/put_back.c',
-  'maintenance/backup_verify.c', 'maintenance/cmd_backup.c',
+  'maintenance/backup_scrub.c', 'maintenance/backup_verify.c', 'maintenance/cmd_backup.c',
   'maintenance/snapshot_series.c', 'maintenance/snapshot_target.c',
   'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',

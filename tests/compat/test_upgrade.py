@@ -23,6 +23,7 @@ from load import Load, brought_up_to_date
 from nodes import DECREE, STEADY, Cluster
 from registers import RegisterLoad
 from rpc import messages
+from test_backup import Follower, begin_anew, histories, put
 from wait import wait_until
 from watches import Stream, grpc
 
@@ -270,6 +271,34 @@ def test_hashes_and_snapshots_across_releases(released, tmp_path, request):
 
 
 # ---- folders with more than a checkpoint has in itself ----
+
+@pytest.mark.parametrize("released", ["0.3.0"], indirect=True)
+def test_a_backup_follows_one_history_of_a_server_without_digests(released, tmp_path):
+    cluster, follower = Cluster(tmp_path, 1), Follower(tmp_path)
+    node = cluster.nodes[0]
+
+    def follow(*values):
+        last = [put(node, b"a", value) for value in values][-1]
+        follower.start(node.endpoint)
+        follower.reach(last)
+        follower.kill()
+        assert follower.hash("latest") == node.client.hash_kv(last).hash
+        return histories(follower)
+
+    try:
+        node.program = released
+        cluster.started()
+        assert follow(b"first", b"ready") == follow(b"ready") == 1
+        begin_anew(cluster)
+        assert follow(b"second", b"ready", b"ready") == 2
+        for node.program in DECREE, released:
+            node.kill()
+            cluster.started()
+            assert follow(b"later") == 2
+    finally:
+        follower.kill()
+        cluster.close()
+
 
 def large_value(number):
     return str(number).encode().ljust(1 << 20, b".")

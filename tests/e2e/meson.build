@@ -11,6 +11,8 @@ pytest = ['-m', 'pytest', '-q', '-rA', '--show-capture=stdout', '-p', 'no:cachep
 
 failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.find_library('dl', required: false),
   gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
+wrong_clock = shared_module('wrong_clock', 'wrong_clock.c', dependencies: cc.find_library('dl', required: false),
+  override_options: ['b_sanitize=none', 'b_lto=false'])
 silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', dependencies: cc.find_library('dl', required: false),
   override_options: ['b_sanitize=none', 'b_lto=false'])
 
@@ -21,7 +23,8 @@ e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'ce
   'old_copies', 'partition', 'pictures', 'readme', 'refusals', 'register_trust', 'remedies', 'rights', 'snapshot', 'stop',
   'streams', 'synod', 'tls', 'to_etcd', 'watch', 'watch_command']
 # These take long or need further packages, and `make test` has another test of the same part.
-e2e_thorough = ['admin_tools', 'auto_join', 'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
+e2e_thorough = ['admin_tools', 'auto_join', 'backup_faults',
+  'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
   'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
 
@@ -29,13 +32,14 @@ e2e_thorough = ['admin_tools', 'auto_join', 'certificate_forms', 'checkpoint', '
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',
   'start_scripts', 'synod_partition', 'users_certificates']
 # These take longest, so they begin first.
-e2e_first = ['backup', 'etcdctl_habits', 'kill', 'lease', 'lock', 'memory', 'readme', 'register', 'synod', 'takeover']
+e2e_first = ['backup', 'backup_faults', 'etcdctl_habits', 'kill', 'lease', 'lock', 'memory', 'readme', 'register', 'synod', 'takeover']
 
 foreach name : e2e_usual + e2e_thorough
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'] + (name in e2e_thorough ? ['thorough'] : []),
-    timeout: name == 'memory' ? 900 : 180, priority: name in e2e_first ? 1 : 0,
-    depends: [decree_exe, decree_archive, decree_shared, failing_disk, silent_resolver],
-    env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path()},
+    timeout: name in ['backup_faults', 'memory'] ? 900 : 180, priority: name in e2e_first ? 1 : 0,
+    depends: [decree_exe, decree_archive, decree_shared, failing_disk, silent_resolver, wrong_clock],
+    env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),
+      'WRONG_CLOCK': wrong_clock.full_path()},
     args: [name in e2e_sandboxed ? files('sandbox.py') : [], pytest, files('test_' + name + '.py')])
 endforeach
 

@@ -12,7 +12,7 @@ import subprocess
 
 import pytest
 
-from nodes import DECREE, WITH_PARENT
+from nodes import DECREE, WITH_PARENT, free_ports
 from test_checkpoint import SMALL_JOURNAL, value_of, write
 from test_lease import granted
 from test_snapshot import closing, decree, restored  # noqa: F401
@@ -27,9 +27,9 @@ class Follower:
         self.log = folder / "follower.log"
         self.process = None
 
-    def start(self, endpoints, *options):
+    def start(self, endpoints, *options, **variables):
         words = ["backup", "--follow", self.folder, "--endpoints", endpoints, *options]
-        self.process = subprocess.Popen([*WITH_PARENT, DECREE, *words], stderr=subprocess.PIPE)
+        self.process = subprocess.Popen([*WITH_PARENT, DECREE, *words], stderr=subprocess.PIPE, env=dict(os.environ, **variables))
         with open(self.log, "ab") as log:  # through a pipe, which a limit on the size of files does not end
             self.copier = subprocess.Popen(["cat"], stdin=self.process.stderr, stdout=log)
 
@@ -210,12 +210,12 @@ def test_a_refusal_and_a_damaged_value_are_named_as_such(make_cluster, follower)
     follower.kill()
     decree("auth", "disable", "--user", "root:secret", *at)
 
-    # The member compares the follower's last change with its own copy of that.
+    # The follower lacks the value that rots.
     write(node, range(8, 200), keys=200)
     wait_until(lambda: "info checkpoint " in node.text_of_log(), SECONDS, "the checkpoint is complete")
     node.kill()
     with open(min(glob.glob(node.data + "/*.slabs")), "r+b") as file:
-        file.seek(file.read().index(value_of(7)) + 100)
+        file.seek(file.read().index(value_of(8)) + 100)
         file.write(b"/")
     cluster.started()
     follower.start(node.endpoint)
@@ -232,8 +232,9 @@ def histories(follower):
     ([(b"a", b"1"), (b"ready", b"")], [(b"a", b"2"), (b"ready", b"")], False),
     ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b"")], False),
     ([(b"a", b"1"), (b"b", b"1"), 3], [(b"c", b"1"), (b"d", b"1"), 3], False),
+    ([(b"a", b"1"), (b"a", None), (b"ready", b"")], [(b"b", b"1"), (b"b", None), (b"ready", b""), 4], False),
     ([(b"a", b"1"), (b"b", b"1"), (b"a", None)], [(b"a", b"1"), (b"b", b"1"), (b"a", None), 4], True),
-], ids=["other_keys", "only_the_past_differs", "compacted", "the_same_but_compacted"])
+], ids=["other_keys", "only_the_past_differs", "compacted", "the_difference_is_compacted", "the_same_but_compacted"])
 def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, second, is_same):
     cluster = make_cluster(1).started()
     node = cluster.nodes[0]
@@ -259,6 +260,7 @@ def test_a_chain_continues_only_its_own_history(make_cluster, follower, first, s
     follower.reach(last)
     assert follower.hash("latest") == node.client.hash_kv(last).hash
     assert histories(follower) == (1 if is_same else 2)
+    assert "test restore" not in follower.log.read_text()
     decree("backup", "verify", follower.folder)
 
 
@@ -391,6 +393,55 @@ def test_undo_puts_back_only_what_is_absent(make_cluster, follower):
     at = ["--endpoints", node.endpoint, "--revision", mistake]
     assert "--other-cluster" in undo(status=1) and not pairs()
     assert undo("--other-cluster", status=1).count("is refused") == 4 and len(pairs()) == 94
+
+
+def test_undo_refuses_a_stale_or_foreign_backup(make_cluster, follower):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+
+    def undo(*words, status=0):
+        """A refusal must change nothing."""
+        revision = node.client.range(b"x").header.revision
+        text = decree("backup", "undo", follower.folder, "app/", "--endpoints", node.endpoint, *words, status=status)
+        assert status == 0 or node.client.range(b"x").header.revision == revision
+        return text
+
+    put(node, b"app/innocent")
+    follower.start(node.endpoint)
+    follower.reach(put(node, b"app/wanted"))
+    innocent = node.client.delete(b"app/innocent").header.revision
+    follower.reach(innocent)
+    follower.kill()
+    assert '"app/innocent" would come back' in undo("--dry-run")
+
+    changes = follower.folder / "00000001.changes"
+    sound = changes.read_bytes()
+    changes.write_bytes(sound + b"damage" * 20)
+    assert "may lack" in undo(status=64)
+    changes.write_bytes(sound)
+
+    # The backup's only deletion is not the one that the user means.
+    node.client.delete(b"app/wanted")
+    assert f"may lack the deletion that you mean. Choose --revision {innocent}" in undo(status=64)
+    assert '"app/innocent" would come back' in undo("--revision", innocent, "--dry-run")
+    assert '"app/wanted" would come back' in undo("--to", "latest", "--dry-run")
+
+    # A follower that runs, but copies nothing, is no help.
+    follower.start("127.0.0.1:%d" % free_ports(1)[0])
+    follower.says("trying again")
+    clock = follower.log.with_name("clock")
+    clock.write_text("60")
+    late = subprocess.run([DECREE, "backup", "undo", follower.folder, "app/", "--endpoints", node.endpoint], check=False,
+                          env=dict(os.environ, LD_PRELOAD=os.environ["WRONG_CLOCK"], WRONG_CLOCK_FILE=str(clock)))
+    assert late.returncode == 64
+    follower.kill()
+
+    begin_anew(cluster)
+    assert "may lack" in undo(status=64)
+    node = make_cluster(1, ["--initial-cluster-token", "other"]).started().nodes[0]
+    for words in ([], ["--revision", innocent], ["--to", "latest"], ["--dry-run"]):
+        assert "--other-cluster" in undo(*words, status=1)
+    assert "Put back: 1" in undo("--other-cluster")
 
 
 def test_a_large_deletion_is_remembered_with_its_author(make_cluster):

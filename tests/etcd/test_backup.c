@@ -101,7 +101,7 @@ static void append(struct bed *bed, uint32_t flags, struct kv_bytes body)
                                  (int64_t)bed->step * STEP_MS,
                                  at->revision,
                                  at->compacted,
-                                 at->proof,
+                                 at->digest,
                                  body};
 
     bed->sum = backup_frame_write(&bed->file, &frame, bed->sum);
@@ -121,9 +121,21 @@ static void drain(struct bed *bed)
     }
 }
 
+/* A feed that does not open is closed again. */
+static enum feed_result open_feed(struct bed *bed, struct feed_position from)
+{
+    enum feed_result result;
+
+    while ((result = change_feed_open(&bed->feed, bed->kv, &from)) == FEED_MORE) {}
+    if (result != FEED_IDLE)
+        change_feed_close(&bed->feed);
+    return result;
+}
+
 static void connect_feed(struct bed *bed, struct feed_position from)
 {
-    assert_int_equal(change_feed_open(&bed->feed, bed->kv, from.revision, from.proof), FEED_IDLE);
+    assert_int_equal(open_feed(bed, from), FEED_IDLE);
+    assert_int_equal(bed->feed.is_proven, from.digest != 0);
     bed->feed.portion_bytes = 8;
     bed->is_first = true;
     drain(bed);
@@ -341,10 +353,12 @@ static void test_a_gap_has_its_revisions_but_no_times(void **state)
     gap = bed.step;
     change_feed_close(&bed.feed);
     sample_commands(SAMPLE_LEASES | SAMPLE_USERS, take_command, &bed);
-    assert_int_equal(change_feed_open(&bed.feed, bed.kv, left.revision, left.proof + 2),
+    assert_int_equal(
+        open_feed(&bed, (struct feed_position){.revision = left.revision, .proof = left.proof + 2}),
+        FEED_FOREIGN);
+    assert_int_equal(open_feed(&bed, (struct feed_position){.revision = kv_revision(bed.kv) + 1}),
                      FEED_FOREIGN);
-    assert_int_equal(change_feed_open(&bed.feed, bed.kv, kv_revision(bed.kv) + 1, 0), FEED_FOREIGN);
-    assert_int_equal(change_feed_open(&bed.feed, bed.kv, 2, 0), FEED_COMPACTED);
+    assert_int_equal(open_feed(&bed, (struct feed_position){.revision = 2}), FEED_COMPACTED);
     connect_feed(&bed, left);
     for (size_t i = gap + 1; i < bed.step; i++) {
         struct outcome outcome = at_revision(&bed, bed.after[i].revision);
@@ -357,6 +371,33 @@ static void test_a_gap_has_its_revisions_but_no_times(void **state)
     assert_true(stand_ins > 0);
     assert_int_equal(at_time(&bed, (int64_t)gap * STEP_MS).all, bed.after[gap].all);
     assert_int_equal(at_time(&bed, (int64_t)bed.step * STEP_MS).all, bed.after[bed.step].all);
+    bed_end(&bed);
+}
+
+static void take_command_and_reconnect(void *context, const uint8_t *data, size_t size)
+{
+    struct bed *bed = context;
+    struct feed_position left, wrong;
+
+    take_command(bed, data, size);
+    left = bed->feed.at;
+    assert_true(history_is_digest(left.digest));
+    change_feed_close(&bed->feed);
+    connect_feed(bed, left);
+    left = wrong = bed->feed.at;
+    wrong.digest += 8;
+    change_feed_close(&bed->feed);
+    assert_int_equal(open_feed(bed, wrong), FEED_FOREIGN);
+    connect_feed(bed, left);
+}
+
+static void test_the_digest_of_each_position_is_confirmed(void **state)
+{
+    struct bed bed;
+
+    (void)state;
+    bed_begin(&bed);
+    sample_commands(SAMPLE_KEYS | SAMPLE_LEASES, take_command_and_reconnect, &bed);
     bed_end(&bed);
 }
 
@@ -434,6 +475,7 @@ int main(void)
         cmocka_unit_test(test_a_snapshot_that_is_ahead_of_its_file),
         cmocka_unit_test(test_every_cut_and_flip),
         cmocka_unit_test(test_a_gap_has_its_revisions_but_no_times),
+        cmocka_unit_test(test_the_digest_of_each_position_is_confirmed),
         cmocka_unit_test(test_a_wrong_clock_makes_nothing_older),
         cmocka_unit_test(test_a_time_that_comes_twice_is_noticed),
         cmocka_unit_test(test_a_torn_mark_counts_as_none),

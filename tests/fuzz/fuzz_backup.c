@@ -98,10 +98,10 @@ static void make_seed(unsigned sets)
                              &(struct backup_frame){BACKUP_WHOLE | BACKUP_FULL, .revision = 1,
                                                     .body = {body, sizeof(body)}},
                              0);
-    (void)change_feed_open(&seeding.feed, seeding.kv, 0, 0);
+    (void)change_feed_open(&seeding.feed, seeding.kv, &(struct feed_position){0});
     sample_commands(sets, apply_and_note, &seeding);
     add_frames(&file, &seeding.feed);
-    (void)change_feed_open(&seeding.feed, seeding.kv, 0, 0);
+    (void)change_feed_open(&seeding.feed, seeding.kv, &(struct feed_position){0});
     add_frames(&file, &seeding.feed);
     fuzz_seed(&file);
     byte_buffer_release(&file);

@@ -15,9 +15,10 @@
 #include "fs_util.h"
 
 #define LOCK_FILE "backup.lock"
-#define MARK_ENDING \
-    ".end" /* with the number 0, so that a copy in the order of names takes it first */
 #define NAME_BYTES_MAX 64u
+
+/* The mark's file has the number 0, so that a copy in the order of names takes it first. */
+#define MARK_ENDING ".end"
 
 struct backup_path backup_path(const char *folder, uint64_t number, const char *ending)
 {
@@ -29,6 +30,7 @@ struct backup_path backup_path(const char *folder, uint64_t number, const char *
 
 static int folder_fail(struct backup_folder *folder, const char *verb, const char *path, int number)
 {
+    folder->last_errno = number;
     return sentence_fail(folder->sentence, DECREE_IO, "cannot %s '%.500s': %s", verb, path,
                          strerror(number));
 }

@@ -20,8 +20,9 @@ struct backup_folder {
     uint64_t last_snapshot;  /* the highest number of a snapshot; 0: none */
     struct backup_mark mark; /* as it was before the listing */
     struct backup_moments moments;
-    uint64_t damaged_file,
-        torn_file; /* the last that is damaged, and that lacks the end of the one before; 0: none */
+    uint64_t damaged_file; /* the last one that is damaged; 0: none */
+    uint64_t torn_file;    /* the last one that continues a missing file or a lost end; 0: none */
+    int last_errno;        /* the cause of the last error IO */
     char sentence[SENTENCE_BYTES];
 };
 

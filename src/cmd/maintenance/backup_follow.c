@@ -5,8 +5,8 @@
  * and the next file is begun. When a stream ends, the file is cut back to its last whole frame, or after an error of the disk to
  * its last synced one. The next stream continues from there.
  *
- * A stream on a new connection may come from another history. It is ended at its first message, and opened again once the server
- * has proved its history (backup_proof.h).
+ * A stream may come from another history. So the follower sends the digest of its last whole frame, and takes only a stream whose
+ * member confirms it. If a member cannot tell, its stream is ended at the first message, and backup_proof.h decides.
  */
 #include <assert.h>
 #include <errno.h>
@@ -23,6 +23,7 @@
 #include "backup_full.h"
 #include "backup_proof.h"
 #include "backup_retention.h"
+#include "backup_scrub.h"
 #include "backup_text.h"
 #include "client_backup.h"
 #include "client_connection.h"
@@ -38,6 +39,12 @@
 #define REPEAT_MS 60000                        /* of a complaint */
 #define REPORT_MS 600000
 #define KEPT_BYTES ((size_t)1 << 20)
+
+enum doubt { /* what a stream's first message leaves open */
+             DOUBT_NONE = 0,
+             DOUBT_DIGEST, /* the member needs the digest for its own compaction */
+             DOUBT_HASH    /* the member knows no digests */
+};
 
 struct follower {
     const struct backup_arguments *arguments;
@@ -55,18 +62,19 @@ struct follower {
     bool is_marked;          /* it says that */
     bool has_entries;        /* behind the mark */
     bool is_tentative;   /* this process has begun the chain, and has no full snapshot for it yet */
-    bool has_lost_files; /* the folder's sentence says which */
+    bool has_lost_files; /* or damaged ones; the folder's sentence is the reason */
 
-    struct backup_proof proof;
-    uint64_t proven_connection;
-    bool needs_proof;
+    enum doubt doubt;
+    int64_t member_compacted;   /* with DOUBT_DIGEST */
+    uint64_t proven_connection; /* counts only for a member that knows no digests */
 
     struct full_job job;
-    struct backup_base base; /* the newest; of this file if it has its number */
-    int64_t first_revision;  /* that the chain can restore; 0: none yet */
-    int64_t copy_ms;         /* the time of the newest moment that can be restored; 0: none */
-    int64_t clock_offset_ms; /* at most the member's clock plus this is the steady clock here */
-    bool has_message, is_announced, has_ever_followed, has_told_refusal, has_retention;
+    int64_t job_revision_max; /* the job's snapshot is of the chain's history only up to here */
+    struct backup_base base;  /* the newest; of this file if it has its number */
+    int64_t first_revision;   /* that the chain can restore; 0: none yet */
+    int64_t copy_ms;          /* the time of the newest moment that can be restored; 0: none */
+    int64_t clock_offset_ms;  /* at most the member's clock plus this is the steady clock here */
+    bool has_message, is_announced, has_ever_followed, has_told_refusal, has_retention, has_scrub;
     int64_t base_at_ms, full_at_ms, full_retry_ms, report_at_ms, complain_at_ms; /* steady */
 };
 
@@ -144,6 +152,7 @@ static bool follower_append(struct follower *follower, const struct backup_frame
     if ((frame->flags & BACKUP_WHOLE) != 0) {
         follower->written.file = follower->number;
         follower->written.revision = frame->revision;
+        follower->written.compacted = frame->compacted;
         follower->written.proof = frame->proof;
         follower->written.time_ms = frame->time_ms;
         follower->whole = follower->written;
@@ -164,7 +173,7 @@ static void follower_mark(struct follower *follower)
         follower->is_marked = backup_folder_write_mark(&follower->folder, &follower->mark);
 }
 
-/* ---- files that somebody else deletes, cuts or replaces ---- */
+/* ---- files that rot, or that somebody else deletes, cuts or replaces ---- */
 
 /* Returns the number of a file of changes that a restore needs, and that is not as it was written; 0: there is none. */
 static uint64_t follower_find_loss(const struct follower *follower)
@@ -190,6 +199,18 @@ static bool follower_has_its_changes(struct follower *follower)
         return true;
     (void)sentence_fail(folder->sentence, 0, "'%.500s' was deleted or changed by somebody else",
                         backup_path(folder->path, lost, BACKUP_CHANGES).text);
+    follower->has_lost_files = true;
+    return false;
+}
+
+/* Returns false if the chain must end, because its latest moment needs a file in which the scrub has found a fault. */
+static bool follower_is_sound(struct follower *follower)
+{
+    uint64_t faulty = backup_scrub_take_fault();
+
+    if (faulty < (follower->base.file != 0 ? follower->base.file : follower->number))
+        return true;
+    (void)sentence_fail(follower->folder.sentence, 0, "the latest moment cannot be restored");
     follower->has_lost_files = true;
     return false;
 }
@@ -242,7 +263,6 @@ static void follower_end_chain(struct follower *follower)
     follower->cluster_id = 0;
     follower->first_revision = follower->full_at_ms = 0;
     follower->base = (struct backup_base){0};
-    follower->proof = (struct backup_proof){0};
     follower->is_announced = follower->has_lost_files = false;
 }
 
@@ -265,16 +285,24 @@ static void follower_begin_full(struct follower *follower)
     job->path = follower_path(follower, BACKUP_SNAPSHOT);
     job->cluster_id = follower->cluster_id;
     job->revision_min = follower->whole.revision;
+    follower->job_revision_max = INT64_MAX;
     if (!full_job_start(job, &follower->arguments->settings, client_endpoint(follower->client)))
         follower_postpone_full(follower);
 }
 
-/* Comes after a whole frame, and repeats its position. */
+/* Comes after a whole frame, and repeats its position. A digest proves nothing beyond its revision. So a snapshot is named only when
+ * the changes have reached it, and only if no stream has ended before that. */
 static bool follower_name_full(struct follower *follower, struct backup_frame frame)
 {
     const struct backup_full *full = &follower->job.full;
     uint8_t body[BACKUP_FULL_BYTES];
 
+    if (follower->job.is_saved && full->revision > follower->job_revision_max) {
+        full_job_cancel(&follower->job);
+        return true;
+    }
+    if (follower->job.is_saved && full->revision > frame.revision)
+        return true;
     if (!full_job_end(&follower->job)) {
         follower_postpone_full(follower);
         return true;
@@ -346,7 +374,7 @@ static void follower_report(struct follower *follower)
 /* Returns false to end the stream. */
 static bool follower_on_check(struct follower *follower, const struct backup_frame *frame)
 {
-    if (!follower_sync(follower) ||
+    if (!follower_sync(follower) || !follower_is_sound(follower) ||
         (follower->job.is_running && atomic_load(&follower->job.is_done) &&
          !follower_name_full(follower, *frame)))
         return false;
@@ -362,35 +390,43 @@ static bool follower_on_check(struct follower *follower, const struct backup_fra
     return backup_folder_lock(&follower->folder, &follower->lock) == 0;
 }
 
-/* The first stream of a chain needs no proof. */
-static bool follower_trusts_stream(struct follower *follower)
+/* Judges a stream by its first message. The first stream of a chain needs no proof. */
+static bool follower_trusts_stream(struct follower *follower,
+                                   const Decree__V1__BackupChanges *changes)
 {
     uint64_t connection = client_connection_number(follower->client);
 
+    follower->member_compacted = changes->compacted;
     if (follower->cluster_id == 0)
         follower->proven_connection = connection;
-    follower->needs_proof = connection != follower->proven_connection;
-    return !follower->needs_proof;
+    else if (changes->compares_digests && !changes->is_proven)
+        follower->doubt = DOUBT_DIGEST;
+    else if (!changes->compares_digests && connection != follower->proven_connection)
+        follower->doubt = DOUBT_HASH;
+    return follower->doubt == DOUBT_NONE;
 }
 
 static bool follower_take(void *context, const Decree__V1__BackupChanges *changes)
 {
     struct follower *follower = context;
-    bool is_checked = changes->is_checked && changes->is_whole;
+    bool is_checked = changes->is_checked && changes->is_whole, is_first = !follower->has_message;
     struct backup_frame frame = {
         .flags = (changes->is_whole ? BACKUP_WHOLE : 0u) | (changes->is_late ? BACKUP_LATE : 0u) |
-                 (is_checked ? BACKUP_CHECKED : 0u) | (follower->has_message ? 0u : BACKUP_FIRST),
+                 (is_checked ? BACKUP_CHECKED : 0u) | (is_first ? BACKUP_FIRST : 0u),
         .time_ms = follower_time_of(follower, changes),
         .revision = changes->revision,
         .compacted = changes->compacted,
-        .proof = changes->proof,
+        .proof = changes->digest != 0 ? changes->digest : changes->proof,
         .body = {changes->entries.data, changes->entries.len}};
 
     follower->has_message = follower->has_ever_followed = true;
     if (!follower->has_retention)
         follower->has_retention = backup_retention_start(follower->folder.path,
                                                          follower->arguments->keep_ms);
-    if (!follower_trusts_stream(follower) || !follower_has_its_changes(follower))
+    if (!follower->has_scrub)
+        follower->has_scrub = backup_scrub_start(follower->folder.path);
+    if ((is_first && !follower_trusts_stream(follower, changes)) ||
+        !follower_has_its_changes(follower))
         return false;
     if (follower->file < 0 && !follower_begin_file(follower, changes->cluster_id))
         return false;
@@ -436,17 +472,24 @@ static enum grpc_status follower_stream(struct follower *follower)
     uint64_t silence_ms = follower->arguments->settings.timeout_ms;
     enum grpc_status code = GRPC_CANCELLED;
 
-    follower->has_message = follower->needs_proof = false;
+    follower->has_message = false;
+    follower->doubt = DOUBT_NONE;
     follower->disk_error = 0;
     if (follower_cut_back(follower)) {
         request.cluster_id = follower->cluster_id;
         request.revision = follower->whole.revision;
-        request.proof = follower->whole.proof;
+        request.compacted = follower->whole.compacted;
+        if (history_is_digest(follower->whole.proof))
+            request.digest = follower->whole.proof;
+        else
+            request.proof = follower->whole.proof;
         code = client_backup_follow(follower->client, &request,
                                     silence_ms > SILENCE_MS ? silence_ms : SILENCE_MS,
                                     follower_take, follower);
     }
     (void)follower_cut_back(follower);
+    if (follower->whole.revision < follower->job_revision_max)
+        follower->job_revision_max = follower->whole.revision;
     return code;
 }
 
@@ -461,15 +504,24 @@ static void follower_begin_anew(struct follower *follower, const char *reason)
 static bool follower_prove(struct follower *follower)
 {
     uint64_t connection = client_connection_number(follower->client);
-    enum proof_result result = backup_prove(&follower->proof, &follower->folder, &follower->whole,
-                                            follower->client);
+    struct backup_folder *folder = &follower->folder;
+    enum grpc_status code = GRPC_OK;
+    enum proof_result result;
 
+    backup_say("%s cannot compare the backup's digest, so a test restore proves the history",
+               client_endpoint(follower->client));
+    if (follower->doubt == DOUBT_DIGEST) {
+        if (backup_renew_digest(folder, &follower->whole, follower->member_compacted) != 0)
+            follower_begin_anew(follower, folder->sentence);
+        return true;
+    }
+    result = backup_compare_hashes(folder, &follower->whole, follower->client, &code);
     if (result == PROOF_SAME)
         follower->proven_connection = connection;
     else if (result == PROOF_FAILED)
-        follower_begin_anew(follower, follower->folder.sentence);
+        follower_begin_anew(follower, folder->sentence);
     else
-        follower_complain_of_server(follower, follower->proof.code);
+        follower_complain_of_server(follower, code);
     return result != PROOF_UNANSWERED;
 }
 
@@ -487,7 +539,7 @@ static unsigned follower_recover(struct follower *follower, enum grpc_status cod
         follower_complain(follower, follower->folder.path, strerror(follower->disk_error));
         return RETRY_MS;
     }
-    if (follower->needs_proof)
+    if (follower->doubt != DOUBT_NONE)
         return follower_prove(follower) ? 0 : RETRY_MS;
     if ((code == GRPC_OUT_OF_RANGE || code == GRPC_ABORTED) && follower->cluster_id != 0) {
         (void)sentence_fail(reason, 0, "%s: %s", client_endpoint(follower->client),

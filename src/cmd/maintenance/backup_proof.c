@@ -30,28 +30,70 @@ static int proof_find_moment(struct backup_folder *folder, const struct backup_p
         ret_moment->place.revision != end->revision)
         return sentence_fail(folder->sentence, DECREE_CORRUPT,
                              "the newest changes are not as they were written");
+    if (ret_moment->revision != end->revision)
+        return sentence_fail(folder->sentence, DECREE_NOT_FOUND,
+                             "the newest changes end before their full snapshot");
     return 0;
 }
 
-static int proof_hash_backup(struct backup_proof *proof, struct backup_folder *folder,
-                             const struct backup_moment *moment, int64_t compacted)
+/* The store needs a close after an error too. */
+static int proof_restore(struct backup_store *store, struct backup_folder *folder,
+                         const struct backup_moment *moment, int64_t compacted)
 {
-    struct backup_store store;
-    uint64_t hash = 0;
-    int error = backup_store_open(&store, folder, moment, NULL);
+    int error = backup_store_open(store, folder, moment, NULL);
 
-    if (error == 0) {
-        change_replay_compact(store.file.kv, compacted);
-        (void)kv_hash(store.file.kv, 0, &hash);
-        *proof = (struct backup_proof){
-            .revision = moment->revision, .compacted = compacted, .hash = (uint32_t)hash};
-    }
+    if (error == 0)
+        change_replay_compact(store->file.kv, compacted);
+    return error;
+}
+
+static int proof_take_digest(const struct kv *kv, struct backup_place *end)
+{
+    struct history_search *search = history_search_new(kv, end->revision);
+    uint64_t total;
+
+    if (search == NULL)
+        return DECREE_NOMEM;
+    while (history_search_step(search, &total)) {}
+    history_search_free(search);
+    end->compacted = kv_compacted(kv);
+    end->proof = history_digest(kv, total, end->compacted);
+    return end->proof != 0 ? 0 : DECREE_IO;
+}
+
+int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, int64_t compacted)
+{
+    struct backup_moment moment = {0};
+    struct backup_store store;
+    int error = proof_find_moment(folder, end, &moment);
+
+    if (error != 0)
+        return error;
+    error = proof_restore(&store, folder, &moment, compacted);
+    if (error == 0)
+        error = sentence_explain(folder->sentence, proof_take_digest(store.file.kv, end));
     backup_store_close(&store);
     return error;
 }
 
-enum proof_result backup_prove(struct backup_proof *proof, struct backup_folder *folder,
-                               const struct backup_place *end, struct client *client)
+static enum proof_result proof_compare_hash(struct backup_folder *folder,
+                                            const struct backup_moment *moment, int64_t compacted,
+                                            uint32_t hash, const char *endpoint)
+{
+    struct backup_store store;
+    uint64_t own = 0;
+    int error = proof_restore(&store, folder, moment, compacted);
+
+    if (error == 0 && (kv_hash(store.file.kv, 0, &own) != KV_OK || (uint32_t)own != hash))
+        error = sentence_fail(folder->sentence, DECREE_INVALID,
+                              "%s: the cluster has another history than the backup", endpoint);
+    backup_store_close(&store);
+    return error == 0 ? PROOF_SAME : PROOF_FAILED;
+}
+
+enum proof_result backup_compare_hashes(struct backup_folder *folder,
+                                        const struct backup_place *end, struct client *client,
+                                        enum grpc_status *ret_code)
 {
     struct backup_moment moment = {0};
     uint64_t timeout_ms;
@@ -61,23 +103,13 @@ enum proof_result backup_prove(struct backup_proof *proof, struct backup_folder 
     if (proof_find_moment(folder, end, &moment) != 0)
         return PROOF_FAILED;
     timeout_ms = HASH_MS_MIN + (moment.base.full.bytes + moment.place.end) / HASH_BYTES_PER_MS;
-    proof->code = client_backup_hash(client, moment.revision, timeout_ms, &hash, &compacted);
-    if (proof->code == GRPC_OUT_OF_RANGE) {
-        (void)sentence_fail(folder->sentence, 0,
-                            "%s does not have revision %" PRId64 ", where the backup ends",
-                            client_endpoint(client), moment.revision);
-        return PROOF_FAILED;
-    }
-    if (proof->code != GRPC_OK)
+    *ret_code = client_backup_hash(client, moment.revision, timeout_ms, &hash, &compacted);
+    if (*ret_code == GRPC_OK)
+        return proof_compare_hash(folder, &moment, compacted, hash, client_endpoint(client));
+    if (*ret_code != GRPC_OUT_OF_RANGE)
         return PROOF_UNANSWERED;
-    if ((proof->revision != moment.revision || proof->compacted != compacted) &&
-        proof_hash_backup(proof, folder, &moment, compacted) != 0)
-        return PROOF_FAILED;
-    if (proof->hash == hash)
-        return PROOF_SAME;
-    (void)sentence_fail(
-        folder->sentence, 0,
-        "%s: the cluster has another history than the backup up to revision %" PRId64,
-        client_endpoint(client), moment.revision);
+    (void)sentence_fail(folder->sentence, 0,
+                        "%s does not have revision %" PRId64 ", where the backup ends",
+                        client_endpoint(client), moment.revision);
     return PROOF_FAILED;
 }

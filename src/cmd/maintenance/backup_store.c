@@ -198,16 +198,17 @@ int backup_moment_find(struct backup_folder *folder, const char *to,
 
 /* ---- the store ---- */
 
-int backup_store_load(struct backup_store *store, struct backup_folder *folder,
-                      const struct backup_moment *moment, const char *near)
+static int load_base(struct backup_store *store, struct backup_folder *folder,
+                     const struct backup_moment *moment, const char *near, bool drops_values)
 {
     struct backup_path path = backup_path(folder->path, moment->base.file, BACKUP_SNAPSHOT);
     int error;
 
     (void)pthread_mutex_lock(&one_store);
     store->keeps_history = false;
-    error = file_store_open(&store->file, path.text, near != NULL ? near : path.text,
-                            folder->sentence);
+    store->drops_values = drops_values;
+    error = (drops_values ? file_store_open_keys : file_store_open)(
+        &store->file, path.text, near != NULL ? near : path.text, folder->sentence);
     if (error == 0 && kv_revision(store->file.kv) != moment->base.full.revision)
         error = sentence_fail(folder->sentence, DECREE_CORRUPT, "'%.500s' has another revision",
                               path.text);
@@ -219,6 +220,12 @@ int backup_store_load(struct backup_store *store, struct backup_folder *folder,
     return DECREE_CORRUPT;
 }
 
+int backup_store_load(struct backup_store *store, struct backup_folder *folder,
+                      const struct backup_moment *moment, const char *near)
+{
+    return load_base(store, folder, moment, near, false);
+}
+
 int backup_store_replay(struct backup_store *store, struct backup_folder *folder,
                         const struct backup_moment *moment)
 {
@@ -227,6 +234,7 @@ int backup_store_replay(struct backup_store *store, struct backup_folder *folder
     int error = 0;
 
     change_replay_begin(&replay, store->file.kv, moment->revision);
+    replay.drops_values = store->drops_values;
     for (uint64_t number = moment->base.file; error == 0 && number <= moment->place.file;
          number++) {
         struct backup_reader reader;
@@ -266,8 +274,10 @@ void backup_store_close(struct backup_store *store)
 int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment)
 {
     struct backup_store store;
-    int error = backup_store_open(&store, folder, moment, NULL);
+    int error = load_base(&store, folder, moment, NULL, true);
 
+    if (error == 0)
+        error = backup_store_replay(&store, folder, moment);
     backup_store_close(&store);
     return error;
 }

@@ -18,8 +18,9 @@ int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret
 /* A process has one open store at a time, because each may take its whole budget of memory. Another thread waits in the load. */
 struct backup_store {
     struct file_store file;
-    bool
-        keeps_history; /* the owner may set it after the load: the replay then leaves out the compactions */
+    /* The owner may set this after the load. The replay then leaves out the compactions. */
+    bool keeps_history;
+    bool drops_values;
     uint64_t stand_ins; /* see change_replay_end() */
 };
 
@@ -33,7 +34,7 @@ int backup_store_open(struct backup_store *store, struct backup_folder *folder,
                       const struct backup_moment *moment, const char *near);
 void backup_store_close(struct backup_store *store);
 
-/* Builds the store as a test, and closes it. */
+/* Builds the store as a test, and closes it. It checks the values, but keeps none, because no error of a restore depends on them. */
 int backup_store_try(struct backup_folder *folder, const struct backup_moment *moment);
 
 #endif

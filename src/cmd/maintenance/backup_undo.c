@@ -226,33 +226,46 @@ static int undo_collect_pairs(struct undo *undo)
 
 /* ---- the cluster; these return an exit status ---- */
 
+/* A backup that is damaged or not kept up to date may lack the deletion that the user means, and offer another as the only one. */
+static bool undo_is_stale(const struct undo *undo, int64_t cluster_revision)
+{
+    const struct backup_folder *folder = &undo->folder;
+    struct backup_place end = backup_moments_end(&folder->moments);
+    bool is_kept_up = backup_folder_is_followed(folder) &&
+                      llabs(backup_now_ms() - end.time_ms) <= STALE_MS;
+
+    return folder->damaged_file != 0 || folder->torn_file != 0 ||
+           (cluster_revision != end.revision && !is_kept_up);
+}
+
 static int undo_check_cluster(const struct undo *undo)
 {
+    const struct backup_arguments *arguments = undo->arguments;
     const struct backup_moments *moments = &undo->folder.moments;
+    bool has_choice = arguments->first_revision != 0 || arguments->to != NULL;
+    bool is_known = false, is_stale;
     Etcdserverpb__StatusResponse *response;
     enum grpc_status code = client_status(undo->client, &response);
-    bool is_known = undo->arguments->allows_other_cluster, is_stale;
-    struct backup_place end = backup_moments_end(moments);
 
     if (code != GRPC_OK)
         return client_failure(undo->client, code);
     for (size_t i = 0; i < moments->chain_count && response->header != NULL; i++)
         is_known = is_known || moments->chains[i].cluster_id == response->header->cluster_id;
-    is_stale = response->header != NULL && response->header->revision > end.revision &&
-               llabs(backup_now_ms() - end.time_ms) > STALE_MS;
+    is_stale = is_known && undo_is_stale(undo, response->header->revision);
     etcdserverpb__status_response__free_unpacked(response, NULL);
-    if (is_known && is_stale && undo->arguments->first_revision == 0 && undo->arguments->to == NULL)
+    if (!is_known && !arguments->allows_other_cluster)
+        return command_fail(EXIT_FAILED,
+                            "%s: %s is not of the cluster that this backup has followed. Correct "
+                            "--endpoints, or add --other-cluster\n",
+                            arguments->command, client_endpoint(undo->client));
+    if (is_stale && !has_choice)
         return command_fail(EXIT_USAGE,
                             "%s: the backup ends at revision %" PRId64
                             ", and may lack the deletion that you mean. Choose "
                             "--revision %" PRId64 ", which it has, or --to latest\n",
-                            undo->arguments->command, end.revision, undo->first.revision);
-    if (is_known)
-        return EXIT_OK;
-    return command_fail(EXIT_FAILED,
-                        "%s: %s is not of the cluster that this backup has followed. Correct "
-                        "--endpoints, or add --other-cluster\n",
-                        undo->arguments->command, client_endpoint(undo->client));
+                            arguments->command, backup_moments_end(moments).revision,
+                            undo->first.revision);
+    return EXIT_OK;
 }
 
 static void undo_report_pair(void *context, const struct kv_pair *pair, enum put_fate fate)

@@ -24,19 +24,23 @@ static void file_store_choose_folder(struct file_store *store, const char *near)
     (void)snprintf(store->folder, sizeof(store->folder), "%s", folder);
 }
 
-static int file_store_load_etcd(struct file_store *store, const char *path,
-                                const struct kv_options *options, char *sentence)
+static int file_store_load_etcd(struct file_store *store, const char *path, bool leaves_values,
+                                char *sentence)
 {
-    struct etcd_snapshot snapshot = {.path = path};
+    struct etcd_snapshot snapshot = {.path = path, .leaves_values = leaves_values};
     int error;
 
-    store->kv = kv_new(options);
-    error = store->kv != NULL ? etcd_snapshot_read(&snapshot, store->kv, sentence)
-                              : sentence_explain(sentence, DECREE_NOMEM);
+    store->kv = kv_new(&store->base.options);
+    if (store->kv == NULL)
+        return sentence_explain(sentence, DECREE_NOMEM);
+    error = etcd_snapshot_read(&snapshot, store->kv, sentence);
+    if (leaves_values)
+        etcd_file_close(&snapshot.file);
     return error != 0 ? error : snapshot_annex_read(path, store->kv, &store->annex, sentence);
 }
 
-int file_store_open(struct file_store *store, const char *path, const char *near, char *sentence)
+static int file_store_load(struct file_store *store, const char *path, const char *near,
+                           bool leaves_values, char *sentence)
 {
     struct memory_limit limit = memory_limit_find("", 0);
     const struct kv_options *options = &store->base.options;
@@ -50,7 +54,19 @@ int file_store_open(struct file_store *store, const char *path, const char *near
     if (error != 0)
         return sentence_explain(sentence, error);
     error = snapshot_file_load(path, options, &store->kv, &summary, sentence);
-    return error == DECREE_INVALID ? file_store_load_etcd(store, path, options, sentence) : error;
+    return error == DECREE_INVALID ? file_store_load_etcd(store, path, leaves_values, sentence)
+                                   : error;
+}
+
+int file_store_open(struct file_store *store, const char *path, const char *near, char *sentence)
+{
+    return file_store_load(store, path, near, false, sentence);
+}
+
+int file_store_open_keys(struct file_store *store, const char *path, const char *near,
+                         char *sentence)
+{
+    return file_store_load(store, path, near, true, sentence);
 }
 
 void file_store_close(struct file_store *store)

@@ -20,7 +20,8 @@
  *      4  4  the same with all bits flipped, so that a damaged size does not look like a file that was cut off
  *      8  4  flags: enum backup_flag
  *     12  8  time, in milliseconds since 1970
- *     20  8  revision, 28 8 compacted, 36 8 proof: as in struct feed_position
+ *     20  8  revision, 28 8 compacted: as in struct feed_position
+ *     36  8  the position's digest, which is even; or, from release 0.3.0 at either side, its odd proof; or 0
  *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256
  *         8  checksum of the frame up to here, seeded with the checksum before it
  *

@@ -162,8 +162,13 @@ enum backup_read backup_moments_add(struct backup_moments *moments, struct backu
         return BACKUP_NO_MEMORY;
     moments->before_file = moments->chains[moments->chain_count - 1].last;
     while ((result = backup_read_frame(reader, &frame)) == BACKUP_READ) {
-        struct backup_place place = {number,      reader->end,    reader->sum,
-                                     frame.proof, frame.revision, frame.time_ms};
+        struct backup_place place = {.file = number,
+                                     .end = reader->end,
+                                     .sum = reader->sum,
+                                     .proof = frame.proof,
+                                     .revision = frame.revision,
+                                     .compacted = frame.compacted,
+                                     .time_ms = frame.time_ms};
 
         if (!moments_add_frame(moments, &frame, &place))
             return BACKUP_NO_MEMORY;

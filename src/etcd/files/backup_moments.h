@@ -26,7 +26,7 @@ struct backup_wish {
 
 struct backup_place { /* the end of a whole frame; file 0: none */
     uint64_t file, end, sum, proof;
-    int64_t revision, time_ms;
+    int64_t revision, compacted, time_ms;
 };
 
 struct backup_base { /* a snapshot that is there */
@@ -69,8 +69,8 @@ struct backup_moments { /* all zero at first, but for the next three */
     struct backup_base *bases;
     size_t chain_count, span_count, base_count, chain_room, span_room, base_room;
     int64_t followed_ms;
-    int64_t
-        rival_revision; /* not 0: the clock has shown the wish's time before, at this other revision */
+    /* If it is not 0, the clock has shown the wish's time before, at this other revision. */
+    int64_t rival_revision;
     uint64_t lost_base; /* the last file that names a snapshot which is not there; 0: none */
     bool is_torn;       /* the last file continues one that is missing, or whose end is */
 

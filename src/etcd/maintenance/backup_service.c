@@ -90,7 +90,7 @@ static void backup_fail(struct backup_stream *stream, enum feed_result result)
 
 static bool backup_has_its_store(const struct backup_stream *stream)
 {
-    return stream->feed.kv == NULL ||
+    return (stream->feed.kv == NULL && stream->feed.search == NULL) ||
            stream->store_changes == stream->services->backend->store_changes;
 }
 
@@ -125,13 +125,16 @@ static bool backup_may_go_on(struct backup_stream *stream)
 static enum feed_result backup_open_feed(struct backup_stream *stream)
 {
     const Decree__V1__BackupRequest *request = &stream->request;
+    const struct feed_position from = {.revision = request->revision,
+                                       .compacted = request->compacted,
+                                       .digest = request->digest,
+                                       .proof = request->proof};
     const struct backend *backend = stream->services->backend;
 
     if (request->cluster_id != 0 && request->cluster_id != backend->cluster_id)
         return FEED_FOREIGN;
     stream->store_changes = backend->store_changes;
-    return change_feed_open(&stream->feed, call_kv(stream->call), request->revision,
-                            request->proof);
+    return change_feed_open(&stream->feed, call_kv(stream->call), &from);
 }
 
 static enum feed_result backup_make_message(struct backup_stream *stream)
@@ -153,10 +156,12 @@ static enum feed_result backup_make_message(struct backup_stream *stream)
     stream->has_read = stream->has_read && !is_reached;
     message->is_checked = is_reached && now_ms - stream->read_ms <= CHECK_AGE_MS_MAX;
     stream->is_unsent = stream->entries.size > 0 || message->is_checked ||
-                        message->compacted != at->compacted;
+                        message->compacted != at->compacted || message->digest != at->digest;
     message->clock_ms = now_ms;
     message->revision = at->revision;
     message->compacted = at->compacted;
+    message->digest = at->digest;
+    message->is_proven = stream->feed.is_proven;
     message->proof = at->proof;
     message->is_whole = at->is_whole;
     message->is_late = at->is_late;
@@ -175,9 +180,11 @@ static void backup_work(struct task *task)
     if (!backup_may_go_on(stream) || (stream->feed.kv == NULL && !stream->has_read))
         return;
     spoiled = kv_spoiled_reads(call_kv(stream->call));
-    if (stream->feed.kv == NULL)
+    if (stream->feed.kv == NULL && kv_is_complete(call_kv(stream->call)))
         result = backup_open_feed(stream);
-    if (spoiled != kv_spoiled_reads(call_kv(stream->call))) { /* so the proof says nothing */
+    /* What a damaged store says about its history does not count. */
+    if (!kv_is_complete(call_kv(stream->call)) ||
+        spoiled != kv_spoiled_reads(call_kv(stream->call))) {
         backup_end(stream, GRPC_UNAVAILABLE,
                    etcd_error_text(kv_is_unreadable(call_kv(stream->call)) ? ETCD_UNREADABLE
                                                                            : ETCD_DAMAGED));
@@ -274,6 +281,7 @@ static void backup_begin(struct grpc_call *call, const Decree__V1__BackupRequest
                                      .request = *request,
                                      .message = DECREE__V1__BACKUP_CHANGES__INIT};
     stream->message.cluster_id = backend->cluster_id;
+    stream->message.compares_digests = true;
     stream->confirmed_ms = stream->unpinned_ms = tasks_now_ms(call_tasks(call));
     *backup_stream_of(call) = stream;
     backend->side_context = stream;

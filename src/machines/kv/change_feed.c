@@ -190,23 +190,48 @@ static uint64_t feed_find_proof(const struct kv *kv, int64_t revision)
     return proof;
 }
 
-enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv, int64_t revision,
-                                  uint64_t proof)
+/* Finds the store's total at the reader's revision. Returns FEED_IDLE when it has that. */
+static enum feed_result feed_search(struct change_feed *feed, const struct kv *kv, int64_t revision)
 {
-    struct feed_position at = {.revision = revision != 0 ? revision : kv_revision(kv),
-                               .compacted = -1};
-
-    if (at.revision < 1 || at.revision > kv_revision(kv))
+    if (feed->search == NULL)
+        feed->at.revision = revision != 0 ? revision : kv_revision(kv);
+    if (feed->at.revision < 1 || feed->at.revision > kv_revision(kv))
         return FEED_FOREIGN;
-    if (at.revision < kv_compacted(kv))
+    if (feed->at.revision < kv_compacted(kv))
         return FEED_COMPACTED;
-    if (!kv_settle(kv, at.revision))
+    if (feed->search == NULL)
+        feed->search = history_search_new(kv, feed->at.revision);
+    if (feed->search == NULL)
+        return FEED_NO_ROOM;
+    if (history_search_step(feed->search, &feed->total))
         return FEED_MORE;
-    at.proof = feed_find_proof(kv, at.revision);
-    if (proof != 0 && at.proof != 0 && proof != at.proof)
+    history_search_free(feed->search);
+    feed->search = NULL;
+    return FEED_IDLE;
+}
+
+enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv,
+                                  const struct feed_position *from)
+{
+    enum feed_result result = feed_search(feed, kv, from->revision);
+    enum history_verdict verdict = HISTORY_UNKNOWN;
+    struct feed_position *at = &feed->at;
+
+    if (result != FEED_IDLE)
+        return result;
+    if (from->digest != 0)
+        verdict = history_compare(kv, feed->total, from->compacted, from->digest);
+    if (from->digest == 0)
+        at->proof = feed_find_proof(kv, at->revision);
+    if (verdict == HISTORY_OTHER ||
+        (from->proof != 0 && at->proof != 0 && from->proof != at->proof))
         return FEED_FOREIGN;
-    *feed = (struct change_feed){
-        .kv = kv, .at = at, .opened_at = kv_revision(kv), .portion_bytes = PORTION_BYTES};
+    at->compacted = kv_compacted(kv);
+    feed->kv = kv;
+    feed->is_proven = verdict == HISTORY_SAME;
+    feed->next_total = feed->total;
+    feed->opened_at = kv_revision(kv);
+    feed->portion_bytes = PORTION_BYTES;
     return feed_copy_users_and_leases(feed) ? FEED_IDLE : FEED_NO_ROOM;
 }
 
@@ -220,6 +245,7 @@ static void feed_end_walk(struct change_feed *feed)
 void change_feed_close(struct change_feed *feed)
 {
     feed_end_walk(feed);
+    history_search_free(feed->search);
     byte_buffer_release(&feed->notes);
     *feed = (struct change_feed){0};
 }
@@ -238,6 +264,7 @@ static bool feed_give_change(struct change_feed *feed, struct byte_buffer *out)
 
     if (!kv_walk_next(&feed->walk, &change))
         return false;
+    feed->next_total += history_change_sum(&feed->walk);
     proof = feed_add_change(out, &change);
     if (change.sub == 0)
         feed->next_proof = proof;
@@ -249,6 +276,7 @@ static bool feed_give_change(struct change_feed *feed, struct byte_buffer *out)
     if (!feed->is_inside) {
         feed->at.revision = change.pair.mod_revision;
         feed->at.proof = feed->next_proof;
+        feed->total = feed->next_total;
     }
     if (!has_next)
         feed_end_walk(feed);
@@ -297,6 +325,7 @@ enum feed_result change_feed_fill(struct change_feed *feed, struct byte_buffer *
     feed->at.is_whole = !feed->is_inside && (feed->at.is_late || feed->copy_left == 0);
     if (kv_compacted(feed->kv) <= feed->at.revision)
         feed->at.compacted = kv_compacted(feed->kv);
+    feed->at.digest = history_digest(feed->kv, feed->total, feed->at.compacted);
     if (out->failed)
         return FEED_NO_ROOM;
     return feed->at.revision < kv_revision(feed->kv) || feed->notes.size > 0 ? FEED_MORE

@@ -19,7 +19,7 @@
 #define DECREE_KV_CHANGE_FEED_H
 
 #include "byte_buffer.h"
-#include "kv_walk.h"
+#include "history_digest.h"
 
 enum feed_kind { FEED_KEY = 1, FEED_LEASE, FEED_ENDED, FEED_RESET, FEED_USER, FEED_AUTH };
 
@@ -36,16 +36,22 @@ enum feed_result {
 struct feed_position {
     int64_t revision;  /* the last one that is complete */
     int64_t compacted; /* at most that revision; -1: not known */
-    uint64_t proof;    /* the checksum of the revision's first entry; 0: not known */
-    bool
-        is_whole; /* the entries end neither inside a revision nor inside the copy of users and leases */
-    bool
-        is_late; /* they are older than the feed, so users and ended leases are missing among them */
+    uint64_t digest;   /* of that revision and compaction (history_digest.h); 0: not known */
+    uint64_t
+        proof; /* for readers of release 0.3.0: the checksum of the revision's first entry; 0: not known */
+    /* The entries end neither inside a revision nor inside the copy of users and leases. */
+    bool is_whole;
+    /* They are older than the feed, so users and ended leases are missing among them. */
+    bool is_late;
 };
 
 struct change_feed { /* all zero: it is not open */
     const struct kv *kv;
     struct feed_position at;
+    struct history_search *search; /* while it opens */
+    bool is_proven;                /* the store has the history of the reader's digest */
+    uint64_t total,
+        next_total; /* see history_digest.h: at the position, and after the last entry */
     int64_t opened_at;
     struct kv_walk walk;
     bool is_walking, is_ready, is_inside; /* it pins the store while it walks */
@@ -55,10 +61,10 @@ struct change_feed { /* all zero: it is not open */
     size_t portion_bytes; /* of a fill, about; the owner may set it after the opening */
 };
 
-/* revision and proof are the reader's; a revision of 0 is the current one. The store is borrowed. The feed is open after
- * FEED_IDLE, and needs a close after any result. */
-enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv, int64_t revision,
-                                  uint64_t proof);
+/* `from` is the last whole position that the reader has; all zero is the current revision. The store is complete, and borrowed. After
+ * FEED_MORE, call again with the same arguments. The feed is open after FEED_IDLE, and needs a close after any result. */
+enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv,
+                                  const struct feed_position *from);
 void change_feed_close(struct change_feed *feed);
 
 /* Right after the store has applied a command without an error. Commands about keys need no call. */
@@ -87,7 +93,8 @@ struct change_replay {
     struct kv *kv;
     int64_t base, until, compacted, next_sub;
     bool has_reset;
-    bool is_done; /* a change after `until` has come, so all further entries are ignored */
+    bool drops_values; /* the owner may set it, if it only wants to know whether the replay works */
+    bool is_done;      /* a change after `until` has come, so all further entries are ignored */
 };
 
 /* The store is a snapshot that was taken after the feed had opened. Only its keys count. */

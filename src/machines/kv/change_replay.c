@@ -61,20 +61,22 @@ void change_replay_begin(struct change_replay *replay, struct kv *kv, int64_t un
     kv->alarm_count = 0;
 }
 
-static const char *replay_change(struct change_replay *replay, const struct kv_change *change)
+static const char *replay_change(struct change_replay *replay, struct kv_change change)
 {
-    int64_t revision = change->pair.mod_revision;
+    int64_t revision = change.pair.mod_revision;
     struct kv *kv = replay->kv;
 
     replay->is_done = revision > replay->until;
     if (replay->is_done || (revision <= replay->base && kv->revision == replay->base))
         return NULL;
-    if (change->sub == 0 ? revision != kv->revision + 1
-                         : revision != kv->revision || change->sub != replay->next_sub)
+    if (change.sub == 0 ? revision != kv->revision + 1
+                        : revision != kv->revision || change.sub != replay->next_sub)
         return "a change is missing, or comes twice";
     kv->revision = revision;
-    replay->next_sub = change->sub + 1;
-    return kv_build_change(kv, change);
+    replay->next_sub = change.sub + 1;
+    if (replay->drops_values)
+        change.pair.value.size = 0;
+    return kv_build_change(kv, &change);
 }
 
 static const char *replay_entry(struct change_replay *replay, const struct feed_entry *entry)
@@ -85,7 +87,7 @@ static const char *replay_entry(struct change_replay *replay, const struct feed_
 
     switch (entry->kind) {
     case FEED_KEY:
-        return replay_change(replay, &entry->change);
+        return replay_change(replay, entry->change);
     case FEED_LEASE:
     case FEED_ENDED:
         lease = leases_find(&kv->leases, entry->lease.id);

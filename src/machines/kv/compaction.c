@@ -44,12 +44,56 @@ int64_t kv_forgotten(const struct kv *kv)
     return kv->forgotten;
 }
 
+static bool is_trimmed(const struct kv *kv)
+{
+    return kv->forgotten < 0 || kv->trimmed > kv->forgotten;
+}
+
+bool kv_sum_kept(const struct kv *kv, uint64_t *ret_sum)
+{
+    uint64_t sum = 0;
+
+    if (!is_trimmed(kv) || kv->store.rot != NULL || kv->is_incomplete || kv->shown.end != 0)
+        return false;
+    for (uint32_t i = 0; i < kv->store.slab_count; i++) {
+        const struct slab *slab = &kv->store.slabs[i];
+
+        if (slab->wasted_summed < slab->wasted_count)
+            return false;
+        sum += slab->sum - slab->waste_sum;
+    }
+    *ret_sum = sum;
+    return true;
+}
+
+void kv_add_note(struct kv *kv, int64_t compacted, uint64_t removed_sum)
+{
+    uint32_t oldest = 0;
+
+    for (uint32_t i = 0; i < kv->note_count; i++) {
+        if (kv->notes[i].compacted == compacted)
+            return;
+        oldest = kv->notes[i].compacted < kv->notes[oldest].compacted ? i : oldest;
+    }
+    kv->notes[kv->note_count < KV_NOTES_MAX ? kv->note_count++ : oldest] = (struct compaction_note){
+        compacted, removed_sum};
+}
+
+void kv_note_compaction(struct kv *kv)
+{
+    uint64_t kept_sum;
+
+    if (kv_sum_kept(kv, &kept_sum))
+        kv_add_note(kv, kv->forgotten, kv->store.total - kept_sum);
+}
+
 enum kv_error kv_compact(struct kv *kv, int64_t revision)
 {
     if (revision <= kv->compacted)
         return KV_COMPACTED;
     if (revision > kv->revision)
         return KV_FUTURE_REVISION;
+    kv_note_compaction(kv);
     kv->compacted = revision;
     kv_forget(kv);
     return KV_OK;
@@ -233,11 +277,6 @@ static void sweep_one(struct kv *kv)
         rewrite_slab(kv, kv->swept - 1);
     if (kv->swept >= kv->store.slab_count)
         kv->swept = UINT32_MAX; /* later slabs have no waste */
-}
-
-static bool is_trimmed(const struct kv *kv)
-{
-    return kv->forgotten < 0 || kv->trimmed > kv->forgotten;
 }
 
 static bool tidy_memory(struct kv *kv)

@@ -110,6 +110,7 @@ static void switch_end(struct kv *kv, struct kv *rest)
     kv->keyless = rest->keyless;
     kv->revision = rest->revision;
     kv->compacted = rest->compacted;
+    kv->note_count = 0; /* the total lacks the records that the delta has left out */
     kv_forget(kv);
     kv->shown = (struct kv_shown){.end = 0};
 }

@@ -137,6 +137,7 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
 
     if (record.revision.main > kv->compacted)
         return kv_build_change(kv, change);
+    kv->note_count = 0; /* the compaction gets more to remove */
     kv_move_slab(kv);
     if (!index_seek(&kv->index, record.key, &cursor))
         return record.tombstone && record.revision.main < kv->compacted

@@ -94,25 +94,12 @@ static uint64_t digest_cluster(uint64_t digest, const struct kv *kv)
     return digest;
 }
 
-/* Returns true if the store has exactly the records that can be read, beside its waste. */
-static bool digest_is_trimmed(const struct kv *kv)
-{
-    return kv->deletions == NULL && (kv->forgotten < 0 || kv->trimmed > kv->forgotten);
-}
-
 uint64_t kv_digest(const struct kv *kv)
 {
-    uint64_t digest = 0;
+    uint64_t digest;
 
-    if (!digest_is_trimmed(kv) || kv->store.rot != NULL || kv->is_incomplete || kv->shown.end != 0)
+    if (kv->deletions != NULL || !kv_sum_kept(kv, &digest))
         return 0;
-    for (uint32_t i = 0; i < kv->store.slab_count; i++) {
-        const struct slab *slab = &kv->store.slabs[i];
-
-        if (slab->wasted_summed < slab->wasted_count)
-            return 0;
-        digest += slab->sum - slab->waste_sum;
-    }
     digest = digest_number(digest, (uint64_t)kv->revision);
     digest = digest_number(digest, (uint64_t)kv->compacted);
     digest = digest_number(digest, kv->index.alive);
@@ -134,5 +121,6 @@ bool kv_digest_prepare(struct kv *kv)
         if (!slab_sum_waste(&kv->store.slabs[i], &work))
             return true;
     scrub->summed_compacted = kv->forgotten + 1;
+    kv_note_compaction(kv);
     return false;
 }

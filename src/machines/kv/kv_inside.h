@@ -45,6 +45,15 @@ struct kv_shown { /* what readers see while the store takes a delta (delta.h); a
     uint64_t keys, changes, record_bytes;
 };
 
+/* A store keeps the notes of so many compactions. A backup whose follower has missed more needs a dearer proof. */
+#define KV_NOTES_MAX 16u
+
+struct compaction_note { /* see history_digest.h */
+    int64_t compacted;
+    uint64_t
+        removed_sum; /* the store's total, less the sum of the records that the compaction leaves */
+};
+
 enum damage_use { /* of a value that a command needs */
                   DAMAGE_IS_SEARCHED =
                       1, /* for the true bytes; without them the command returns KV_DAMAGED */
@@ -84,6 +93,8 @@ struct kv {
     struct kv_counters counters;
     struct kv_scrub scrub;
     struct kv_shown shown;
+    struct compaction_note notes[KV_NOTES_MAX];
+    uint32_t note_count;
     /* Of the last command: */
     struct kv_pair *pairs;
     size_t pair_count, pair_capacity;
@@ -268,6 +279,14 @@ static inline struct kv_pair kv_pair_of(const struct record *record)
 /* ---- compaction.c ---- */
 
 enum kv_error kv_compact(struct kv *kv, int64_t revision);
+
+/* Gives the sum (slab_sums.h) of the records that the last compaction leaves. Returns false while the slabs do not tell it. */
+bool kv_sum_kept(const struct kv *kv, uint64_t *ret_sum);
+
+/* Both add a note for history_digest.h, in place of the oldest one if need be. The second does so for the last compaction, if
+ * kv_sum_kept() allows it. */
+void kv_add_note(struct kv *kv, int64_t compacted, uint64_t removed_sum);
+void kv_note_compaction(struct kv *kv);
 
 /* Lets kv_tidy() free what is compacted, as far as a migration allows. */
 void kv_forget(struct kv *kv);

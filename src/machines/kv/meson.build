@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 kv_lib = static_library('kv',
-  'change_feed.c', 'change_replay.c',
+  'change_feed.c', 'change_replay.c', 'history_digest.c',
   'accounts.c', 'kv_auth.c', 'name_table.c', 'permissions.c', 'snapshot_auth.c',
   'change.c', 'command.c', 'command_decode.c', 'compaction.c', 'deletion.c', 'hash.c', 'image_leaves.c', 'image_load.c',
   'image_load_leaves.c', 'image_load_records.c', 'image_out.c', 'image_slabs.c', 'image_write.c', 'index.c', 'index_inner.c',

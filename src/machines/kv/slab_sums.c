@@ -27,9 +27,12 @@ uint64_t slab_record_sum(const uint8_t *bytes, size_t size, const struct record 
                           (struct kv_bytes){bytes + head, record->value.size});
 }
 
-void slab_sum_record(struct slab *slab, uint32_t offset, const struct record *record)
+uint64_t slab_sum_record(struct slab *slab, uint32_t offset, const struct record *record)
 {
-    slab->sum += slab_record_sum(slab->bytes + offset, slab->used - offset, record);
+    uint64_t sum = slab_record_sum(slab->bytes + offset, slab->used - offset, record);
+
+    slab->sum += sum;
+    return sum;
 }
 
 void slab_sum_records(struct slab *slab)

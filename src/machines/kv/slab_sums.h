@@ -17,8 +17,8 @@
 uint64_t slab_apart_sum(struct kv_bytes head, struct kv_bytes value);
 uint64_t slab_record_sum(const uint8_t *bytes, size_t size, const struct record *record);
 
-/* For a slab in memory. The bytes from this offset to `used` are this new record; or all are whole ones. */
-void slab_sum_record(struct slab *slab, uint32_t offset, const struct record *record);
+/* For a slab in memory. The bytes from this offset to `used` are this new record, whose sum is returned; or all are whole ones. */
+uint64_t slab_sum_record(struct slab *slab, uint32_t offset, const struct record *record);
 void slab_sum_records(struct slab *slab);
 
 /* Adds records that have become waste to waste_sum, until the work (scrub.h) is used up. Returns true if all

@@ -162,7 +162,7 @@ uint64_t store_append(struct store *store, const struct record *record)
     size = (uint64_t)(kv_record_write(slab->bytes + offset, record) - slab->bytes) - offset;
     assert(size <= needed);
     slab->used += (uint32_t)size;
-    slab_sum_record(slab, (uint32_t)offset, record);
+    store->total += slab_sum_record(slab, (uint32_t)offset, record);
     slab->record_count++;
     store->record_count++;
     store->record_bytes += size;
@@ -418,7 +418,7 @@ uint64_t store_rewrite_copy(const struct store *store, struct rewrite *rewrite, 
     assert(size <= rewrite->slab.size - offset);
     memcpy(rewrite->slab.bytes + offset, at, size);
     rewrite->slab.used += size;
-    slab_sum_record(&rewrite->slab, offset, &record);
+    (void)slab_sum_record(&rewrite->slab, offset, &record);
     rewrite->slab.record_count++;
     return (uint64_t)rewrite->number << 32 | offset;
 }

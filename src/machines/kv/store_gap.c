@@ -58,7 +58,7 @@ uint64_t store_fill_gap(struct store *store, uint32_t number, const struct recor
         resize_slab(store, slab, needed > doubled ? needed : doubled);
     }
     slab->used = (uint32_t)(kv_record_write(slab->bytes + offset, record) - slab->bytes);
-    slab_sum_record(slab, offset, record);
+    store->total += slab_sum_record(slab, offset, record);
     slab->record_count++;
     store->record_count++;
     store->record_bytes += slab->used - offset;

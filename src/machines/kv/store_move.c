@@ -526,6 +526,7 @@ void store_truncate(struct store *store, uint32_t first)
 
         store->record_count -= slab->record_count - slab->wasted_count;
         store->record_bytes -= slab->used - slab->waste;
+        store->total -= slab->sum;
         store_free_slab(store, slab, false);
     }
     store->next_to_write = first < store->next_to_write ? first : store->next_to_write;

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_scrub.h -- reads all files of a backup again and again, on a thread of the follower, to find those that have rotted.
+ *
+ * A round checks every checksum, the newest files first, and names each newly faulty file on standard error. The pause after a round
+ * is a hundred times as long as the round, but between ten seconds and a day. The first round begins at once.
+ */
+#ifndef DECREE_CMD_BACKUP_SCRUB_H
+#define DECREE_CMD_BACKUP_SCRUB_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The thread runs until the process ends, and borrows the path. Returns false if it cannot start. */
+bool backup_scrub_start(const char *path);
+
+/* Returns the highest number of a faulty file that was found since the last call, or 0. Each round finds such a file again. */
+uint64_t backup_scrub_take_fault(void);
+
+#endif

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: MIT */
+/* history_digest.c -- see history_digest.h. compaction.c takes most notes. */
+#include "history_digest.h"
+
+#include <stdlib.h>
+
+#include "delta_inside.h"
+#include "kv_mend.h"
+
+#define DIGEST_IS_EARLIER UINT64_C(2)
+#define DIGEST_IS_PRESENT UINT64_C(4) /* keeps a digest from being 0 */
+
+/* ---- the search ---- */
+
+struct history_search {
+    const struct kv *kv;
+    int64_t revision;
+    bool has_begun;
+    int64_t last_revision; /* of the store, when the search began */
+    uint64_t last_total;   /* at that revision */
+    uint64_t spoiled_reads;
+    bool needs_note;
+    struct delta_sum kept;   /* for that note */
+    struct delta_walk later; /* over the records after the revision */
+    uint64_t later_sum;
+};
+
+struct history_search *history_search_new(const struct kv *kv, int64_t revision)
+{
+    struct history_search *search = malloc(sizeof(*search));
+
+    assert(!kv->is_incomplete && kv->compacted <= revision && revision <= kv->revision);
+    if (search == NULL)
+        return NULL;
+    *search = (struct history_search){.kv = kv, .revision = revision};
+    kv_pin(kv);
+    return search;
+}
+
+void history_search_free(struct history_search *search)
+{
+    if (search == NULL)
+        return;
+    kv_unpin(search->kv);
+    free(search);
+}
+
+/* Returns the note of the latest compaction up to this one, or NULL. */
+static const struct compaction_note *history_find_note(const struct kv *kv, int64_t compacted)
+{
+    const struct compaction_note *found = NULL;
+
+    for (uint32_t i = 0; i < kv->note_count; i++)
+        if (kv->notes[i].compacted <= compacted &&
+            (found == NULL || kv->notes[i].compacted > found->compacted))
+            found = &kv->notes[i];
+    return found;
+}
+
+/* The store's total belongs to its revision only when no tombstone is owed, and no delta has added later records. */
+static bool search_begin(struct history_search *search)
+{
+    const struct kv *kv = search->kv;
+    const struct compaction_note *note = history_find_note(kv, kv->compacted);
+
+    if (kv->shown.end != 0 || !kv_settle(kv, kv->revision))
+        return false;
+    search->last_revision = kv->revision;
+    search->last_total = kv->store.total;
+    search->spoiled_reads = kv_spoiled_reads(kv);
+    search->needs_note = note == NULL || note->compacted != kv->compacted;
+    if (search->needs_note)
+        delta_sum_init(&search->kept, kv, kv->compacted);
+    search->later.next = store_seek(&kv->store, search->revision + 1);
+    return true;
+}
+
+/* Returns true if there is more to do. A reader may add a note to a const store, because no answer depends on it. */
+static bool search_make_note(struct history_search *search)
+{
+    const struct kv *kv = search->kv;
+
+    if (delta_sum_some(&search->kept, kv))
+        return true;
+    if (kv_spoiled_reads(kv) == search->spoiled_reads)
+        kv_add_note((struct kv *)(uintptr_t)kv, search->kept.compacted,
+                    search->last_total - search->kept.sum);
+    return false;
+}
+
+bool history_search_step(struct history_search *search, uint64_t *ret_total)
+{
+    const struct kv *kv = search->kv;
+    size_t bytes = 0;
+
+    search->has_begun = search->has_begun || search_begin(search);
+    if (!search->has_begun)
+        return true;
+    search->needs_note = search->needs_note && search_make_note(search);
+    if (search->needs_note)
+        return true;
+    for (uint32_t i = 0; i < kv->keys_per_step && bytes < KV_STEP_BYTES; i++) {
+        if (!delta_walk_next(&search->later, kv, search->last_revision)) {
+            *ret_total = search->last_total - search->later_sum;
+            return false;
+        }
+        search->later_sum += store_record_sum(&kv->store, search->later.place);
+        bytes += search->later.record.key.size + search->later.record.value.size;
+    }
+    return true;
+}
+
+uint64_t history_change_sum(const struct kv_walk *walk)
+{
+    return store_record_sum(&walk->kv->store, walk->place);
+}
+
+/* ---- digests ---- */
+
+/* The sum moves up past the three flags. */
+static uint64_t history_digest_by(const struct compaction_note *note, uint64_t total)
+{
+    return (total - note->removed_sum) << 3 | DIGEST_IS_PRESENT;
+}
+
+uint64_t history_digest(const struct kv *kv, uint64_t total, int64_t compacted)
+{
+    const struct compaction_note *note = history_find_note(kv, compacted);
+
+    if (note == NULL)
+        return 0;
+    return history_digest_by(note, total) | (note->compacted < compacted ? DIGEST_IS_EARLIER : 0);
+}
+
+enum history_verdict history_compare(const struct kv *kv, uint64_t total, int64_t compacted,
+                                     uint64_t digest)
+{
+    if (compacted > kv->compacted)
+        return HISTORY_OTHER;
+    for (uint32_t i = 0; i < kv->note_count; i++) {
+        const struct compaction_note *note = &kv->notes[i];
+
+        if ((digest & DIGEST_IS_EARLIER) == 0 && note->compacted == compacted)
+            return history_digest_by(note, total) == digest ? HISTORY_SAME : HISTORY_OTHER;
+        if (note->compacted < compacted &&
+            (history_digest_by(note, total) | DIGEST_IS_EARLIER) == digest)
+            return HISTORY_SAME;
+    }
+    return HISTORY_UNKNOWN;
+}
