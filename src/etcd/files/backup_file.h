@@ -21,7 +21,8 @@
  *      8  4  flags: enum backup_flag
  *     12  8  time, in milliseconds since 1970
  *     20  8  revision, 28 8 compacted: as in struct feed_position
- *     36  8  the position's digest, which is even; or, from release 0.3.0 at either side, its odd proof; or 0
+ *     36  8  the position's digest, which is even. Commit 2aa1e8b0 is the first that writes one. If the follower or its member
+ *            is of release 0.3.0, this is the position's proof instead, which is odd or 0
  *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256
  *         8  checksum of the frame up to here, seeded with the checksum before it
  *
