@@ -85,8 +85,8 @@ struct machine_exchange { /* all zero: the machine's checkpoints go to peers as 
 
     /* ---- the receiver; it has one stream, and gets no command from take_begin to take_end ---- */
 
-    /* Describes the present state in the hint, which is empty at first. The hint must stay empty if wants_all is set:
-     * the last stream was refused. Returns a pointer for the next calls; NULL: not now. */
+    /* Describes the present state in the hint, which is empty at first. If wants_all is set, the last stream was
+     * refused, and the hint must ask for the whole state. Returns a pointer for the next calls; NULL: not now. */
     void *(*take_begin)(void *context, bool wants_all, struct exchange_hint *hint);
     /* Takes some of the next bytes, and sets ret_taken. Returns a step, of which MORE and DONE mean the same: the engine
      * comes back with the rest. WAIT holds the sender back. The present state stays as it is. */

@@ -11,7 +11,7 @@
 
 #define RECORDS_BYTES (256u << 10) /* for a damaged slab, in one slice */
 
-enum hint_kind { HINT_BASE = 1, HINT_RANGE };
+enum hint_kind { HINT_BASE = 1, HINT_RANGE, HINT_ACCEPTS_DAMAGE };
 enum stream_form { FORM_IMAGE = 1, FORM_DELTA };
 
 struct kv_giving { /* it has one of the writers, or else a range */
@@ -45,12 +45,17 @@ static void give_end(void *context, void *give)
     free(giving);
 }
 
+static bool accepts_damage(const struct exchange_hint *hint)
+{
+    return hint->size > 0 && hint->bytes[0] == HINT_ACCEPTS_DAMAGE;
+}
+
 static bool read_base(const struct exchange_hint *hint, struct delta_base *base)
 {
     struct reader reader;
 
     reader_init(&reader, hint->bytes, hint->size);
-    if (read_u8(&reader) != HINT_BASE)
+    if (read_u8(&reader) != HINT_BASE && !accepts_damage(hint))
         return false;
     base->revision = (int64_t)read_u64(&reader);
     base->compacted = (int64_t)read_u64(&reader);
@@ -72,20 +77,32 @@ static bool read_range(const struct exchange_hint *hint, struct revision_range *
     return reader_done(&reader) && range->first.main > 0;
 }
 
-/* An image would fail at the damage, perhaps after a long time. */
+static bool has_damage_after(const struct kv *kv, int64_t revision)
+{
+    struct kv_damage damage;
+
+    for (uint32_t from = 0; kv_damage_next(kv, from, &damage); from = damage.slab + 1)
+        if (damage.range.last.main > revision)
+            return true;
+    return false;
+}
+
+/* A delta or an ordinary image fails at a damaged value. The image is not even begun, because it might fail after a long time. */
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     const struct kv *kv = ((struct kv_backend *)context)->stores.kv;
     struct kv_giving *giving = calloc(1, sizeof(*giving));
     struct delta_base base;
-    struct kv_damage damage;
 
     if (giving == NULL || read_range(hint, &giving->range))
         return giving;
-    if (read_base(hint, &base) && delta_can_write(kv, &base))
+    if (read_base(hint, &base) && delta_can_write(kv, &base) &&
+        !(accepts_damage(hint) && has_damage_after(kv, base.revision)))
         giving->delta = delta_writer_new(kv, &base);
-    else if (kv_is_complete(kv) && !kv_damage_next(kv, 0, &damage))
+    else if (!has_damage_after(kv, 0))
         giving->image = image_writer_new(kv);
+    else if (accepts_damage(hint))
+        giving->image = image_writer_new_with_damage(kv);
     giving->bytes = delta_bytes(kv, giving->delta != NULL ? base.revision : 0);
     if (giving->delta != NULL || giving->image != NULL)
         return giving;
@@ -142,19 +159,25 @@ static uint64_t give_size(void *context, void *give)
 static void *take_begin(void *context, bool wants_all, struct exchange_hint *hint)
 {
     struct kv_backend *backend = context;
+    const struct roster *roster = backend->base.ops->roster(&backend->base);
+    bool takes_damage = roster != NULL &&
+                        kv_mending_begin_state(&backend->mending, backend->stores.kv,
+                                               roster->count - 1);
     struct kv_taking *taking = calloc(1, sizeof(*taking));
     struct delta_base base;
     struct writer writer;
 
-    backend->mending.state_asks -= backend->mending.state_asks > 0;
-    if (taking == NULL || wants_all || !delta_base_of(backend->stores.kv, &base))
-        return taking;
-    taking->has_base = true;
+    if (taking == NULL)
+        return NULL;
+    taking->has_base = !wants_all && delta_base_of(backend->stores.kv, &base);
     writer_init(&writer, hint->bytes, sizeof(hint->bytes));
-    write_u8(&writer, HINT_BASE);
-    write_u64(&writer, (uint64_t)base.revision);
-    write_u64(&writer, (uint64_t)base.compacted);
-    write_u64(&writer, base.migration);
+    if (taking->has_base || takes_damage)
+        write_u8(&writer, takes_damage ? HINT_ACCEPTS_DAMAGE : HINT_BASE);
+    if (taking->has_base) {
+        write_u64(&writer, (uint64_t)base.revision);
+        write_u64(&writer, (uint64_t)base.compacted);
+        write_u64(&writer, base.migration);
+    }
     hint->size = (size_t)(writer.at - hint->bytes);
     return taking;
 }

@@ -31,6 +31,18 @@ bool kv_mending_finish(struct kv_mending *mending, struct kv *kv)
     return true;
 }
 
+bool kv_mending_begin_state(struct kv_mending *mending, const struct kv *kv, uint32_t peer_count)
+{
+    mending->state_asks -= mending->state_asks > 0;
+    if (mending->state_revision != kv_revision(kv))
+        mending->state_attempts = 0;
+    mending->state_revision = kv_revision(kv);
+    if (mending->state_attempts >= peer_count)
+        return true;
+    mending->state_attempts++;
+    return false;
+}
+
 static void mending_give_up(struct kv_mending *mending, const struct kv *kv, uint32_t peer_count,
                             const struct logger *logger)
 {

@@ -108,10 +108,12 @@ struct kv_loading *kv_stores_load_begin(struct kv_stores *stores)
     loading->old = malloc(sizeof(*loading->old));
     if (loading->old != NULL)
         loading->loader = image_loader_new(&options);
-    if (loading->loader != NULL)
-        return loading;
-    loading_free(loading);
-    return NULL;
+    if (loading->loader == NULL) {
+        loading_free(loading);
+        return NULL;
+    }
+    image_loader_replace(loading->loader, &stores->kv);
+    return loading;
 }
 
 /* Logs what is wrong with the image. */

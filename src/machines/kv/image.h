@@ -21,8 +21,8 @@
  *
  * HEADER
  *      0  8  "decreeI\n"
- *      8  4  version of the format: 3 for a list; else 2 if it has a chunk of kind 6; else 1. Commit feb1b02f is
- *            the first with version 2 in this form, and commit 04db365e the first that writes version 3
+ *      8  4  version of the format: 3 for a list; 4 if it may have damaged values; else 2 if it has a chunk of kind 6; else 1.
+ *            Commit feb1b02f is the first with version 2 in this form, and commit 04db365e the first that writes version 3
  *     12  4  zero
  *     16  8  checksum of bytes 0 to 15; seed 0
  *
@@ -39,7 +39,9 @@
  *               the users, so its version makes builds without users refuse the image
  *     migration its state (migration.h), in one chunk; only if the cluster has ever had one. The image
  *               then has the records that a migration holds back from compaction
- *     slab      4 bytes: size of the next slab. Chunks with its records follow, until it is full
+ *     slab      4 bytes: size of the next slab. Chunks with its records follow, until it is full. In version 4, the size is
+ *               followed by an entry for each value that the writer has not checked, in the order of revisions: 8 bytes each
+ *               for main, sub, and the sum of the true record (slab_sums.h). An entry without a record means nothing
  *     records   the next part of the slab: records (kv_record.h) by revision, without gaps. A record
  *               may begin in one chunk and end in another
  *     leaves    entries, without gaps: a leaf of the index, or revisions of the last leaf's keys
@@ -77,6 +79,11 @@
  * A revision is the place of its record: bits 35 to 63 number of the slab, from 0, bits 3 to 34
  * offset in it; bit 1 is set for a tombstone, and bits 0 and 2 are clear.
  *
+ * DAMAGE. A store with damaged values would have no image, and a peer that needs its state could never vote. So version 4 copies
+ * the large values of damaged slabs unchecked, with the sums that they were written with. The loader compares them. It takes a
+ * value that differs from the store that it replaces, if that has it. Otherwise the value is as damaged in the new store as in
+ * the writer's: each read fails, the digests of both stores are equal, and any peer with a whole copy can mend it (kv_mend.h).
+ *
  * TRUST. An image may come over a network. The loader checks the checksums; all sizes, numbers and
  * places; each record by itself; and that each record is in the index once. It does not check
  * whether the index has the right keys for the records, because it would have to read all records
@@ -95,6 +102,9 @@ struct image_writer;
 /* Fixes the moment. kv is borrowed until image_writer_free(). Copies the leases, which takes some 30
  * ns for each. Returns NULL when out of memory. */
 struct image_writer *image_writer_new(const struct kv *kv);
+
+/* The same for a store that has damaged values; see DAMAGE. Also returns NULL if a table is damaged. */
+struct image_writer *image_writer_new_with_damage(const struct kv *kv);
 
 /* The same for a list. The newest slab is full from now on. The writer returns nothing until all slabs before are in durable
  * files, which kv_tidy() brings about, and fails if one cannot be written. */
@@ -120,6 +130,10 @@ struct image_loader;
  * store is loaded, so it may be larger than the memory. Returns NULL when out of memory. */
 struct image_loader *image_loader_new(const struct kv_options *options);
 void image_loader_free(struct image_loader *loader); /* NULL is fine */
+
+/* Before the first bytes: the new store will replace *present, which may have whole copies of damaged values. The pointer is
+ * borrowed, and read at each use. */
+void image_loader_replace(struct image_loader *loader, struct kv *const *present);
 
 /* Frees the loader before its end, or after an error. Returns what it has loaded so far, for the
  * caller to free with kv_free_some(), and for nothing else; NULL: nothing. */

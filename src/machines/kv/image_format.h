@@ -14,6 +14,8 @@
 #define IMAGE_VERSION 1u
 #define IMAGE_VERSION_WITH_MIGRATION 2u
 #define IMAGE_VERSION_LIST 3u
+#define IMAGE_VERSION_WITH_DAMAGE 4u
+#define IMAGE_SUM_BYTES 24u /* of an entry behind the size of a slab */
 #define IMAGE_HEADER_BYTES 24u
 #define IMAGE_HEADER_SUMMED 16u
 #define IMAGE_CHUNK_HEAD_BYTES 16u

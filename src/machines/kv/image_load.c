@@ -61,6 +61,11 @@ void image_loader_free(struct image_loader *loader)
     free(loader);
 }
 
+void image_loader_replace(struct image_loader *loader, struct kv *const *present)
+{
+    loader->records.damage.present = present;
+}
+
 struct kv *image_loader_abandon(struct image_loader *loader)
 {
     struct kv *kv = loader->kv;
@@ -179,11 +184,13 @@ static enum snapshot_error take_contents(struct image_loader *loader)
 
 static enum snapshot_error read_header(struct image_loader *loader)
 {
+    uint32_t version = image_get_u32(loader->head + 8);
+
     if (memcmp(loader->head, IMAGE_MAGIC, sizeof(IMAGE_MAGIC) - 1) != 0)
         return fail(loader, SNAPSHOT_FOREIGN, "this is no image of decree");
-    loader->is_list = image_get_u32(loader->head + 8) == IMAGE_VERSION_LIST;
-    if (!loader->is_list && image_get_u32(loader->head + 8) != IMAGE_VERSION &&
-        image_get_u32(loader->head + 8) != IMAGE_VERSION_WITH_MIGRATION)
+    loader->is_list = version == IMAGE_VERSION_LIST;
+    loader->records.damage.is_allowed = version == IMAGE_VERSION_WITH_DAMAGE;
+    if (version < IMAGE_VERSION || version > IMAGE_VERSION_WITH_DAMAGE)
         return fail(loader, SNAPSHOT_VERSION, "it was written by a later version of decree");
     loader->checksum = checksum(loader->head, IMAGE_HEADER_SUMMED, 0);
     if (image_get_u64(loader->head + IMAGE_HEADER_SUMMED) != loader->checksum)

@@ -6,12 +6,14 @@
  *       image_load_list.c      of a list: files, and the slabs in them
  *       image_load_leaves.c    the index, from left to right
  *         image_load_records.c slabs, and what of their records the index needs
+ *           image_load_damage.c  values that the writer has not checked
  *
  * Functions that return a text say what is wrong with the image; NULL: nothing.
  */
 #ifndef DECREE_KV_IMAGE_LOAD_INSIDE_H
 #define DECREE_KV_IMAGE_LOAD_INSIDE_H
 
+#include "byte_buffer.h"
 #include "image.h"
 #include "image_format.h"
 #include "kv_inside.h"
@@ -22,7 +24,16 @@ struct image_leased { /* a slab's records that belong to a lease */
     uint32_t count, capacity;
 };
 
+struct image_damage {          /* see DAMAGE in image.h */
+    bool is_allowed;           /* by the version of the image */
+    struct kv *const *present; /* may be NULL */
+    struct byte_buffer sums;   /* the entries for the slab that is being filled */
+    struct lost_value *lost;   /* in that slab */
+    size_t lost_count, lost_capacity;
+};
+
 struct image_records {
+    struct image_damage damage;
     struct kv *kv;
     uint8_t *bytes; /* of the slab that is being filled; NULL: none is */
     uint32_t size, filled;
@@ -90,6 +101,13 @@ static inline uint64_t image_records_hash(const struct kv *kv, uint64_t mark)
 
     return prng_next(&prng);
 }
+
+/* ---- image_load_damage.c ---- */
+
+/* The records of a slab have come. Compares them with damage->sums, replaces the damaged values that the present store has, and
+ * lists the others in damage->lost. Returns false when out of memory. */
+bool image_damage_check(struct image_damage *damage, uint8_t *records, uint32_t size);
+void image_damage_release(struct image_damage *damage);
 
 /* ---- image_load_leaves.c ---- */
 

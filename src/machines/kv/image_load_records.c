@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "image_load_inside.h"
+#include "store_files.h"
 
 /* Only slabs of a large record, and those of deletions of many long keys, are larger than others. */
 #define SLAB_SIZE_MAX (STORE_GAP_SLAB_BYTES_MAX + STORE_SLAB_BYTES_MAX)
@@ -15,6 +16,7 @@ void image_records_release(struct image_records *records)
 {
     for (uint32_t i = 0; i < records->leased_capacity; i++)
         free(records->leased[i].offsets);
+    image_damage_release(&records->damage);
     free(records->leased);
     records->leased = NULL;
     records->leased_capacity = 0;
@@ -25,11 +27,15 @@ const char *image_records_begin_slab(struct image_records *records, const uint8_
 {
     if (records->bytes != NULL)
         return "a slab begins before the last one is complete";
-    if (size != sizeof(uint32_t))
+    if (records->damage.is_allowed ? size % IMAGE_SUM_BYTES != sizeof(uint32_t)
+                                   : size != sizeof(uint32_t))
         return "the size of a slab makes no sense";
     records->size = image_get_u32(data);
     if (records->size == 0 || records->size > SLAB_SIZE_MAX)
         return "the size of a slab makes no sense";
+    records->damage.sums.size = 0;
+    if (size > sizeof(uint32_t))
+        byte_buffer_append(&records->damage.sums, data + sizeof(uint32_t), size - sizeof(uint32_t));
     records->bytes = store_load_begin(&records->kv->store, records->size);
     records->filled = records->read = records->count = 0;
     return NULL;
@@ -114,11 +120,19 @@ static const char *take_record(struct image_records *records, const struct recor
 
 static const char *end_slab(struct image_records *records)
 {
+    struct image_damage *damage = &records->damage;
+
     if (records->read < records->size)
         return "a record makes no sense";
     if (records->count > STORE_SLAB_RECORDS_MAX)
         return "a slab has too many records";
+    records->no_memory = !image_damage_check(damage, records->bytes, records->size);
+    if (records->no_memory)
+        return "out of memory";
     store_load_end(&records->kv->store, records->size, records->count, records->first_revision);
+    if (damage->lost_count > 0 &&
+        !store_file_lost_values(&records->kv->store, damage->lost, damage->lost_count))
+        return "it has damaged values, and the slab file for them cannot be written";
     kv_move_slab(records->kv);
     records->bytes = NULL;
     return NULL;

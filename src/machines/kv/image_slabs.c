@@ -36,7 +36,7 @@ bool image_slabs_init(struct image_slabs *slabs, const struct store *store)
 
     *slabs = (struct image_slabs){.store = store,
                                   .count = store->slab_count,
-                                  .spoiled_reads = slab_folder_spoiled_reads(store->folder)};
+                                  .zeroed_pages = slab_folder_zeroed_pages(store->folder)};
     if (last != NULL) {
         slabs->has_open = store->slab_count > store->gap_end;
         slabs->last_used = last->used;
@@ -277,12 +277,37 @@ static bool plan_slab(struct image_slabs *slabs, struct image_out *out)
     return true;
 }
 
-static void write_slab_size(struct image_slabs *slabs, struct image_out *out)
+static void write_sums(const struct store *store, const struct slab *source, struct image_out *out)
+{
+    struct slab_item item;
+
+    for (uint32_t name = 0; store_filed_next(store, source, name, &item);
+         name = item.name + item.size) {
+        uint8_t *entry = slab_item_is_apart(&item) ? image_out_add(out, IMAGE_SUM_BYTES) : NULL;
+
+        out->work_ns += WALK_NS;
+        if (entry == NULL)
+            continue;
+        image_put_u64(entry, (uint64_t)item.record.revision.main);
+        image_put_u64(entry + 8, (uint64_t)item.record.revision.sub);
+        image_put_u64(entry + 16, item.sum);
+    }
+}
+
+static void write_slab_head(struct image_slabs *slabs, struct image_out *out)
 {
     uint8_t *data = image_out_add(out, 4);
 
     if (data != NULL)
         image_put_u32(data, slabs->size);
+    for (uint32_t i = slabs->first; slabs->passes_damage && i < slabs->next; i++) {
+        const struct slab *source = &slabs->store->slabs[i];
+
+        slabs->all[i].is_unchecked = source->filed != NULL &&
+                                     source->filed->damage == SLAB_BAD_VALUE;
+        if (slabs->all[i].is_unchecked)
+            write_sums(slabs->store, source, out);
+    }
     image_out_complete(out, IMAGE_SLAB);
     slabs->is_planned = true;
 }
@@ -330,8 +355,9 @@ static void write_records(struct image_slabs *slabs, struct image_out *out)
             return;
         if (source->filed == NULL)
             memcpy(data, source->bytes + slabs->from, part);
-        else if (!store_filed_copy(slabs->store, source, slabs->from, data, part) ||
-                 slab_folder_spoiled_reads(slabs->store->folder) != slabs->spoiled_reads)
+        else if (!store_filed_copy(slabs->store, source, slabs->from, data, part,
+                                   !slabs->all[slabs->first].is_unchecked) ||
+                 slab_folder_zeroed_pages(slabs->store->folder) != slabs->zeroed_pages)
             out->failed = true;
         slabs->from += part;
         room -= part;
@@ -352,6 +378,6 @@ bool image_slabs_write(struct image_slabs *slabs, struct image_out *out)
         return true;
     if (slabs->size == 0)
         return false;
-    write_slab_size(slabs, out);
+    write_slab_head(slabs, out);
     return true;
 }

@@ -17,6 +17,7 @@ struct image_slab {     /* a slab of the store */
     uint32_t used;               /* the end of its records and gaps */
     uint32_t kept, kept_records; /* bytes and records that the image has; once it is measured */
     bool is_measured;
+    bool is_unchecked;     /* the image has the sums of its values, and the loader checks them */
     uint32_t number, base; /* the image's slab that has them, and their offset there */
 };
 
@@ -37,7 +38,8 @@ struct image_slabs {
     uint32_t from, gap; /* in `first`: the next byte to copy, and the next gap */
     bool is_planned;
     uint64_t records_written;
-    uint64_t spoiled_reads; /* when the image began */
+    uint64_t zeroed_pages; /* when the image began */
+    bool passes_damage;    /* the writer sets it for an image of version 4 */
 };
 
 /* The store must be pinned until image_slabs_release(). Returns false when out of memory. */

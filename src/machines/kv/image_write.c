@@ -69,17 +69,31 @@ static struct image_writer *writer_new(const struct kv *kv, uint32_t version)
     return NULL;
 }
 
-struct image_writer *image_writer_new(const struct kv *kv)
+static struct image_writer *writer_new_whole(const struct kv *kv, uint32_t version)
 {
-    struct image_writer *writer = writer_new(
-        kv, kv->migration.attempt != 0 ? IMAGE_VERSION_WITH_MIGRATION : IMAGE_VERSION);
+    struct image_writer *writer = writer_new(kv, version);
 
     if (writer == NULL || !image_slabs_init(&writer->slabs, &kv->store)) {
         image_writer_free(writer);
         return NULL;
     }
+    writer->slabs.passes_damage = version == IMAGE_VERSION_WITH_DAMAGE;
     image_leaves_init(&writer->leaves, kv, &writer->slabs);
     return writer;
+}
+
+struct image_writer *image_writer_new(const struct kv *kv)
+{
+    return writer_new_whole(kv, kv->migration.attempt != 0 ? IMAGE_VERSION_WITH_MIGRATION
+                                                           : IMAGE_VERSION);
+}
+
+struct image_writer *image_writer_new_with_damage(const struct kv *kv)
+{
+    for (uint32_t i = 0; i < kv->store.slab_count; i++)
+        if (kv->store.slabs[i].filed != NULL && kv->store.slabs[i].filed->damage == SLAB_BAD_TABLE)
+            return NULL;
+    return writer_new_whole(kv, IMAGE_VERSION_WITH_DAMAGE);
 }
 
 struct image_writer *image_writer_new_list(struct kv *kv)

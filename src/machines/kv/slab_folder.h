@@ -108,6 +108,7 @@ struct slab_folder {
     uint32_t unread_slabs; /* that have a read error */
     /* See kv_mend.h. The owner's disk adds 1 whenever a page turns into zeros, on any thread, so each access is atomic. */
     uint64_t spoiled_reads;
+    uint64_t failed_checks;      /* the part of that number which the store itself has added */
     struct spoiled_read spoiled; /* the last one that a check has found */
     struct unclaimed_file unclaimed;
 };
@@ -145,6 +146,12 @@ static inline bool slab_folder_is_busy(const struct slab_folder *folder)
 static inline uint64_t slab_folder_spoiled_reads(const struct slab_folder *folder)
 {
     return folder != NULL ? __atomic_load_n(&folder->spoiled_reads, __ATOMIC_SEQ_CST) : 0;
+}
+
+/* Returns how often a mapped page has turned into zeros. */
+static inline uint64_t slab_folder_zeroed_pages(const struct slab_folder *folder)
+{
+    return folder != NULL ? slab_folder_spoiled_reads(folder) - folder->failed_checks : 0;
 }
 
 static inline struct slab_origin slab_folder_origin(const struct slab_folder *folder,

@@ -24,6 +24,7 @@ struct source_walk {
     bool sums;   /* records in memory get their sums */
     uint32_t at; /* in memory an offset, else a number */
     uint64_t sum;
+    size_t next_lost;
 };
 
 static struct slab_origin walk_origin(const struct source_walk *walk)
@@ -70,6 +71,9 @@ static bool walk_memory(struct source_walk *walk, struct slab_item *ret_item)
         ret_item->sum = walk->sums ? slab_record_sum(at, ret_item->size, &ret_item->record) : 0;
         walk->sum += ret_item->sum;
         walk->at += ret_item->size;
+        if (walk->next_lost < source->lost_count &&
+            source->lost[walk->next_lost].name == ret_item->name)
+            ret_item->sum = source->lost[walk->next_lost++].sum;
         if (!slab_bit(source->dead, ret_item->name / SLAB_UNIT_BYTES))
             return true;
     }

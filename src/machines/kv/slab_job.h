@@ -27,6 +27,13 @@ struct slab_layout { /* of a slab in a file */
     struct revision first, last;
 };
 
+/* A record in memory whose value has come damaged from a peer. In the file it gets the sum of its true value, so that each read
+ * finds the damage. */
+struct lost_value {
+    uint32_t name;
+    uint64_t sum;
+};
+
 struct slab_source {
     uint32_t number; /* in its store */
     struct slab_file
@@ -36,7 +43,9 @@ struct slab_source {
     /* A bit for each record; in memory, for each SLAB_UNIT_BYTES. NULL: none is dead. */
     uint64_t *dead;
     size_t dead_count;
-    uint64_t sum; /* in memory: of all records */
+    uint64_t sum;                  /* in memory: of all records */
+    const struct lost_value *lost; /* in memory; borrowed, and sorted by name */
+    size_t lost_count;
     /* Results: */
     enum slab_damage damage;
     int read_error; /* the errno, if the disk cannot read what is damaged */

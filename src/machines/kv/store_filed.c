@@ -93,7 +93,7 @@ static bool next_damaged(const struct filed_slab *filed, uint32_t *at, struct kv
     return false;
 }
 
-/* A damaged store gives no image to a peer, so its damage ends with the last damaged value. */
+/* A damaged slab is a trouble, and pins its file. So the damage ends when the last damaged value dies. */
 static void forget_dead_damage(const struct store *store, const struct slab *slab,
                                const struct slab_item *dead)
 {
@@ -212,6 +212,7 @@ bool store_check_value(const struct store *store, const struct slab *slab,
     if (result == 0)
         return true;
     store_note_fault(store, slab, SLAB_BAD_VALUE, slab_errno(result));
+    folder->failed_checks++;
     folder->spoiled = (struct spoiled_read){
         item->record.key, slab->filed, slab_errno(result),
         __atomic_add_fetch(&folder->spoiled_reads, 1, __ATOMIC_SEQ_CST)};
@@ -308,7 +309,7 @@ static void copy_part(struct kv_bytes bytes, uint32_t begin, uint32_t *offset, s
 }
 
 bool store_filed_copy(const struct store *store, const struct slab *slab, uint32_t offset,
-                      uint8_t *data, uint32_t size)
+                      uint8_t *data, uint32_t size, bool checks_values)
 {
     const struct slab_table *table = &slab->filed->table;
     struct slab_item item;
@@ -324,12 +325,13 @@ bool store_filed_copy(const struct store *store, const struct slab *slab, uint32
             at = slab_table_search(table, offset + 1) - 1;
         }
         is_begun = offset > item.name;
-        if (!is_begun && !store_check_value(store, slab, &item))
+        if (checks_values && !is_begun && !store_check_value(store, slab, &item))
             return false;
         copy_part(item.head, item.name, &offset, &out);
         if (slab_item_is_apart(&item))
             copy_part(item.record.value, item.name + (uint32_t)item.head.size, &offset, &out);
-        if (is_begun && offset == item.name + item.size && !store_check_value(store, slab, &item))
+        if (checks_values && is_begun && offset == item.name + item.size &&
+            !store_check_value(store, slab, &item))
             return false;
     }
     return true;

@@ -18,6 +18,10 @@
  * memory exceed their bound, it waits and goes on. */
 void store_move_slabs(struct store *store, uint32_t end);
 
+/* The newest slab has just been loaded, and these values in it are damaged. Only a file has a sum for each record, so the slab
+ * moves to one at once, and counts as damaged there. Waits for the disk. Returns false if that fails; then nobody may read the store. */
+bool store_file_lost_values(struct store *store, const struct lost_value *lost, size_t count);
+
 /* Takes over the file that is ready, and may begin the next rewrite if one is worth its cost. */
 void store_tend_files(struct store *store, bool may_begin);
 
@@ -72,9 +76,9 @@ void store_filed_expect(const struct store *store, const struct slab *slab, uint
 bool store_check_value(const struct store *store, const struct slab *slab,
                        const struct slab_item *item);
 
-/* Copies bytes of successive live records, as they were in memory; the offset may be inside a record. A value is checked
- * before it is copied, and again at its end if it takes several calls. Returns false if one is damaged. */
+/* Copies bytes of successive live records, as they were in memory; the offset may be inside a record. With checks_values,
+ * a value is checked before it is copied, and again at its end if it takes several calls. Returns false if one is damaged. */
 bool store_filed_copy(const struct store *store, const struct slab *slab, uint32_t offset,
-                      uint8_t *data, uint32_t size);
+                      uint8_t *data, uint32_t size, bool checks_values);
 
 #endif

@@ -249,6 +249,33 @@ void store_move_slabs(struct store *store, uint32_t end)
     } while (store->flush != NULL && store_is_over_bound(store));
 }
 
+bool store_file_lost_values(struct store *store, const struct lost_value *lost, size_t count)
+{
+    uint32_t number = store->slab_count - 1;
+    struct slab_job *job;
+
+    if (store->folder == NULL)
+        return false;
+    store_seal(store);
+    if (store->flush != NULL)
+        (void)store_end_flush(store, true);
+    job = store_new_write(store);
+    if (job == NULL || !flush_add(job, &store->slabs[number], number)) {
+        slab_folder_free_job(store->folder, job);
+        return false;
+    }
+    job->sources[0].lost = lost;
+    job->sources[0].lost_count = count;
+    job->is_urgent = true;
+    store->flush = job;
+    slab_folder_start_job(store->folder, job);
+    (void)store_end_flush(store, true);
+    if (store->slabs[number].filed == NULL)
+        return false;
+    store_note_damage(store, &store->slabs[number], SLAB_BAD_VALUE);
+    return true;
+}
+
 /* ---- from files to a new one ---- */
 
 struct file_survey {

@@ -13,6 +13,8 @@ slab_files_test = executable('kv_slab_files_test', 'kv_slab_files_test.c', depen
 test('kv_slab_files', slab_files_test, suite: 'kv', timeout: 120)
 test('kv_slab_faults', executable('kv_slab_faults_test', 'kv_slab_faults_test.c', dependencies: [kv_help_dep, sim_etcd_dep, cmocka_dep]),
   suite: 'kv', timeout: 60)
+test('image_damage', executable('image_damage_test', 'image_damage_test.c', dependencies: [kv_help_dep, sim_etcd_dep, cmocka_dep]),
+  suite: 'kv', timeout: 60)
 test('kv_doubts', executable('kv_doubts_test', 'kv_doubts_test.c', dependencies: [kv_help_dep, sim_etcd_dep, cmocka_dep]),
   suite: 'kv', timeout: 60)
 auth_stories = executable('auth_test', 'auth_test.c', dependencies: [kv_help_dep, cmocka_dep])

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: MIT */
+/* image_damage_test.c -- a store with damaged values gives its state, and these values stay damaged until they are mended. */
+#include "slab_member.h"
+
+/* Returns false if the flip is not in a live value. */
+static bool restart_with_flip(struct member *member, uint64_t at)
+{
+    cut_power(member);
+    only_file(member)->cache[at] ^= 1;
+    start(member);
+    return kv_is_complete(member->kv) && hash_of(member->kv) != hash_of(member->plain);
+}
+
+static enum snapshot_error pass_state(struct member *sender, struct image_loader *loader,
+                                      struct kv **ret_kv)
+{
+    struct image_writer *writer = image_writer_new_with_damage(sender->kv);
+    enum snapshot_error error;
+    uint8_t data[100];
+    size_t size;
+
+    while (!image_writer_is_done(writer)) {
+        assert_true(image_writer_read(writer, data, sizeof(data), &size));
+        (void)image_loader_add(loader, data, size);
+        (void)hash_of(
+            sender->kv); /* a client that reads the damaged value does not end the image */
+    }
+    error = image_loader_finish(loader, ret_kv);
+    image_writer_free(writer);
+    image_loader_free(loader);
+    return error;
+}
+
+static void replace_store(struct member *receiver, struct member *sender)
+{
+    struct kv_options options = options_of(receiver);
+    struct image_loader *loader = image_loader_new(&options);
+    struct kv *kv;
+
+    image_loader_replace(loader, &receiver->kv);
+    assert_int_equal(pass_state(sender, loader, &kv), SNAPSHOT_OK);
+    kv_free(receiver->kv);
+    receiver->kv = kv;
+    checkpoint(receiver);
+}
+
+static uint64_t spoiled_reads_of_all(struct member *member)
+{
+    uint64_t before = kv_spoiled_reads(member->kv);
+
+    (void)hash_of(member->kv);
+    return kv_spoiled_reads(member->kv) - before;
+}
+
+static uint64_t digest_of(struct kv *kv)
+{
+    while (kv_tidy(kv) || kv_digest_prepare(kv)) {}
+    return kv_digest(kv);
+}
+
+static void mend_from(struct kv *kv, const struct kv *giver)
+{
+    struct byte_buffer bytes = {0};
+    struct kv_damage damage;
+    struct kv_mender *mender;
+
+    assert_true(kv_damage_next(kv, 0, &damage));
+    mender = kv_mender_new(&damage);
+    assert_false(kv_mend_give(giver, &damage.range, SIZE_MAX, &bytes));
+    assert_true(kv_mender_add(mender, bytes.data, bytes.size));
+    assert_int_equal(kv_mender_finish(mender, kv), KV_MENDED);
+    kv_mender_free(mender);
+    byte_buffer_release(&bytes);
+}
+
+/* Runs the check for a flip in each of the three large values. */
+static void for_each_damaged_sender(void (*check)(struct member *sender))
+{
+    unsigned count = 0;
+
+    for (uint64_t back = 1; back < 4 * 130; back += 130) {
+        struct member *sender = member_with_a_file();
+
+        put_number(sender, 9, 200, 0); /* it is in memory, and shares a slab of the image */
+        if (restart_with_flip(sender, only_file(sender)->size - back)) {
+            check(sender);
+            count++;
+        }
+        member_free(sender);
+    }
+    assert_int_equal(count, 3);
+}
+
+static void check_empty_receiver(struct member *sender)
+{
+    struct member *receiver = member_new(2, LIMITS);
+    struct kv_damage damage;
+
+    replace_store(receiver, sender);
+    assert_true(kv_damage_next(receiver->kv, 0, &damage));
+    assert_true(digest_of(receiver->kv) == digest_of(sender->plain));
+    assert_int_equal(spoiled_reads_of_all(receiver), 1);
+    cut_power(receiver);
+    start(receiver);
+    assert_int_equal(spoiled_reads_of_all(receiver), 1);
+    mend_from(receiver->kv, sender->plain);
+    assert_true(hash_of(receiver->kv) == hash_of(sender->plain));
+    assert_int_equal(spoiled_reads_of_all(receiver), 0);
+    member_free(receiver);
+}
+
+static void a_value_stays_damaged_at_the_receiver_until_it_is_mended(void **state)
+{
+    (void)state;
+    for_each_damaged_sender(check_empty_receiver);
+}
+
+static void check_receiver_with_a_copy(struct member *sender)
+{
+    struct member *receiver = member_with_a_file();
+    struct kv_damage damage;
+
+    replace_store(receiver, sender);
+    assert_false(kv_damage_next(receiver->kv, 0, &damage));
+    assert_true(hash_of(receiver->kv) == hash_of(sender->plain));
+    member_free(receiver);
+}
+
+static void a_receiver_keeps_its_own_whole_copy(void **state)
+{
+    (void)state;
+    for_each_damaged_sender(check_receiver_with_a_copy);
+}
+
+static void check_receiver_without_files(struct member *sender)
+{
+    struct kv *kv;
+
+    assert_int_equal(pass_state(sender, image_loader_new(NULL), &kv), SNAPSHOT_DAMAGED);
+}
+
+static void a_receiver_that_cannot_mark_the_value_refuses_the_image(void **state)
+{
+    (void)state;
+    for_each_damaged_sender(check_receiver_without_files);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_value_stays_damaged_at_the_receiver_until_it_is_mended),
+        cmocka_unit_test(a_receiver_keeps_its_own_whole_copy),
+        cmocka_unit_test(a_receiver_that_cannot_mark_the_value_refuses_the_image),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
