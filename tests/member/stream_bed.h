@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: MIT */
+/* stream_bed.h -- five engines in memory, whose machines have local checkpoints.
+ *
+ * Their journals give no slot to a peer, so one that is some slots behind needs a stream. A machine has the number of its
+ * commands; its stream is that number in 8 bytes, again and again.
+ */
+#ifndef DECREE_TESTS_STREAM_BED_H
+#define DECREE_TESTS_STREAM_BED_H
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "engine_members.h"
+#include "messages.h"
+
+#define NODES 5u
+#define STEP_NS UINT64_C(20000000)
+#define SECOND_NS UINT64_C(1000000000)
+#define LETTERS_MAX 1024u
+#define PVALUES_MAX 32u
+#define STREAM_BYTES 400000u
+#define PORTION_BYTES 2000u
+
+struct stream {
+    uint64_t commands, at;
+    bool is_part;
+};
+
+struct node {
+    struct journal journal; /* first: the port is cast to the node */
+    struct engine *engine;
+    struct standing standing;
+    decree_lsn records;
+    uint64_t commands, tail_bytes;
+    bool is_cut_off, is_released, is_damaged, can_mend, refuses, waits;
+    bool has_rot; /* in a record that no command needs */
+    unsigned abstentions;
+    bool has_order, has_finish, wants_checkpoint, has_local, saves_locally, is_failing;
+    unsigned gives, open_gives, takes, whole_takes, checkpoints, pieces_read;
+    uint64_t taken;
+    decree_slot machine_slot;
+    uint8_t checkpoint[4096];
+    size_t checkpoint_bytes;
+};
+
+struct letter {
+    struct decree_message message;
+    struct decree_pvalue pvalues[PVALUES_MAX];
+    bool is_lost;
+};
+
+extern struct node nodes[NODES];
+extern struct node *const n4, *const n5;
+extern uint64_t now_ns;
+extern void (*on_letter)(struct letter *letter); /* may be NULL */
+
+void deliver(const struct decree_message *message);
+void run(uint64_t duration_ns);
+void on_done(void *argument, int error, decree_slot slot, void *result);
+
+/* Returns the outcome. */
+int propose_at(struct node *node);
+
+void propose(unsigned count);
+void open_engine(struct node *node);
+
+/* The state says how n5 differs, if it does. */
+int start_all(void **state);
+
+int stop_all(void **state);
+
+/* Returns the node that sends to n5, when a part of the stream has come. */
+struct node *begin_stream(void);
+
+bool has_caught_up(const struct node *node);
+void offer_to_n5(decree_node_id from);
+decree_node_id leader_of(const struct node *node);
+
+#define RUN_UNTIL(condition)                             \
+    for (unsigned steps = 0;; run(STEP_NS)) {            \
+        if (condition)                                   \
+            break;                                       \
+        assert_true(steps++ < 30 * SECOND_NS / STEP_NS); \
+    }
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, start_all, stop_all)
+
+#endif
