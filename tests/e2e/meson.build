@@ -27,7 +27,7 @@ e2e_thorough = ['admin_tools', 'auto_join', 'backup_faults',
   'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
   'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
-e2e_thorough += ['damaged_states']
+e2e_thorough += ['damaged_states', 'lone_damage']
 
 # These need ports and mounts of their own.
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',

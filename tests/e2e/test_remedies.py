@@ -120,6 +120,27 @@ def test_a_restore_marks_its_folder_first_and_a_refusal_takes_the_mark_back(make
     assert node.client.range(b"k").kvs[0].value == b"saved"
 
 
+@pytest.mark.parametrize("flag", ["--data", "--data-dir"])
+def test_a_refused_restore_keeps_the_leftovers_of_an_interrupted_one(make_cluster, tmp_path, flag):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    snapshot = tmp_path / "snapshot"
+    restore = [DECREE, "snapshot", "restore", str(snapshot), flag, node.data, "--skip-hash-check"]
+    snapshot.write_bytes(database(key=[put(2, b"k", b"saved", 2, 1)]))
+    subprocess.run([*restore, "--name", "a", "--cluster", "a=127.0.0.1:1,b=127.0.0.1:2"], check=True, timeout=120)
+    base = next(pathlib.Path(node.data).rglob("base.snapshot"))
+    base.rename(base.with_name("base.snapshot.part"))  # the restore was killed before its last step
+    refusal(node.data, *restore[1:], "--prepare-quorum", "7", "--name", node.name, "--cluster", cluster.spec)
+    snapshot.rename(tmp_path / "sound")
+    refusal(node.data, *restore[1:])
+    snapshot.write_bytes(b"no snapshot" * 1000)
+    refusal(node.data, *restore[1:])
+    (tmp_path / "sound").rename(snapshot)
+    subprocess.run(restore, check=True, timeout=120)
+    cluster.started()
+    assert node.client.range(b"k").kvs[0].value == b"saved"
+
+
 def start_with_losses(cluster, *more):
     """Starts once with the flag, and again without it. Returns the keys that each event has named."""
     node = cluster.nodes[0]

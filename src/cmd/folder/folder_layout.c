@@ -15,7 +15,6 @@
 #include "segment.h"
 #include "snapshot_file.h"
 
-#define JOURNAL_DIR_NAME "journal-dir"
 #define PLACEHOLDER_HEAD "This folder belongs to decree"
 #define PLACEHOLDER                                                                              \
     PLACEHOLDER_HEAD ", which keeps its data beside the folder snap.\n"                          \

@@ -10,7 +10,7 @@
  * an empty one. And etcd fails on the placeholder, where it would otherwise serve an empty store.
  *
  * With --wal-dir, a folder that is not flat has its journal in WAL_DIR/decree. The file "journal-dir" then has that path, and a
- * newline. Only its existence counts: a member without the flag would miss its journal.
+ * newline. A start looks only at its existence: a member without the flag would miss its journal.
  *
  * Commit b77d9452 is the first that writes these files.
  */
@@ -21,6 +21,7 @@
 #include "start_plan.h"
 
 #define LAYOUT_PATH_BYTES (FS_PATH_MAX + 32u) /* the journal refuses a path that is cut here */
+#define JOURNAL_DIR_NAME "journal-dir"
 #define TAKEOVER_RECORD_NAME "takeover"
 
 enum layout_kind { LAYOUT_FLAT = 1, LAYOUT_NESTED, LAYOUT_TAKEN_OVER };

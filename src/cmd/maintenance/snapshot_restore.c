@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot_restore.c -- decree snapshot restore: a data directory whose member begins as a snapshot.
  *
- *     DIR/base.snapshot   the file as it is, or written anew: with a bump, or from a file of etcd
+ *     DIR/base.snapshot   the file as it is, or written anew: with a bump, from a file of etcd, or from a damaged folder
  *     DIR/identity, ...   an empty journal of the cluster that this sum makes
  *     DIR/founders        its members. Without a list of them, the first start makes the journal
  *
  * An empty base.snapshot.part is made before the snapshot is read, and gets its name last. So a restore
- * that was cut off at any moment is known as such. A refused snapshot takes that mark back. The
- * options are those of `decree serve`, for the directory is of the cluster that serve is told of.
+ * that was cut off at any moment is known as such. A refused snapshot takes that mark back, and
+ * leaves the files of an interrupted restore as they are. The options are those of `decree serve`, for the directory is of the cluster that serve is told of.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,6 +24,7 @@
 #include "etcd_folder.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
+#include "folder_salvage.h"
 #include "fs_util.h"
 #include "kv_build.h"
 #include "output_finish.h"
@@ -42,13 +43,15 @@ struct restoring {
     const char *file, *to;
     int64_t bump;
     bool is_of_etcd;
+    bool salvages; /* the file is the folder of a damaged member */
     struct etcd_snapshot etcd;
     /* Both stay until the process ends, because freeing millions of keys takes seconds. */
     struct base_store store;
     struct kv *kv;
     char spill_folder[FS_PATH_MAX]; /* the data directory, or the nearest one above that existed */
-    bool may_unmark;    /* this run has marked the directory, and written nothing else */
-    bool names_cluster; /* otherwise the first start does */
+    bool may_unmark;      /* this run has marked the directory, and written nothing else */
+    bool was_interrupted; /* an earlier run has marked it */
+    bool names_cluster;   /* otherwise the first start does */
     struct serve_settings settings;
     struct fs *fs;
     uint8_t sum[SHA256_BYTES];
@@ -86,7 +89,7 @@ static int copy_file(struct restoring *restoring, const struct snapshot_summary 
 static int write_base(struct restoring *restoring, const struct kv *kv,
                       const struct snapshot_summary *summary)
 {
-    bool is_copy = restoring->bump == 0 && !restoring->is_of_etcd;
+    bool is_copy = restoring->bump == 0 && !restoring->is_of_etcd && !restoring->salvages;
     struct base_file *base;
     int error = base_file_open(&base, data_dir(restoring), NULL, restoring->sentence);
 
@@ -164,30 +167,45 @@ static bool was_interrupted(const struct folder_layout *layout)
            folder_has(layout->home, BASE_PART_NAME);
 }
 
-/* The base's part stays, so the folder is still known as incomplete. */
-static bool remove_leftovers(struct fs *fs, struct folder_layout *layout)
+/* allowed: harmless names beside the usual ones, up to NULL. */
+static bool has_other_files(const struct restoring *restoring, const char *folder,
+                            const char **allowed, bool allows_leftovers)
 {
-    return was_interrupted(layout) &&
-           fs->ops->list(fs, layout->home, stop_at_foreign_name, marks) == 0 &&
-           fs->ops->list(fs, layout->home, remove_leftover, layout->home) == 0;
+    bool may_have_leftovers = allows_leftovers && strcmp(folder, data_dir(restoring)) == 0;
+
+    return restoring->fs->ops->list(restoring->fs, folder,
+                                    may_have_leftovers ? stop_at_foreign_name : stop_at_other_name,
+                                    allowed) > 0;
 }
 
-static int check_empty(struct restoring *restoring)
+static int check_empty(struct restoring *restoring, bool allows_leftovers)
 {
     const struct folder_layout *layout = &restoring->settings.layout;
     const char *member[] = {"member", NULL}, *nothing[] = {NULL};
-    struct fs *fs = restoring->fs;
 
     if (strlen(data_dir(restoring)) + FS_NAME_MAX >= FS_PATH_MAX)
         return sentence_fail(restoring->sentence, DECREE_INVALID,
                              "the name of the data directory is too long");
-    if (fs->ops->list(fs, layout->given, stop_at_other_name, member) > 0 ||
-        fs->ops->list(fs, layout->member, stop_at_other_name,
-                      was_interrupted(layout) ? marks : nothing) > 0)
+    if (has_other_files(restoring, layout->given, member, allows_leftovers) ||
+        has_other_files(restoring, layout->member, was_interrupted(layout) ? marks : nothing,
+                        allows_leftovers))
         return sentence_fail(restoring->sentence, DECREE_IO,
                              "'%.500s' is not empty; choose a new data directory with --data",
                              layout->given);
     return 0;
+}
+
+/* The snapshot is sound by now. The base's part stays, so the folder is still known as incomplete. */
+static int remove_leftovers(struct restoring *restoring)
+{
+    char *home = restoring->settings.layout.home;
+    int error = check_empty(
+        restoring, restoring->was_interrupted); /* a large snapshot takes minutes to read */
+
+    if (error != 0 || !restoring->was_interrupted)
+        return error;
+    (void)restoring->fs->ops->list(restoring->fs, home, remove_leftover, home);
+    return check_empty(restoring, false);
 }
 
 static int make_mark(struct restoring *restoring)
@@ -204,7 +222,7 @@ static int make_mark(struct restoring *restoring)
 
 static int mark_directory(struct restoring *restoring)
 {
-    int error = check_empty(restoring);
+    int error = check_empty(restoring, restoring->was_interrupted);
 
     if (error != 0 || folder_has(data_dir(restoring), BASE_PART_NAME))
         return error;
@@ -262,7 +280,7 @@ static int make_journal(struct restoring *restoring)
 static int make_data(struct restoring *restoring, const struct kv *kv,
                      const struct snapshot_summary *summary)
 {
-    int error = check_empty(restoring); /* a large snapshot takes minutes to read */
+    int error = remove_leftovers(restoring);
 
     restoring->may_unmark &= error != 0;
     if (error == 0)
@@ -399,8 +417,12 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
     struct kv *kv;
     int error;
 
-    error = snapshot_file_load(restoring->file, options, &kv, &summary, restoring->sentence);
-    if (error == DECREE_INVALID)
+    if (restoring->salvages)
+        error = folder_salvage(restoring->file, &restoring->settings.options.memory_limit, &kv,
+                               restoring->sentence);
+    else
+        error = snapshot_file_load(restoring->file, options, &kv, &summary, restoring->sentence);
+    if (error == DECREE_INVALID && !restoring->salvages)
         error = load_etcd(restoring, options, &kv);
     if (error != 0)
         return error;
@@ -427,7 +449,7 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
 
     find_existing_folder(data_dir(restoring), folder);
     error = mark_directory(restoring);
-    if (error == 0)
+    if (error == 0 && !restoring->salvages)
         error = backup_replace_folder(&restoring->file, restoring->to, folder, restoring->sentence);
     if (error != 0)
         return error;
@@ -439,6 +461,21 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
         error = restore_with(restoring, &restoring->store.options, ret_revision);
     etcd_file_close(&restoring->etcd.file);
     return error;
+}
+
+/* The start would refuse them, and the journal binds the member to them. */
+static int check_quorums(struct restoring *restoring)
+{
+    const struct serve_options *options = &restoring->settings.options;
+    const struct roster_quorums given = {options->settings.prepare_quorum,
+                                         options->settings.vote_quorum};
+    const struct roster_quorums sizes = roster_quorum_sizes(given, options->cluster.count);
+    struct start_refusal refusal = {.numbers = {sizes.prepare, sizes.vote, options->cluster.count}};
+
+    if (!restoring->names_cluster || roster_quorums_fit(sizes, options->cluster.count))
+        return 0;
+    (void)start_refuse(&refusal, REFUSAL_UNSAFE_QUORUMS);
+    return start_refusal_write(&refusal, REFUSAL_IN_SERVER, restoring->sentence);
 }
 
 static int restore_read_settings(struct restoring *restoring,
@@ -456,11 +493,14 @@ static int restore_read_settings(struct restoring *restoring,
     restoring->names_cluster = setting_text(serve, SETTING(cluster)) != NULL ||
                                setting_has_own(serve, SETTING(token));
     error = serve_settings_read(&restoring->settings, serve, restoring->sentence);
-    if (!remove_leftovers(restoring->fs, &restoring->settings.layout))
-        return error;
-    restoring->sentence[0] =
-        '\0'; /* the settings have had the members of the interrupted restore */
-    return serve_settings_read(&restoring->settings, serve, restoring->sentence);
+    restoring->salvages = restoring->settings.options.settings.accepts_damage;
+    if (error == 0 && restoring->salvages &&
+        (restoring->to != NULL || !folder_has(restoring->file, ".")))
+        return sentence_fail(
+            restoring->sentence, DECREE_INVALID,
+            "--accept-damaged-values needs the data directory of a damaged member in place of a snapshot, and no --to");
+    restoring->was_interrupted = was_interrupted(&restoring->settings.layout);
+    return error != 0 ? error : check_quorums(restoring);
 }
 
 int snapshot_restore(int argc, char **argv)

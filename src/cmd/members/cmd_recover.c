@@ -280,6 +280,11 @@ int cmd_recover(int argc, char **argv)
         fprintf(stderr, "decree recover: %s\n", error_text);
         if (error == DECREE_LOCKED)
             fprintf(stderr, "Only a stopped member can be recovered. Nothing has changed.\n");
+        if (error == DECREE_CORRUPT && !recover_is_of_log(recover.data))
+            fprintf(
+                stderr,
+                "Without a better copy, this saves all that is whole in a new folder, and lists the rest:\n"
+                "    decree snapshot restore DIR --accept-damaged-values --data NEW_DIR\n");
         return exit_status(error);
     }
     recover.is_log = recover_is_of_log(recover.data);

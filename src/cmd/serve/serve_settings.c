@@ -215,6 +215,9 @@ static int read_members(struct reading *reading)
     struct folder_members known;
     int error = read_listed_members(reading);
 
+    if (reading->flags
+            ->is_offline) /* the folder has at most the members of an interrupted restore */
+        return error;
     if (!data_folder_read_members(reading->options->data_dir, &known) ||
         !folder_is_trusted(reading, &known))
         return read_restored_members(reading, error);
@@ -346,7 +349,7 @@ static int read_or_discover_members(struct reading *reading)
         options->join = reading->prefers_advertised = true;
         return 0;
     }
-    if (data_folder_has_data(options->data_dir) &&
+    if (!reading->flags->is_offline && data_folder_has_data(options->data_dir) &&
         founders_file_read(options->data_dir, &known, reading->settings->restored_token))
         return read_members(reading);
     if (has_list(reading) &&

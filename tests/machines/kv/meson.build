@@ -15,6 +15,8 @@ test('kv_slab_faults', executable('kv_slab_faults_test', 'kv_slab_faults_test.c'
   suite: 'kv', timeout: 60)
 test('image_damage', executable('image_damage_test', 'image_damage_test.c', dependencies: [kv_help_dep, sim_etcd_dep, cmocka_dep]),
   suite: 'kv', timeout: 60)
+test('kv_salvage', executable('kv_salvage_test', 'kv_salvage_test.c', dependencies: [kv_help_dep, sim_etcd_dep, cmocka_dep]),
+  suite: 'kv', timeout: 60)
 test('kv_doubts', executable('kv_doubts_test', 'kv_doubts_test.c', dependencies: [kv_help_dep, sim_etcd_dep, cmocka_dep]),
   suite: 'kv', timeout: 60)
 auth_stories = executable('auth_test', 'auth_test.c', dependencies: [kv_help_dep, cmocka_dep])

@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: MIT */
+/* folder_remains.c -- see folder_remains.h. checkpoint.h, loader.h, paxos/save.h and machines.h define the bytes of a checkpoint. */
+#include "folder_remains.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "arithmetic.h"
+#include "array.h"
+#include "ballot.h"
+#include "checkpoint.h"
+#include "directory.h"
+#include "format.h"
+#include "fs_trial.h"
+#include "identity.h"
+#include "image_format.h"
+#include "salvage.h"
+#include "segment.h"
+#include "snapshot_file.h"
+
+#define SUM_BYTES 24u  /* "DSUM" */
+#define MARK_BYTES 16u /* "DLOC" */
+#define CORE_HEAD_BYTES 24u
+#define CORE_SUM_BYTES 8u
+#define MACHINES_HEAD "DMCH\1K" /* with the store as the first machine */
+#define PORTION_HEAD_BYTES 4u
+#define PORTION_BYTES_MAX (256u << 10)
+#define LOG_MACHINE 0x4cu
+
+/* ---- the journal ---- */
+
+static int find_journal(struct folder_remains *remains, const struct folder_layout *layout,
+                        struct store_error *error)
+{
+    struct fs *fs = fs_system();
+    uint8_t *line;
+    size_t size;
+    int result;
+
+    if (folder_layout_is_split(layout)) {
+        result = directory_read(&(struct directory){fs, layout->home, error}, JOURNAL_DIR_NAME,
+                                FS_PATH_MAX - FS_NAME_MAX, &line, &size);
+        if (result != 0)
+            return result;
+        (void)snprintf(remains->journal_dir, sizeof(remains->journal_dir), "%.*s",
+                       size > 0 ? (int)size - 1 : 0, (const char *)line);
+        free(line);
+        fs = fs_split_init(&remains->split, fs, layout->home, remains->journal_dir);
+    }
+    remains->trial = fs_trial_new(fs);
+    return remains->trial != NULL ? 0 : store_error_set(error, DECREE_NOMEM, 0, "out of memory");
+}
+
+/* The checksums of the journal depend on the folder's incarnation, which each segment repeats. */
+static int make_up_identity(const struct directory *directory, struct identity *ret_identity)
+{
+    struct segment_header header = {.incarnation = 0};
+    char name[FS_NAME_MAX];
+    uint64_t number;
+    uint8_t *data;
+    size_t size;
+    int error = directory_first_segment(directory, &number);
+
+    if (error == 0 && number != 0) {
+        segment_name(name, number);
+        error = directory_read(directory, name, SEGMENT_SEAL_AT, &data, &size);
+    }
+    if (error != 0)
+        return error;
+    if (number != 0 && (size < SEGMENT_SEAL_AT || !segment_header_decode(data, &header)))
+        header.incarnation = 0;
+    if (number != 0)
+        free(data);
+    if (header.incarnation == 0)
+        return store_error_set(
+            directory->error, DECREE_INVALID, 0,
+            "%s is not the data directory of a member: it has neither an identity nor a journal",
+            directory->path);
+    error = identity_init(ret_identity, "decree", "unknown", 1, directory->error);
+    ret_identity->incarnation = header.incarnation;
+    return error != 0
+               ? error
+               : identity_write(directory->fs, directory->path, ret_identity, directory->error);
+}
+
+static int open_journal(struct folder_remains *remains, const struct directory *trial)
+{
+    struct identity identity;
+    int error = identity_read(trial->fs, trial->path, &identity, trial->error);
+
+    if (error == DECREE_NOT_FOUND || error == DECREE_CORRUPT)
+        error = make_up_identity(trial, &identity);
+    if (error != 0)
+        return error;
+    return disk_journal_open(&remains->journal,
+                             &(struct disk_journal_options){.fs = trial->fs,
+                                                            .directory = trial->path,
+                                                            .cluster_token = identity.cluster_token,
+                                                            .member_name = identity.member_name,
+                                                            .member_id = identity.member_id},
+                             trial->error);
+}
+
+static int add_vote(void *context, const struct decree_record *record)
+{
+    struct folder_remains *remains = context;
+
+    if (record->type == DECREE_RECORD_DECIDE)
+        remains->last_slot = max_u64(remains->last_slot, record->pvalue.slot);
+    if (record->type != DECREE_RECORD_ACCEPT)
+        return 0;
+    if (!ARRAY_RESERVE(remains->votes, remains->vote_capacity, remains->vote_count + 1, 64))
+        return DECREE_NOMEM;
+    decree_value_ref(record->pvalue.command.value);
+    remains->votes[remains->vote_count++] = record->pvalue;
+    return 0;
+}
+
+static int compare_numbers(uint64_t a, uint64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+/* The highest ballot of a slot comes first. */
+static int compare_slots(const void *left, const void *right)
+{
+    const struct decree_pvalue *a = left, *b = right;
+
+    return a->slot != b->slot ? compare_numbers(a->slot, b->slot)
+                              : ballot_compare(b->ballot, a->ballot);
+}
+
+static int compare_commands(const void *left, const void *right)
+{
+    const struct decree_command *a = &((const struct decree_pvalue *)left)->command;
+    const struct decree_command *b = &((const struct decree_pvalue *)right)->command;
+
+    if (a->origin != b->origin)
+        return compare_numbers(a->origin, b->origin);
+    if (a->incarnation != b->incarnation)
+        return compare_numbers(b->incarnation, a->incarnation);
+    return a->sequence != b->sequence ? compare_numbers(a->sequence, b->sequence)
+                                      : compare_slots(left, right);
+}
+
+/* The core performs a command once, and not after one from a later start of its origin (paxos/requests.h). */
+static void drop_skipped_commands(struct decree_pvalue *votes, size_t count)
+{
+    decree_slot first_of_later = UINT64_MAX, first = UINT64_MAX;
+
+    qsort(votes, count, sizeof(*votes), compare_commands);
+    for (size_t i = 0; i < count; i++) {
+        struct decree_command *command = &votes[i].command;
+        bool has_same_origin = i > 0 && votes[i - 1].command.origin == command->origin;
+        bool has_same_start = has_same_origin &&
+                              votes[i - 1].command.incarnation == command->incarnation;
+        bool configures = (command->incarnation & DECREE_CONFIGURES) != 0;
+
+        first = has_same_origin ? first : UINT64_MAX;
+        first_of_later = has_same_start ? first_of_later : first;
+        first = configures ? first : min_u64(first, votes[i].slot);
+        if (configures || votes[i].slot > first_of_later ||
+            (has_same_start && votes[i - 1].command.sequence == command->sequence)) {
+            decree_value_unref(command->value);
+            command->value = NULL;
+        }
+    }
+    qsort(votes, count, sizeof(*votes), compare_slots);
+}
+
+static int read_votes(struct folder_remains *remains, struct store_error *error)
+{
+    struct salvage_summary summary;
+    size_t kept = 0;
+    int result = salvage_set_all_aside(remains->journal, error);
+
+    if (result == 0)
+        result = salvage_read(remains->journal, add_vote, remains, &summary, error);
+    if (result != 0)
+        return result;
+    remains->last_slot = max_u64(remains->last_slot, summary.last_slot);
+    if (remains->vote_count == 0)
+        return 0;
+    qsort(remains->votes, remains->vote_count, sizeof(*remains->votes), compare_slots);
+    for (size_t i = 0; i < remains->vote_count; i++) {
+        if (kept > 0 && remains->votes[kept - 1].slot == remains->votes[i].slot)
+            decree_value_unref(remains->votes[i].command.value);
+        else
+            remains->votes[kept++] = remains->votes[i];
+    }
+    remains->vote_count = kept;
+    drop_skipped_commands(remains->votes, kept);
+    return 0;
+}
+
+/* ---- the checkpoint ---- */
+
+/* Moves the contents to the beginning of the file's bytes, and returns their size. */
+static size_t join_pieces(uint8_t *file, size_t file_size)
+{
+    size_t size = 0;
+
+    for (size_t at = CHECKPOINT_PIECES_AT; at + CHECKPOINT_SUM_BYTES < file_size;
+         at += CHECKPOINT_PIECE_BYTES + CHECKPOINT_SUM_BYTES) {
+        size_t part = (size_t)min_u64(file_size - at - CHECKPOINT_SUM_BYTES,
+                                      CHECKPOINT_PIECE_BYTES);
+
+        memmove(file + size, file + at, part);
+        size += part;
+    }
+    return size;
+}
+
+/* The core's part has the slot under a checksum of its own, and the mark before it has the slot again. Either is proof enough. The
+ * names of the parts before it may be damaged, so each place is tried. */
+static void find_slot(struct folder_remains *remains, const uint8_t *contents, size_t size)
+{
+    static const size_t places[] = {SUM_BYTES + MARK_BYTES, MARK_BYTES, SUM_BYTES, 0};
+
+    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && remains->slot == 0; i++) {
+        size_t at = places[i], core_bytes;
+        bool has_mark, is_whole;
+        decree_slot slot;
+
+        if (size < at + CORE_HEAD_BYTES)
+            continue;
+        core_bytes = image_get_u32(contents + at + 4);
+        slot = image_get_u64(contents + at + 8);
+        has_mark = at >= MARK_BYTES && memcmp(contents + at - MARK_BYTES, "DLOC", 4) == 0;
+        is_whole = core_bytes > CORE_HEAD_BYTES && core_bytes <= size - at &&
+                   checksum(contents + at, core_bytes - CORE_SUM_BYTES, 0) ==
+                       image_get_u64(contents + at + core_bytes - CORE_SUM_BYTES);
+        remains->knows_slot = has_mark ? image_get_u64(contents + at - 8) == slot : is_whole;
+        remains->slot = remains->knows_slot || is_whole ? slot : 0;
+    }
+}
+
+/* A damaged size shifts all later portions. Their bytes are then taken as they are, and the chunks between two sizes stay whole. */
+static void join_portions(struct byte_buffer *saved, const uint8_t *at, const uint8_t *end)
+{
+    while ((size_t)(end - at) > PORTION_HEAD_BYTES) {
+        size_t size = image_get_u32(at), left = (size_t)(end - at) - PORTION_HEAD_BYTES;
+
+        at += PORTION_HEAD_BYTES;
+        if (size == 0 && *at == LOG_MACHINE)
+            return;
+        if (size == 0 || size > left || size > PORTION_BYTES_MAX)
+            size = left;
+        byte_buffer_append(saved, at, size);
+        at += size;
+    }
+}
+
+static void find_store(struct byte_buffer *saved, const uint8_t *contents, size_t size)
+{
+    size_t searched = (size_t)min_u64(size, CHECKPOINT_PIECE_BYTES);
+    const uint8_t *head = memmem(contents, searched, MACHINES_HEAD, strlen(MACHINES_HEAD));
+    const uint8_t *image = memmem(contents, searched, IMAGE_MAGIC, strlen(IMAGE_MAGIC));
+
+    if (head != NULL && (image == NULL || head < image))
+        join_portions(saved, head + strlen(MACHINES_HEAD), contents + size);
+    else if (image != NULL && image >= contents + PORTION_HEAD_BYTES)
+        join_portions(saved, image - PORTION_HEAD_BYTES, contents + size);
+}
+
+static int read_checkpoint(struct folder_remains *remains, const struct directory *directory,
+                           uint64_t number)
+{
+    char name[FS_NAME_MAX];
+    uint8_t *data;
+    size_t size;
+    int error;
+
+    checkpoint_name(name, number);
+    error = directory_read(directory, name, SIZE_MAX, &data, &size);
+    if (error != 0)
+        return error;
+    size = join_pieces(data, size);
+    find_slot(remains, data, size);
+    if (size > 0)
+        find_store(&remains->saved, data, size);
+    free(data);
+    return remains->saved.failed
+               ? store_error_set(directory->error, DECREE_NOMEM, 0, "out of memory")
+               : 0;
+}
+
+static int read_base(struct folder_remains *remains, const struct directory *directory)
+{
+    struct byte_buffer *saved = &remains->saved;
+    int error = directory_read(directory, SNAPSHOT_BASE_NAME, SIZE_MAX, &saved->data, &saved->size);
+
+    remains->is_snapshot = remains->knows_slot = error == 0;
+    saved->size -= (size_t)min_u64(saved->size, SHA256_BYTES);
+    return error;
+}
+
+/* Without a checkpoint, the history begins with the base or with an empty store. */
+static int read_saved(struct folder_remains *remains, const struct directory *directory)
+{
+    bool has_base = folder_has(directory->path, SNAPSHOT_BASE_NAME);
+    bool has_beginning = remains->vote_count > 0 && remains->votes[0].slot == 1;
+    uint64_t number;
+    int error = checkpoint_find(directory->fs, directory->path, &number, directory->error);
+
+    if (error != 0 || number != 0)
+        return error != 0 ? error : read_checkpoint(remains, directory, number);
+    if (has_base && !snapshot_base_is_shrunk(directory->path))
+        return read_base(remains, directory);
+    remains->begins_empty = remains->knows_slot = !has_base && has_beginning;
+    return 0;
+}
+
+/* ---- for the owner ---- */
+
+int folder_remains_read(struct folder_remains *remains, const struct folder_layout *layout,
+                        char *sentence)
+{
+    struct store_error failure = {0};
+    int error = directory_check_path(&(struct directory){fs_system(), layout->home, &failure});
+
+    if (error == 0)
+        error = find_journal(remains, layout, &failure);
+    if (error == 0)
+        error = open_journal(remains, &(struct directory){remains->trial, layout->home, &failure});
+    if (error == 0)
+        error = read_votes(remains, &failure);
+    if (error == 0)
+        error = read_saved(remains, &(struct directory){fs_system(), layout->home, &failure});
+    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+}
+
+void folder_remains_release(struct folder_remains *remains)
+{
+    for (size_t i = 0; i < remains->vote_count; i++)
+        decree_value_unref(remains->votes[i].command.value);
+    free(remains->votes);
+    byte_buffer_release(&remains->saved);
+    disk_journal_close(remains->journal);
+    if (remains->trial != NULL)
+        fs_trial_free(remains->trial);
+}

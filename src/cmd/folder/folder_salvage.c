@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: MIT */
+/* folder_salvage.c -- see folder_salvage.h. */
+#include "folder_salvage.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base_file.h"
+#include "folder_remains.h"
+#include "kv_salvage.h"
+#include "logger_stderr.h"
+#include "shown.h"
+
+struct folder_salvage {
+    struct folder_layout layout;
+    struct folder_remains remains;
+    struct base_store store;
+    struct logger_stderr logger;
+};
+
+/* ---- the saved store ---- */
+
+static void log_loss(void *context, const struct kv_loss *loss)
+{
+    const struct logger *logger = context;
+    char last[32] = "unknown";
+
+    if (loss->last != INT64_MAX)
+        (void)snprintf(last, sizeof(last), "%" PRId64, loss->last);
+    if (loss->key.size > 0)
+        log_error(
+            logger, "write_lost",
+            "key=\"%s\" revision=%" PRId64
+            " reason=\"the value is damaged, or was freed after a deletion\""
+            " hint=\"unless a later write has replaced it, the key is gone; put it again if it should exist\"",
+            shown_bytes(loss->key.data, loss->key.size).text, loss->first);
+    else
+        log_error(
+            logger, "write_lost",
+            "first_revision=%" PRId64
+            " last_revision=%s reason=\"records between these revisions may be missing, and their keys "
+            "cannot be read\" hint=\"compare with a backup\"",
+            loss->first, last);
+}
+
+static void log_doubt(void *context, struct kv_bytes key)
+{
+    log_error(
+        context, "write_in_doubt",
+        "key=\"%s\" reason=\"its record may be damaged, or a later write or deletion of the key may be lost\" hint=\"check the key\"",
+        shown_bytes(key.data, key.size).text);
+}
+
+static void log_findings(const struct logger *logger, const struct kv_salvage *salvage)
+{
+    if (!salvage->is_exact)
+        log_warn(logger, "history_lost",
+                 "reason=\"each key has only its latest record that was found%s\""
+                 " hint=\"restart clients that watch or cache keys\"",
+                 salvage->lacks_list ? ", and nothing shows whether a slab file is missing" : "");
+    if (salvage->lost_leases > 0)
+        log_error(logger, "leases_lost",
+                  "count=%" PRIu64 " reason=\"their times cannot be read, so each gets %d seconds\""
+                  " hint=\"their keys are deleted then, unless clients renew them\"",
+                  salvage->lost_leases, KV_SALVAGE_LEASE_SECONDS);
+    if (salvage->lacks_users)
+        log_error(
+            logger, "users_lost",
+            "reason=\"users and roles cannot be read; if authentication was on, it is off now, and every client has all rights\""
+            " hint=\"keep clients away until you have added the users and roles, and run `decree auth enable`\"");
+}
+
+static int salvage_saved(struct folder_salvage *work, bool *ret_is_exact, char *sentence)
+{
+    struct kv_stores *stores = &work->store.store.backend.stores;
+    const struct byte_buffer *saved = &work->remains.saved;
+    struct kv_salvage salvage = {.saved = {saved->data, saved->size},
+                                 .is_snapshot = work->remains.is_snapshot,
+                                 .report_loss = log_loss,
+                                 .report_doubt = log_doubt,
+                                 .context = &work->logger.logger};
+    struct kv *kv = kv_salvage(&salvage, &work->store.options);
+
+    if (kv == NULL && salvage.error < 0)
+        return sentence_explain(sentence, DECREE_NOMEM);
+    if (kv == NULL)
+        return sentence_fail(
+            sentence, DECREE_IO,
+            "cannot read a slab file in %.500s: %s; check the disk, and try again. If a sector is lost for good, use a "
+            "copy of the folder that has zeros there",
+            work->layout.home, strerror(salvage.error));
+    log_findings(&work->logger.logger, &salvage);
+    kv_free(stores->kv);
+    stores->kv = kv;
+    *ret_is_exact = salvage.is_exact;
+    return 0;
+}
+
+/* ---- the journal ---- */
+
+static void begin_doubts(struct kv_backend *backend)
+{
+    if (backend->losses.stores == NULL)
+        kv_losses_begin_at_gap(&backend->losses, &backend->stores);
+}
+
+static void note_gap(struct kv_backend *backend, decree_slot first, decree_slot last)
+{
+    log_error(backend->stores.logger, "commands_lost",
+              "count=%" PRIu64 " first_slot=%" PRIu64
+              " reason=\"the journal lacks them, so their keys are not known\""
+              " hint=\"compare with a backup\"",
+              last - first + 1, first);
+    begin_doubts(backend);
+}
+
+/* If the slot of the saved store is not known, commands are repeated that it already has. Plain writes then end as they did the first
+ * time, because all later ones follow. The keys of all other writes are named. */
+static void repeat_commands(const struct folder_remains *remains, struct kv_backend *backend)
+{
+    const struct decree_machine machine = kv_backend_machine(backend);
+    decree_slot last = remains->slot;
+
+    if (!remains->knows_slot) {
+        log_warn(
+            backend->stores.logger, "journal_repeated",
+            "reason=\"the place of the checkpoint in the journal is lost, so commands may count twice or be missing, and revisions may shift\""
+            " hint=\"restart clients that watch or cache keys\"");
+        begin_doubts(backend);
+    }
+    if (!remains->knows_slot && last == 0)
+        last = remains->vote_count > 0 ? remains->votes[0].slot - 1 : remains->last_slot;
+    for (size_t i = 0; i < remains->vote_count; i++) {
+        const struct decree_pvalue *vote = &remains->votes[i];
+        const struct decree_value *command = vote->command.value;
+
+        if (vote->slot <= last)
+            continue;
+        if (vote->slot > last + 1)
+            note_gap(backend, last + 1, vote->slot - 1);
+        last = vote->slot;
+        if (command != NULL && command->size > 0 && command->data[0] == COMMAND_MACHINE_KV)
+            (void)machine.apply(machine.context, last, command->data, command->size);
+    }
+    if (remains->last_slot > last)
+        note_gap(backend, last + 1, remains->last_slot);
+}
+
+static int salvage_store(struct folder_salvage *work, const struct memory_limit *limit,
+                         char *sentence)
+{
+    struct kv_backend *backend = &work->store.store.backend;
+    bool is_exact = true;
+    int error = sentence_explain(sentence, base_store_init(&work->store, limit, work->layout.home));
+
+    backend->stores.logger = &work->logger.logger;
+    if (error == 0 && !work->remains.begins_empty)
+        error = salvage_saved(work, &is_exact, sentence);
+    if (error != 0)
+        return error;
+    if (!is_exact)
+        begin_doubts(backend);
+    repeat_commands(&work->remains, backend);
+    log_warn(&work->logger.logger, "not_salvaged",
+             "reason=\"registers and the ordered log are left out, if the member had any\"");
+    return 0;
+}
+
+int folder_salvage(const char *folder, const struct memory_limit *limit, struct kv **ret_kv,
+                   char *sentence)
+{
+    static struct folder_salvage work;
+    int error;
+
+    logger_stderr_init(&work.logger, DECREE_LOG_WARN, LOG_FORMAT_TEXT);
+    folder_layout_find(&work.layout, folder, NULL, false);
+    error = work.layout.second != NULL ? folder_layout_check(&work.layout, sentence)
+                                       : folder_remains_read(&work.remains, &work.layout, sentence);
+    if (error == 0)
+        error = salvage_store(&work, limit, sentence);
+    folder_remains_release(&work.remains);
+    if (error == 0)
+        *ret_kv = work.store.store.backend.stores.kv;
+    return error;
+}

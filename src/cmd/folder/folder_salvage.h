@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+/* folder_salvage.h -- makes a store of all that is whole in a data folder which no recovery can use, and changes no file there.
+ *
+ * It salvages the saved store (kv_salvage.h), and repeats the journal's commands on it (kv_doubts.h). Each loss, and each key that
+ * may be wrong, gets a line on standard error.
+ */
+#ifndef DECREE_CMD_FOLDER_SALVAGE_H
+#define DECREE_CMD_FOLDER_SALVAGE_H
+
+#include "kv.h"
+#include "member_memory.h"
+
+/* A process may call it once. The store and its files stay until the process ends. Errors, with a sentence of SENTENCE_BYTES: as
+ * folder_remains_read(). */
+int folder_salvage(const char *folder, const struct memory_limit *limit, struct kv **ret_kv,
+                   char *sentence);
+
+#endif

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_salvage.h -- makes a store of what is left of a damaged checkpoint and its slab files, and names what may be wrong in it.
+ *
+ * If the image and all that it names are whole, the store is exact. Otherwise each key gets its latest record that can be found, and
+ * the history is dropped. A record that was found is a true one, but a later one of its key may be gone:
+ *
+ *     by damage        Keys up to the last revision that may be lost are in doubt.
+ *     by compaction    It removes a tombstone while an older file still has the put, and only the list says that this is dead.
+ *                      So keys up to the compacted revision are in doubt, and all keys if that revision is not known.
+ *
+ * Users, roles and leases are only in the image. They have checksums of their own there, so they survive damage behind them.
+ */
+#ifndef DECREE_KV_KV_SALVAGE_H
+#define DECREE_KV_KV_SALVAGE_H
+
+#include "kv_mend.h"
+
+/* A lease that is lost is granted for so long, which lets its owner renew it. */
+#define KV_SALVAGE_LEASE_SECONDS 600
+
+struct kv_salvage {
+    /* ---- the caller sets these, and zeroes the rest ---- */
+    struct kv_bytes saved; /* any bytes, or none */
+    bool is_snapshot;      /* they were a snapshot (snapshot.h), and not an image */
+    /* A loss without a key has no count, and its records may not have existed. Its file is 0. */
+    void (*report_loss)(void *context, const struct kv_loss *loss);
+    void (*report_doubt)(void *context, struct kv_bytes key);
+    void *context;
+
+    /* ---- results ---- */
+    bool is_exact;
+    bool
+        lacks_users; /* there may have been more users and roles, and authentication may have been on */
+    bool lacks_list; /* nothing shows whether a slab file is missing */
+    uint64_t lost_leases;
+    int error; /* if there is no store: an errno of the disk, or SLAB_NO_MEMORY */
+};
+
+/* The options must have the folder with the slab files, which is not started (slab_folder.h). No file is changed. Returns NULL
+ * after an error; a read error is one, because it is no damage. */
+struct kv *kv_salvage(struct kv_salvage *salvage, const struct kv_options *options);
+
+#endif

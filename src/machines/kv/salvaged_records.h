@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: MIT */
+/* salvaged_records.h -- the records that can still be found in slab files without their list, and in a damaged image. Only
+ * kv_salvage.c includes it.
+ *
+ *     salvage_files.c    finds the tables of a slab file by their own checks
+ *     salvage_image.c    finds the chunks of an image, and the records in them
+ */
+#ifndef DECREE_KV_SALVAGED_RECORDS_H
+#define DECREE_KV_SALVAGED_RECORDS_H
+
+#include "array.h"
+#include "byte_buffer.h"
+#include "kv_record.h"
+
+enum salvaged_state {
+    SALVAGED_WHOLE = 1,
+    SALVAGED_WITHOUT_VALUE, /* its head is whole; its value is damaged, or has become a hole */
+    SALVAGED_UNSURE         /* it makes sense, but no checksum proves any of its bytes */
+};
+
+struct salvaged_record { /* the bytes are borrowed from the file or the image */
+    const uint8_t *head, *value;
+    struct revision revision;
+    enum salvaged_state state;
+};
+
+struct salvaged_records { /* all zero: none */
+    struct salvaged_record *all;
+    size_t count, capacity;
+    /* Records with unknown keys may be lost between these main revisions; last 0: none are. */
+    int64_t first_lost, last_lost;
+    bool failed; /* out of memory */
+};
+
+static inline void salvaged_records_add(struct salvaged_records *records, const uint8_t *head,
+                                        const struct record *record, enum salvaged_state state)
+{
+    records->failed |= !ARRAY_RESERVE(records->all, records->capacity, records->count + 1, 64);
+    if (!records->failed)
+        records->all[records->count++] = (struct salvaged_record){head, record->value.data,
+                                                                  record->revision, state};
+}
+
+static inline void salvaged_records_note_loss(struct salvaged_records *records, int64_t first,
+                                              int64_t last)
+{
+    if (records->last_lost == 0 || first < records->first_lost)
+        records->first_lost = first;
+    if (last > records->last_lost)
+        records->last_lost = last;
+}
+
+/* The bytes of the file may be anything. Dead records are found too, because only the list knows them. */
+void salvage_slab_file(struct kv_bytes file, struct salvaged_records *records);
+
+struct salvaged_image { /* the contents of an image's chunks, whole or not */
+    struct byte_buffer rest, records;
+    size_t damage_begin,
+        damage_end; /* these bytes of records have no right checksum; end 0: none */
+    bool has_slabs; /* it is known to be no list */
+    bool lacks_end; /* more records may have followed */
+};
+
+/* The bytes may be anything. ret_image is all zero before, and the caller releases its buffers. */
+void salvage_image_chunks(struct kv_bytes bytes, struct salvaged_image *ret_image);
+
+/* Records above the highest revision are taken for damage. */
+void salvage_image_records(const struct salvaged_image *image, int64_t highest,
+                           struct salvaged_records *records);
+
+#endif

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_salvage_test.c -- flips and cuts each byte of a checkpoint and of a slab file. Each key is then as it was, or is reported. */
+#include "kv_salvage.h"
+#include "slab_member.h"
+
+#define KEYS 12u
+
+struct report {
+    bool is_named[KEYS];
+    int64_t first_lost, last_lost;
+    unsigned named_count;
+};
+
+static struct kv_bytes key_of(unsigned number)
+{
+    static char key[24];
+
+    snprintf(key, sizeof(key), "key%04u", number);
+    return text(key);
+}
+
+static void note_key(void *context, struct kv_bytes key)
+{
+    struct report *report = context;
+
+    report->named_count++;
+    for (unsigned i = 0; i < KEYS; i++)
+        report->is_named[i] |= key_compare(key, key_of(i)) == 0;
+}
+
+static void note_loss(void *context, const struct kv_loss *loss)
+{
+    struct report *report = context;
+
+    if (loss->key.size > 0) {
+        note_key(report, loss->key);
+    } else {
+        report->first_lost = loss->first;
+        report->last_lost = loss->last;
+    }
+}
+
+static bool find(const struct kv *kv, unsigned number, struct record *ret_record)
+{
+    struct index_cursor cursor;
+
+    return index_seek(&kv->index, key_of(number), &cursor) &&
+           key_index_alive(*index_at(&kv->index, &cursor)) &&
+           store_read(&kv->store, key_index_last(*index_at(&kv->index, &cursor)), ret_record);
+}
+
+static void save_snapshot(const struct kv *kv, struct byte_buffer *out)
+{
+    struct snapshot_writer *writer = snapshot_writer_new(kv);
+    size_t size;
+
+    while (snapshot_writer_measure(writer)) {}
+    while (snapshot_writer_left(writer) > 0) {
+        assert_true(snapshot_writer_read(writer, byte_buffer_reserve(out, 4096), 4096, &size));
+        byte_buffer_grew(out, size);
+    }
+    snapshot_writer_free(writer);
+}
+
+/* A member starts from the snapshot of the salvaged store. */
+static void assert_restorable(const struct kv *kv)
+{
+    struct snapshot_loader *loader = snapshot_loader_new(NULL);
+    struct byte_buffer bytes = {0};
+    struct kv *restored;
+
+    save_snapshot(kv, &bytes);
+    assert_int_equal(snapshot_loader_add(loader, bytes.data, bytes.size), SNAPSHOT_OK);
+    assert_int_equal(snapshot_loader_finish(loader, &restored), SNAPSHOT_OK);
+    snapshot_loader_free(loader);
+    byte_buffer_release(&bytes);
+    kv_free(restored);
+}
+
+/* Returns the number of keys that differ from the model. */
+static unsigned salvage(struct member *member, struct kv_bytes saved, bool is_snapshot,
+                        struct report *ret_report)
+{
+    struct kv_salvage salvage = {saved, is_snapshot, note_loss, note_key, ret_report, .error = 0};
+    struct kv_options options = options_of(member);
+    unsigned differing = 0;
+    struct kv *kv;
+
+    *ret_report = (struct report){.named_count = 0};
+    slab_bed_start(&member->bed, member->limits);
+    kv = kv_salvage(&salvage, &options);
+    assert_non_null(kv);
+    for (unsigned i = 0; i < KEYS; i++) {
+        struct record was, is;
+        bool existed = find(member->plain, i, &was), exists = find(kv, i, &is);
+
+        if (existed == exists && (!exists || (key_compare(was.value, is.value) == 0 &&
+                                              was.revision.main == is.revision.main)))
+            continue;
+        differing++;
+        assert_true(ret_report->is_named[i] ||
+                    (!exists && was.revision.main >= ret_report->first_lost &&
+                     was.revision.main <= ret_report->last_lost));
+    }
+    assert_restorable(kv);
+    kv_free(kv);
+    slab_folder_release(&member->bed.folder);
+    return differing;
+}
+
+/* The file keeps the put of key0003, but the compaction has removed its tombstone. */
+static struct member *member_with_a_dead_put(void)
+{
+    struct member *member = member_new(1, LIMITS);
+
+    for (unsigned i = 0; i < KEYS; i++)
+        put_number(member, i, i % 2 == 0 ? 130 : 5, 0);
+    checkpoint(member);
+    apply_both(member,
+               &(struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = key_of(3)});
+    put_number(member, 4, 140, 0);
+    put_number(member, 5, 6, 0);
+    compact(member, kv_revision(member->plain) - 1);
+    rest(member);
+    checkpoint(member);
+    cut_power(member);
+    member->kv = NULL;
+    return member;
+}
+
+static void end(struct member *member)
+{
+    slab_bed_start(&member->bed, member->limits);
+    member_free(member);
+}
+
+/* Returns the most keys that a flip has cost. */
+static unsigned damage_each_byte(struct member *member, struct byte_buffer *saved, bool is_snapshot)
+{
+    struct report report;
+    unsigned most = 0;
+
+    assert_int_equal(
+        salvage(member, (struct kv_bytes){saved->data, saved->size}, is_snapshot, &report), 0);
+    assert_true(report.named_count == 0 && report.last_lost == 0);
+    for (size_t at = 0; at < saved->size; at++) {
+        unsigned differing;
+
+        saved->data[at] ^= (uint8_t)(1u << at % 8);
+        differing = salvage(member, (struct kv_bytes){saved->data, saved->size}, is_snapshot,
+                            &report);
+        saved->data[at] ^= (uint8_t)(1u << at % 8);
+        most = differing > most ? differing : most;
+        (void)salvage(member, (struct kv_bytes){saved->data, at}, is_snapshot, &report);
+    }
+    return most;
+}
+
+static void a_damaged_list_loses_no_key_and_names_the_one_that_returns(void **state)
+{
+    struct member *member = member_with_a_dead_put();
+    struct report report;
+    struct record record;
+
+    (void)state;
+    assert_int_equal(damage_each_byte(member, &member->durable, false), 1);
+    assert_int_equal(salvage(member, (struct kv_bytes){NULL, 0}, false, &report), 1);
+    assert_true(report.is_named[3] && !find(member->plain, 3, &record));
+    end(member);
+}
+
+static void a_damaged_file_without_its_list_loses_only_what_is_reported(void **state)
+{
+    struct member *member = member_with_a_dead_put();
+    const struct disk_names *names = disk_flush(member->bed.disk);
+    const struct kv_bytes cut_list = {member->durable.data, member->durable.size - 60};
+    uint64_t flips = 0, cheap_flips = 0;
+    struct report report;
+
+    (void)state;
+    for (unsigned i = 0; i < names->count; i++) {
+        struct disk_file *file = names->names[i].file;
+
+        for (uint64_t at = 0; !file->is_directory && at < file->size; at++, flips++) {
+            file->cache[at] ^= (uint8_t)(1u << at % 8);
+            cheap_flips += salvage(member, cut_list, false, &report) <= 2;
+            file->cache[at] ^= (uint8_t)(1u << at % 8);
+        }
+    }
+    assert_true(flips > 1000 && cheap_flips > flips * 95 / 100);
+    end(member);
+}
+
+static struct member *member_without_files(void)
+{
+    struct member *member = member_new(1, LIMITS);
+
+    for (unsigned i = 0; i < KEYS + 3; i++)
+        put_number(member, i % KEYS, 5, 0);
+    apply_both(member,
+               &(struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = key_of(3)});
+    cut_power(member);
+    member->kv = NULL;
+    return member;
+}
+
+static void a_damaged_image_loses_only_what_is_reported(void **state)
+{
+    struct member *member = member_without_files();
+    struct image_writer *writer = image_writer_new(member->plain);
+    size_t size;
+
+    (void)state;
+    while (!image_writer_is_done(writer)) {
+        assert_true(
+            image_writer_read(writer, byte_buffer_reserve(&member->durable, 4096), 4096, &size));
+        byte_buffer_grew(&member->durable, size);
+    }
+    image_writer_free(writer);
+    assert_in_range(damage_each_byte(member, &member->durable, false), 1, KEYS - 1);
+    end(member);
+}
+
+static void a_damaged_snapshot_loses_only_what_is_reported(void **state)
+{
+    struct member *member = member_without_files();
+
+    (void)state;
+    save_snapshot(member->plain, &member->durable);
+    assert_int_not_equal(damage_each_byte(member, &member->durable, true), 0);
+    end(member);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_damaged_list_loses_no_key_and_names_the_one_that_returns),
+        cmocka_unit_test(a_damaged_file_without_its_list_loses_only_what_is_reported),
+        cmocka_unit_test(a_damaged_image_loses_only_what_is_reported),
+        cmocka_unit_test(a_damaged_snapshot_loses_only_what_is_reported),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
