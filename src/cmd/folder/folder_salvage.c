@@ -2,6 +2,7 @@
 /* folder_salvage.c -- see folder_salvage.h. */
 #include "folder_salvage.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -81,14 +82,14 @@ static int salvage_saved(struct folder_salvage *work, bool *ret_is_exact, char *
                                  .context = &work->logger.logger};
     struct kv *kv = kv_salvage(&salvage, &work->store.options);
 
-    if (kv == NULL && salvage.error < 0)
+    if (kv == NULL && salvage.error == SLAB_NO_MEMORY)
         return sentence_explain(sentence, DECREE_NOMEM);
     if (kv == NULL)
         return sentence_fail(
             sentence, DECREE_IO,
             "cannot read a slab file in %.500s: %s; check the disk, and try again. If a sector is lost for good, use a "
             "copy of the folder that has zeros there",
-            work->layout.home, strerror(salvage.error));
+            work->layout.home, strerror(salvage.error > 0 ? salvage.error : EIO));
     log_findings(&work->logger.logger, &salvage);
     kv_free(stores->kv);
     stores->kv = kv;

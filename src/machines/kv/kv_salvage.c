@@ -2,7 +2,6 @@
 /* kv_salvage.c -- see kv_salvage.h. */
 #include "kv_salvage.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 #include "image.h"
@@ -343,7 +342,7 @@ static int rebuild(struct rebuilding *rebuilding)
         return SLAB_NO_MEMORY;
     if (slab_folder_zeroed_pages(rebuilding->folder) == zeroed_pages)
         build_store(rebuilding);
-    return slab_folder_zeroed_pages(rebuilding->folder) == zeroed_pages ? 0 : EIO;
+    return slab_folder_zeroed_pages(rebuilding->folder) == zeroed_pages ? 0 : SLAB_BAD_SOURCE;
 }
 
 struct kv *kv_salvage(struct kv_salvage *salvage, const struct kv_options *options)

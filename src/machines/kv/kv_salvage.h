@@ -33,7 +33,8 @@ struct kv_salvage {
         lacks_users; /* there may have been more users and roles, and authentication may have been on */
     bool lacks_list; /* nothing shows whether a slab file is missing */
     uint64_t lost_leases;
-    int error; /* if there is no store: an errno of the disk, or SLAB_NO_MEMORY */
+    /* Why there is no store: an errno, SLAB_NO_MEMORY, or SLAB_BAD_SOURCE if the disk has failed to read a mapped page. */
+    int error;
 };
 
 /* The options must have the folder with the slab files, which is not started (slab_folder.h). No file is changed. Returns NULL
