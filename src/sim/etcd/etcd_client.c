@@ -202,7 +202,9 @@ static void client_judge_error(struct etcd_client *client, enum grpc_status stat
         if (!client_is_refused(client, text))
             client_move(client);
     } else if (status == GRPC_UNAVAILABLE || status == GRPC_DEADLINE_EXCEEDED ||
-               strstr(text, "too large") != NULL) {
+               strstr(text, "too large") != NULL ||
+               (clients->options->slab_rot != 0 &&
+                strstr(text, "is damaged; " GRPC_OUTCOME_UNKNOWN_TEXT) != NULL)) {
         client_trace(client, client->call.node, "? %s", text);
         client_move(client);
     } else if (client->is_modelled) {

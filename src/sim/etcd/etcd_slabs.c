@@ -55,6 +55,16 @@ static void slabs_rot(struct etcd_member *member)
     member->rotten.numbers[member->rotten.count++] = number;
 }
 
+/* A member that has taken damaged values from a peer is no whole one. */
+static void slabs_inherit_rot(struct etcd_member *member)
+{
+    struct sim_slabs *slabs = &member->slabs;
+
+    member->began_rotten |= slabs->inherited_count > 0;
+    while (slabs->inherited_count > 0 && member->rotten.count < ETCD_ROTTEN_FILES_MAX)
+        member->rotten.numbers[member->rotten.count++] = slabs->inherited[--slabs->inherited_count];
+}
+
 /* The folder keeps a file until no durable checkpoint names it. */
 static void slabs_forget_rot(struct etcd_member *member)
 {
@@ -94,6 +104,7 @@ void etcd_slabs_check(struct etcd_member *member)
 {
     const unsigned *events = member->slabs.events;
 
+    slabs_inherit_rot(member);
     if (!member->began_rotten &&
         events[SLAB_FILE_FLAWED] + events[SLAB_VALUE_DAMAGED] + events[SLAB_TABLE_DAMAGED] > 0)
         etcd_checks_fail(member->members->checks, "hashes",

@@ -167,6 +167,9 @@ bool sim_slabs_run(struct sim_slabs *slabs, bool is_urgent)
     if (job == NULL)
         return false;
     slabs->queues[is_urgent] = job->next;
+    if (job->source_count > 0 && job->sources[0].lost_count > 0 &&
+        slabs->inherited_count < SIM_SLABS_INHERITED_MAX)
+        slabs->inherited[slabs->inherited_count++] = job->number;
     slab_job_run(job, &slabs->disk);
     job->is_done = true;
     return true;

@@ -9,6 +9,8 @@
 #include "fs.h"
 #include "slab_job.h"
 
+#define SIM_SLABS_INHERITED_MAX 16u
+
 struct sim_slabs {
     struct slab_disk disk;
     struct fs *fs;
@@ -18,6 +20,9 @@ struct sim_slabs {
     uint64_t changes_left;
     bool lacks_holes;
     uint64_t written_bytes, punched_bytes;
+    /* The files that have got damaged values from a peer's image, until the owner resets their count. */
+    uint64_t inherited[SIM_SLABS_INHERITED_MAX];
+    unsigned inherited_count;
     unsigned events[SLAB_MENDED + 1]; /* so far, by kind */
 };
 
