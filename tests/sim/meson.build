@@ -112,6 +112,10 @@ test('sim-etcd-slabs-1..40', simulate, suite: unsanitized, timeout: 180, args: [
   '--slab-bytes', '100k', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--compact', '200ms', '--value-bytes', '4k'])
 test('sim-etcd-slab-rot-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..40', '--slab-rot', '70%',
   '--slab-bytes', '100k', '--checkpoint-bytes', '4k', '--crash', '300ms', '--compact', '500ms', '--value-bytes', '4k'])
+# In this run, a member takes a state with a damaged value while the whole member is cut off.
+test('sim-etcd-damaged-state-seed-8', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '8', '--nodes', '3',
+  '--slab-rot', '90%', '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--exchange', '100%', '--value-bytes', '4k', '--crash', '1500ms',
+  '--partition', '3s', '--partition-time', '6s', '--election', '100ms', '--seconds', '20s'])
 # In this run, only a damaged member knows the first decisions, and its journal no longer has them.
 test('sim-etcd-slab-rot-seed-23', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '23', '--nodes', '3',
   '--slab-rot', '90%', '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k'])

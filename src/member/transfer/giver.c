@@ -26,9 +26,12 @@ struct giving {
     void *give; /* of the machine; NULL: all pieces are made */
     decree_slot slot;
     uint64_t bytes, estimate;
-    /* Indexes of pieces: all before them are confirmed, were sent since the last loss, were sent at all, are made,
-     * and may be sent. */
-    uint64_t confirmed, sent, sent_once, made, limit;
+    /* These are indexes of pieces. */
+    uint64_t confirmed; /* the peer has all pieces before it */
+    uint64_t sent;      /* it is sent next, and goes back after a loss */
+    uint64_t sent_once; /* no piece from it on was ever sent */
+    uint64_t made;      /* the machine makes it next */
+    uint64_t limit;     /* the peer has room for all pieces before it */
     struct decree_value *pieces[STREAM_PIECES_MAX];
     uint64_t heard_ns, next_ns;
 };
