@@ -242,6 +242,7 @@ def test_a_salvage_keeps_authentication_and_refuses_a_running_member(make_cluste
     assert subprocess.run(salvage, capture_output=True, timeout=120, check=False).returncode == 75
     assert not (tmp_path / "new").exists()
     node.kill()
+    node.client.close()
     pathlib.Path(node.data, "identity").unlink()
     assert "_lost" not in run_remedy(node.data, *salvage[1:], may_change=False).stderr
     node.data = str(tmp_path / "new")
