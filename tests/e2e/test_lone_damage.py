@@ -117,7 +117,8 @@ class Losses:
 
     def unnamed_count(self):
         """So many writes are lost whose keys nobody can know."""
-        counts = re.findall(r"(?:commands_lost count=|whose commands are lost: |write_lost key=.*perhaps in its key)(\d*)", self.text)
+        lines = "commands_lost count=|whose commands are lost: |write_lost key=.*perhaps in its key"
+        counts = re.findall(rf"(?:{lines})(\d*)", self.text)
         return sum(int(count or 1) for count in counts)
 
 
