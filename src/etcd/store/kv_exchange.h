@@ -5,7 +5,7 @@
  *              1, and 8 bytes each for the fields of struct delta_base. Numbers are little-endian
  *              2, and 8 bytes each for main and sub of the first and of the last revision of a damaged slab
  *              3, and the same fields as after 1, or nothing: the receiver also accepts an image with damaged values.
- *                 Release 0.3.0 takes this for an empty hint
+ *                 Commit decdb127 is the first that sends it. Release 0.3.0 takes it for an empty hint
  *     stream   1, and an image (image.h), which the receiver loads beside its store
  *              2, and a delta (delta.h), which it takes in place
  *              for a damaged slab: the bytes of kv_mend_give()

@@ -22,7 +22,8 @@
  * HEADER
  *      0  8  "decreeI\n"
  *      8  4  version of the format: 3 for a list; 4 if it may have damaged values; else 2 if it has a chunk of kind 6; else 1.
- *            Commit feb1b02f is the first with version 2 in this form, and commit 04db365e the first that writes version 3
+ *            Commit feb1b02f is the first with version 2 in this form, commit 04db365e the first that writes version 3,
+ *            and commit decdb127 the first that writes version 4
  *     12  4  zero
  *     16  8  checksum of bytes 0 to 15; seed 0
  *
