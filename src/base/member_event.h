@@ -15,6 +15,9 @@
 
 #include "logger.h"
 
+/* A machine names this as its rot if it must be built again only because of a read error. Its member then reports no damage. */
+#define MEMBER_ROT_UNREAD "the disk has failed to read keys in a slab file"
+
 /* Each comment says what has happened. The words in capitals are the fields that the event has. */
 enum member_event_kind {
     MEMBER_STARTED = 1,         /* NODE has started. */
@@ -35,6 +38,7 @@ enum member_event_kind {
     MEMBER_MEMORY_FULL,         /* The memory is full, and TEXT has the effect. */
     MEMBER_MEMORY_FREE,         /* The memory has room again. */
     MEMBER_DATA_DAMAGED,        /* The files of NODE are damaged, and TEXT says how. */
+    MEMBER_DATA_UNREADABLE,     /* NODE cannot read a part of a file, as TEXT explains. */
     MEMBER_STATE_DAMAGED,       /* This member's state is damaged, as TEXT explains. */
     MEMBER_DIVERGED,            /* This member differs from its peers, as TEXT explains. */
     MEMBER_FOLDER_REFUSED,      /* The data folder cannot be used, as TEXT explains. */

@@ -141,6 +141,10 @@ struct backend_ops {
     /* Whether a command that adds so many bytes may be proposed now; it then counts. NULL: always. */
     bool (*is_in_pace)(struct backend *backend, uint32_t size);
 
+    /* Whether the disk has room now for a register's value of this size, beside so many bytes of other such values that are
+     * under way. If not, the write waits. NULL: always. */
+    bool (*has_disk_room)(struct backend *backend, uint32_t size, uint64_t other_bytes);
+
     /* Asks another member to lead, if this one does. The message may be lost. */
     void (*hand_over)(struct backend *backend, uint64_t member_id);
 

@@ -101,7 +101,7 @@ static int life_read(struct fs *fs, const char *path, uint64_t *ret_life, struct
 
     if (result != 0)
         return result == -ENOENT ? DECREE_NOT_FOUND : fs_fail(error, result, "open", path);
-    size = fs_read_around(fs, file, data, sizeof(data), 0);
+    size = fs_read_all(fs, file, data, sizeof(data), 0);
     fs->ops->close(fs, file);
     if (size < 0)
         return fs_fail(error, (int)size, "read", path);

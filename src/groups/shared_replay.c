@@ -114,7 +114,8 @@ static int replay_set_aside(struct replay *replay)
 {
     int result;
 
-    log_warn(replay->options->logger, "data_damaged",
+    log_warn(replay->options->logger,
+             replay->error->system_errno != 0 ? "data_unreadable" : "data_damaged",
              "node=%s reason=\"%s\" action=\"all groups set their journals aside, keep the whole "
              "records, and get the rest from their peers\"",
              replay->options->name, replay->error->text);

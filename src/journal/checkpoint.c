@@ -118,9 +118,10 @@ static int checkpoint_reader_open_name(struct checkpoint_reader *reader,
     if ((result = place->fs->ops->open(place->fs, reader->path, FS_OPEN_READ, &reader->file)) != 0)
         return fs_fail(ret_error, result, "open", reader->path);
     reader->is_open = true;
-    size = fs_read_around(place->fs, reader->file, data, sizeof(data), 0);
+    size = fs_read_all(place->fs, reader->file, data, sizeof(data), 0);
     if (size < 0)
-        result = fs_fail(ret_error, (int)size, "read", reader->path);
+        result = fs_fail_read(ret_error, size, place->fs, reader->file, reader->path, data,
+                              sizeof(data), 0);
     else if (size < (ssize_t)sizeof(data))
         result = checkpoint_damaged(reader, (uint64_t)size, "the file is too short", ret_error);
     else
@@ -171,9 +172,10 @@ int checkpoint_reader_piece(struct checkpoint_reader *reader, uint64_t index,
     *ret_data = data;
     if (size == 0)
         return 0;
-    got = fs_read_around(reader->fs, reader->file, reader->piece, wanted, at);
+    got = fs_read_all(reader->fs, reader->file, reader->piece, wanted, at);
     if (got < 0)
-        return fs_fail(ret_error, (int)got, "read", reader->path);
+        return fs_fail_read(ret_error, got, reader->fs, reader->file, reader->path, reader->piece,
+                            wanted, at);
     if ((size_t)got < wanted)
         return checkpoint_damaged(reader, at + (uint64_t)got, "the file is too short", ret_error);
     if (checksum(data, size, sum_at(reader->piece)) != sum_at(data + size))

@@ -83,8 +83,10 @@ bool directory_name_is_remains(const char *name)
            strcmp(ending, KEPT_ENDING) == 0;
 }
 
-static int read_open_file(struct fs *fs, int file, size_t bytes_max, uint8_t **ret_data,
-                          size_t *ret_size)
+typedef ssize_t file_reader(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
+
+static int read_open_file(struct fs *fs, int file, file_reader *reader, size_t bytes_max,
+                          uint8_t **ret_data, size_t *ret_size)
 {
     uint64_t bytes;
     uint8_t *data;
@@ -98,7 +100,7 @@ static int read_open_file(struct fs *fs, int file, size_t bytes_max, uint8_t **r
     data = malloc(bytes > 0 ? (size_t)bytes : 1);
     if (data == NULL)
         return -ENOMEM;
-    got = fs_read_around(fs, file, data, (size_t)bytes, 0);
+    got = reader(fs, file, data, (size_t)bytes, 0);
     if (got < 0) {
         free(data);
         return (int)got;
@@ -108,8 +110,8 @@ static int read_open_file(struct fs *fs, int file, size_t bytes_max, uint8_t **r
     return 0;
 }
 
-int directory_read(const struct directory *directory, const char *name, size_t bytes_max,
-                   uint8_t **ret_data, size_t *ret_size)
+static int read_file(const struct directory *directory, const char *name, file_reader *reader,
+                     size_t bytes_max, uint8_t **ret_data, size_t *ret_size)
 {
     struct fs *fs = directory->fs;
     char path[FS_PATH_MAX];
@@ -121,9 +123,21 @@ int directory_read(const struct directory *directory, const char *name, size_t b
         return store_error_set(directory->error, DECREE_NOT_FOUND, 0, "%s does not exist", path);
     if (result != 0)
         return directory_fail(directory, result, "open", path);
-    result = read_open_file(fs, file, bytes_max, ret_data, ret_size);
+    result = read_open_file(fs, file, reader, bytes_max, ret_data, ret_size);
     fs->ops->close(fs, file);
     return result == 0 ? 0 : directory_fail(directory, result, "read", path);
+}
+
+int directory_read(const struct directory *directory, const char *name, size_t bytes_max,
+                   uint8_t **ret_data, size_t *ret_size)
+{
+    return read_file(directory, name, fs_read_around, bytes_max, ret_data, ret_size);
+}
+
+int directory_read_all(const struct directory *directory, const char *name, size_t bytes_max,
+                       uint8_t **ret_data, size_t *ret_size)
+{
+    return read_file(directory, name, fs_read_all, bytes_max, ret_data, ret_size);
 }
 
 static int directory_sync(const struct directory *directory)

@@ -34,10 +34,12 @@ int directory_first_segment(const struct directory *directory, uint64_t *ret_num
 /* Returns true for the names of files that only a member with data makes, beside its identity, members and segments. */
 bool directory_name_is_remains(const char *name);
 
-/* Reads at most bytes_max bytes into memory that the caller frees. Unreadable sectors become zeros.
- * Returns NOT_FOUND if the file does not exist. */
+/* Both read at most bytes_max bytes into memory that the caller frees, and return NOT_FOUND if the file does not exist. The
+ * first gives zeros for lost sectors (fs_read_around()), where the second fails. */
 int directory_read(const struct directory *directory, const char *name, size_t bytes_max,
                    uint8_t **ret_data, size_t *ret_size);
+int directory_read_all(const struct directory *directory, const char *name, size_t bytes_max,
+                       uint8_t **ret_data, size_t *ret_size);
 
 /* These changes are atomic, and durable on success. A missing file is not an error. */
 int directory_replace(const struct directory *directory, const char *name, const void *data,

@@ -114,16 +114,19 @@ static int first_segment_unused(struct disk_journal *journal, bool *ret_unused,
     disk_journal_path(journal, 1, path);
     if ((result = journal->fs->ops->open(journal->fs, path, FS_OPEN_READ, &file)) != 0)
         return fs_fail(error, result, "open", path);
-    for (uint64_t at = SEGMENT_SEAL_AT; at <= SEGMENT_FRAMES_AT;
+    for (uint64_t at = SEGMENT_SEAL_AT; at <= SEGMENT_FRAMES_AT && result == 0;
          at += SEGMENT_FRAMES_AT - SEGMENT_SEAL_AT) {
         ssize_t size = fs_read_all(journal->fs, file, data, sizeof(data), at);
 
-        if (size != (ssize_t)sizeof(data) || memcmp(data, zeros, sizeof(data)) != 0)
+        if (size < 0)
+            result = fs_fail(error, (int)size, "read", path);
+        else if (size != (ssize_t)sizeof(data) || memcmp(data, zeros, sizeof(data)) != 0)
             unused = false;
     }
     journal->fs->ops->close(journal->fs, file);
-    *ret_unused = unused;
-    return 0;
+    if (result == 0)
+        *ret_unused = unused;
+    return result;
 }
 
 static int note_remains(void *context, const char *name)

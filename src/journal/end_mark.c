@@ -6,6 +6,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include <decree/error.h>
+
 #include "bytes.h"
 #include "checksum.h"
 #include "format.h"
@@ -41,6 +43,12 @@ static struct end_mark end_mark_decode(const uint8_t *data, uint64_t incarnation
     return read_u64(&reader) == checksum(data, SUMMED_BYTES, incarnation) ? mark : none;
 }
 
+static bool is_unreadable(const struct directory *directory, int result)
+{
+    return result == DECREE_IO && directory->error->system_errno == EIO;
+}
+
+/* The file is smaller than a block, so one lost block takes all of it. The journal does without it then, as without a missing one. */
 int end_mark_read(const struct directory *directory, const char *name, uint64_t incarnation,
                   struct end_mark *ret_mark)
 {
@@ -48,7 +56,9 @@ int end_mark_read(const struct directory *directory, const char *name, uint64_t 
     size_t size = 0;
     int result = directory_read(directory, name, FILE_BYTES, &data, &size);
 
-    if (result != 0 && result != DECREE_NOT_FOUND)
+    if (is_unreadable(directory, result))
+        result = directory_read(directory, name, FILE_BYTES, &data, &size);
+    if (result != 0 && result != DECREE_NOT_FOUND && !is_unreadable(directory, result))
         return result;
     *ret_mark = (struct end_mark){.synced = 0};
     for (size_t at = 0; at + MARK_BYTES <= size; at += FS_SECTOR_BYTES) {

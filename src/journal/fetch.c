@@ -5,6 +5,7 @@
  * memory. Every record is checked again, from the checksum that stands before it.
  */
 #include <assert.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,21 +32,32 @@ void fetch_window_release(struct fetch_window *window, struct fs *fs)
     *window = (struct fetch_window){.segment = 0};
 }
 
-static int fetch_io(struct disk_journal *journal, uint64_t segment, int result, const char *what,
-                    struct store_error *error)
+/* The next checkpoint then replaces the segment. */
+static void give_up_segment(struct disk_journal *journal, uint64_t segment)
 {
-    char path[FS_PATH_MAX];
+    if (segment > journal->damaged_segment)
+        journal->damaged_segment = segment;
+}
 
-    disk_journal_path(journal, segment, path);
-    return fs_fail(error, result, what, path);
+static int fetch_unread(struct disk_journal *journal, ssize_t got, size_t size, uint64_t offset,
+                        struct store_error *error)
+{
+    struct fetch_window *window = &journal->window;
+    char path[FS_PATH_MAX];
+    int result;
+
+    disk_journal_path(journal, window->segment, path);
+    result = fs_fail_read(error, got, journal->fs, window->file, path, window->data, size, offset);
+    if (result == DECREE_CORRUPT)
+        give_up_segment(journal, window->segment);
+    return result;
 }
 
 static int fetch_corrupt(struct disk_journal *journal, uint64_t position, struct store_error *error)
 {
     char path[FS_PATH_MAX];
 
-    if (position_segment(position) > journal->damaged_segment)
-        journal->damaged_segment = position_segment(position);
+    give_up_segment(journal, position_segment(position));
     disk_journal_path(journal, position_segment(position), path);
     return store_error_set(error, DECREE_CORRUPT, 0,
                            "%s is damaged at byte %" PRIu64 ": the checksum of the record is wrong",
@@ -64,7 +76,7 @@ static int window_open(struct disk_journal *journal, uint64_t segment, struct st
     fetch_window_close(window, fs);
     disk_journal_path(journal, segment, path);
     if ((result = fs->ops->open(fs, path, FS_OPEN_READ, &window->file)) != 0)
-        return fetch_io(journal, segment, result, "open", error);
+        return fs_fail(error, result, "open", path);
     window->segment = segment;
     return 0;
 }
@@ -90,9 +102,11 @@ static int window_ensure(struct disk_journal *journal, uint64_t offset, size_t s
                                    "out of memory for reading records back");
         window->capacity = wanted;
     }
-    got = fs_read_around(journal->fs, window->file, window->data, wanted, offset);
+    got = fs_read_all(journal->fs, window->file, window->data, wanted, offset);
+    if (got == -EIO && wanted > size) /* The error may be in the bytes that are only read ahead. */
+        got = fs_read_all(journal->fs, window->file, window->data, size, offset);
     if (got < 0)
-        return fetch_io(journal, window->segment, (int)got, "read", error);
+        return fetch_unread(journal, got, size, offset, error);
     window->offset = offset;
     window->size = (size_t)got;
     return 0;

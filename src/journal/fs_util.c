@@ -34,13 +34,18 @@ ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t o
     return (ssize_t)done;
 }
 
-bool fs_is_bad_sector(struct fs *fs, int file, ssize_t result, void *data, size_t size,
-                      uint64_t offset)
+/* Returns true if a read that returned result has met a lost sector. data is overwritten. */
+static bool meets_lost_sector(struct fs *fs, int file, ssize_t result, void *data, size_t size,
+                              uint64_t offset)
 {
     uint64_t bytes;
+    uint8_t byte;
 
-    return result == -EIO && fs_read_all(fs, file, data, size, offset) == -EIO &&
-           fs->ops->size(fs, file, &bytes) == 0;
+    if (result != -EIO || fs_read_all(fs, file, data, size, offset) != -EIO ||
+        fs->ops->size(fs, file, &bytes) != 0 || bytes == 0)
+        return false;
+    return fs_read_all(fs, file, &byte, 1, 0) == 1 ||
+           fs_read_all(fs, file, &byte, 1, bytes - 1) == 1;
 }
 
 ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_t offset)
@@ -48,7 +53,7 @@ ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_
     ssize_t got = fs_read_all(fs, file, data, size, offset);
     size_t done = 0;
 
-    if (!fs_is_bad_sector(fs, file, got, data, size, offset))
+    if (!meets_lost_sector(fs, file, got, data, size, offset))
         return got;
     while (done < size && got != 0) {
         size_t part = FS_SECTOR_BYTES - (offset + done) % FS_SECTOR_BYTES;
@@ -57,7 +62,7 @@ ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_
         if (part > size - done)
             part = size - done;
         got = fs_read_all(fs, file, at, part, offset + done);
-        if (fs_is_bad_sector(fs, file, got, at, part, offset + done)) {
+        if (meets_lost_sector(fs, file, got, at, part, offset + done)) {
             memset(at, 0, part);
             got = (ssize_t)part;
         }
@@ -147,6 +152,16 @@ int fs_fail(struct store_error *error, int result, const char *what, const char 
     assert(result < 0);
     store_error_set(error, DECREE_IO, -result, "cannot %s %s: %s", what, path, strerror(-result));
     return DECREE_IO;
+}
+
+int fs_fail_read(struct store_error *error, ssize_t result, struct fs *fs, int file,
+                 const char *path, void *data, size_t size, uint64_t offset)
+{
+    if (!meets_lost_sector(fs, file, result, data, size, offset))
+        return fs_fail(error, (int)result, "read", path);
+    return store_error_set(error, DECREE_CORRUPT, EIO,
+                           "cannot read a part of %s: %s; if that lasts, the part is lost", path,
+                           strerror(EIO));
 }
 
 void fs_numbered_name(char *name, uint64_t number, const char *ending)

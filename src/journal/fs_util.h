@@ -14,12 +14,10 @@
 /* Reads up to size bytes, fewer only at the end of the file. Bytes read or a negative errno. */
 ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
 
-/* Returns true if a read that returned result has met a bad sector: it fails with EIO again, while the
- * file system still answers. data is overwritten. */
-bool fs_is_bad_sector(struct fs *fs, int file, ssize_t result, void *data, size_t size,
-                      uint64_t offset);
-
-/* Like fs_read_all(), but bad sectors are read as zeros. For bytes that a checksum covers. */
+/* A sector counts as lost if its read fails twice with EIO, while the first or the last byte of its file can be read. If no part
+ * of the file can be read, the disk or its link is more likely down, and nothing is given up.
+ *
+ * This function is like fs_read_all(), but reads lost sectors as zeros. It is for those who save what a checksum shows whole. */
 ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
 
 /* Writes all pieces, in as few calls as possible; a file that takes no bytes counts as ENOSPC. 0 or
@@ -34,6 +32,11 @@ void fs_path(char *path, const char *directory, const char *name);
 
 /* Describes a negative errno as "cannot WHAT PATH: ...". Returns DECREE_IO. */
 int fs_fail(struct store_error *error, int result, const char *what, const char *path);
+
+/* Describes the negative errno of a read of these bytes. Returns DECREE_IO, or CORRUPT if a sector among them is lost, because
+ * only a repair helps then. In both cases the error has the errno and its text. data is overwritten. */
+int fs_fail_read(struct store_error *error, ssize_t result, struct fs *fs, int file,
+                 const char *path, void *data, size_t size, uint64_t offset);
 
 /* Numbered files have names of ten digits and an ending. The name, into name[FS_NAME_MAX], and back; 0: the name is
  * not of this kind. */

@@ -134,8 +134,10 @@ static void held_release(struct journal_driver *driver, decree_lsn up_to)
 {
     size_t count = 0;
 
-    while (count < driver->held_count && driver->held[count].lsn <= up_to)
+    while (count < driver->held_count && driver->held[count].lsn <= up_to) {
+        driver->held_bytes -= driver->held[count].value->size;
         value_unref(driver->held[count++].value);
+    }
     driver->held_count -= count;
     if (count > 0 && driver->held_count > 0)
         memmove(driver->held, driver->held + count, driver->held_count * sizeof(*driver->held));
@@ -158,10 +160,14 @@ static void port_append(struct journal *journal, const struct decree_record *rec
     now_ns = driver_now_ns(driver);
     is_queued = schedule_append(driver_lock(driver), records, count, sync_lsn, now_ns);
     driver_unlock(driver);
-    for (uint32_t i = 0; is_queued && i < count; i++)
-        if (records[i].pvalue.command.value != NULL)
-            driver->held[driver->held_count++] = (struct held_value){
-                lsn + 1 + i, value_ref(records[i].pvalue.command.value)};
+    for (uint32_t i = 0; is_queued && i < count; i++) {
+        struct decree_value *value = records[i].pvalue.command.value;
+
+        if (value == NULL)
+            continue;
+        driver->held[driver->held_count++] = (struct held_value){lsn + 1 + i, value_ref(value)};
+        driver->held_bytes += value->size;
+    }
 }
 
 /* After a call for the owner's write; returns the time. */

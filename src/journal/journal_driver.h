@@ -44,6 +44,7 @@ struct journal_driver {
     /* The owner's. */
     struct held_value *held;
     size_t held_count, held_capacity;
+    uint64_t held_bytes;
     struct decree_value *piece; /* of a checkpoint, until it is written */
     decree_lsn delivered;
     struct store_error failure; /* that a poll has found; code 0: none */

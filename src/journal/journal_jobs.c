@@ -3,6 +3,7 @@
 #include "journal_jobs.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -109,6 +110,7 @@ bool jobs_end_direct(struct journal_jobs *jobs, struct job *job, bool wait)
     outcome->result = disk_journal_end(jobs->disk, job->u.write.records, wait, &outcome->count);
     if (outcome->count == 0)
         return outcome->result != 0;
+    outcome->bytes = disk_journal_frame_bytes(jobs->disk);
     outcome->wants_segment = disk_journal_wants_segment(jobs->disk);
     disk_journal_measure(jobs->disk, &outcome->sizes);
     return true;
@@ -258,7 +260,8 @@ static int run_send(struct journal_jobs *jobs, struct job *job)
                      "checkpoint_not_sent", "peer=%" PRIu32 " reason=\"%s\"", order->to,
                      job->error.text);
         checkpoint_reader_close(&jobs->sending);
-        job->outcome.is_damaged = is_open || result == DECREE_CORRUPT;
+        job->outcome.is_damaged = is_open || result == DECREE_CORRUPT ||
+                                  job->error.system_errno == EIO;
         return result;
     }
     job->outcome = (struct job_outcome){

@@ -1,63 +1,24 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_schedule.c -- requests, then for each kind of job when it is due, what it is given, and what follows from
- * its outcome. The numbers in comments are those of the argument in journal_schedule.h. */
-#include "journal_schedule.h"
+/* journal_schedule.c -- gives each worker its next job, and schedules those that write: records, segments and the file "members".
+ * journal_schedule_cuts.c has the rest. The numbers in comments are those of the argument in journal_schedule.h. */
+#include "journal_schedule_inside.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define NEVER SCHEDULE_NEVER
-#define MS_NS UINT64_C(1000000)
-
 #define RETRY_FIRST_NS (10 * MS_NS) /* after a failed write; it doubles up to a second */
-#define PERMIT_AGAIN_SECONDS 60u
-#define CHECKPOINT_AGAIN_SECONDS 30u
 #define MEMBERS_PER_SECOND 4u
-#define CUT_AGAIN_NS (20 * MS_NS)
-#define HOLD_NS_PER_BYTE 50u /* the peer checks its copy before it asks for the slots that follow */
 
 #define REFUSALS_MAX \
     16u /* of direct writes in a row; then the file system is taken to refuse always */
 #define HELD_UP_NS (100 * MS_NS)
 #define DIRECT_AGAIN_SECONDS 10u
 
-#define REST_MIN_NS MS_NS /* of the maker of segments */
-#define REST_MAX_NS (20 * MS_NS)
-#define QUIET_NS (100 * MS_NS) /* without a sync; then the maker of checkpoints does not rest */
-#define COMPARED_STEPS_MIN 2u  /* of zeros; a single large batch proves nothing */
-#define SPARE_SECONDS 10u
-#define BUSY_PART 4u /* a busy journal writes more than this part of what the maker does */
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t due_if(bool condition, uint64_t at_ns)
-{
-    return condition ? at_ns : NEVER;
-}
-
-/* To wake a worker is dear, and it checks for itself when it is awake, or soon will be. */
-static void wake_by(struct journal_schedule *schedule, enum worker worker, uint64_t at_ns)
-{
-    if (schedule->workers[worker].asleep_until_ns <= at_ns)
-        return;
-    schedule->workers[worker].asleep_until_ns = 0;
-    schedule->wakes |= 1u << worker;
-}
-
-static void wake(struct journal_schedule *schedule, enum worker worker)
-{
-    wake_by(schedule, worker, 0);
-}
-
-static void wake_owner(struct journal_schedule *schedule)
-{
-    schedule->wakes |= 1u << WORKER_OWNER;
-}
+#define REST_MIN_NS MS_NS     /* of the maker of segments */
+#define COMPARED_STEPS_MIN 2u /* of zeros; a single large batch proves nothing */
+#define BUSY_PART 4u          /* a busy journal writes more than this part of what the maker does */
 
 static bool is_lent(const struct journal_schedule *schedule)
 {
@@ -170,15 +131,6 @@ void schedule_trim(struct journal_schedule *schedule)
     wake(schedule, WORKER_WRITER);
 }
 
-static void set_stuck(struct journal_schedule *schedule, bool is_stuck)
-{
-    if (schedule->trouble.is_stuck == is_stuck)
-        return;
-    schedule->trouble.is_stuck = is_stuck;
-    schedule->trouble.is_news = true;
-    wake_owner(schedule);
-}
-
 /* ---- records ---- */
 
 /* The copies get the journal's numbers. Returns false without memory. */
@@ -283,6 +235,7 @@ static void note_written(struct journal_schedule *schedule, const struct job_out
                          uint64_t now_ns)
 {
     schedule->written += outcome->count;
+    schedule->written_bytes += outcome->bytes;
     schedule->batch_written += outcome->count;
     assert(schedule->batch_written <= schedule->batch.count);
     if (schedule->batch_written == schedule->batch.count)
@@ -333,7 +286,6 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
         note_written(schedule, outcome, now_ns);
         schedule->is_direct = outcome->is_direct;
         schedule->segment.journal_bytes += outcome->bytes;
-        schedule->written_bytes += outcome->bytes;
         schedule->trouble.error.code = 0;
         schedule->trouble.again_ns = schedule->trouble.pause_ns = 0;
         set_stuck(schedule, false);
@@ -494,228 +446,6 @@ static void done_members(struct journal_schedule *schedule, const struct job *jo
     (void)seek_room(schedule, &job->error);
 }
 
-/* ---- reading for peers ----
- *
- * A peer on a slow link may need longer for a checkpoint than the next one takes to come. So a checkpoint that is being
- * sent stays open, though its name is gone, until no piece was asked for in a while. But a peer that begins anew gets
- * the latest: it may have loaded the other one, and lack what came after it. */
-
-void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch)
-{
-    assert(fetch->first > 0);
-    if (schedule->fetch_count < SCHEDULE_FETCHES_MAX)
-        schedule->fetches[schedule->fetch_count++] = (struct fetch_order){*fetch,
-                                                                          schedule->appended};
-    wake(schedule, WORKER_WRITER);
-}
-
-void schedule_send(struct journal_schedule *schedule, const struct send_order *order)
-{
-    if (schedule->send_count < SCHEDULE_SENDS_MAX)
-        schedule->sends[schedule->send_count++] = *order;
-    wake(schedule, WORKER_WRITER);
-}
-
-static uint64_t sending_ends_ns(const struct journal_schedule *schedule)
-{
-    return schedule->sending.asked_ns + schedule->limits.hold_ns +
-           schedule->sending.bytes * HOLD_NS_PER_BYTE;
-}
-
-static bool is_sending(const struct journal_schedule *schedule, uint64_t now_ns)
-{
-    return schedule->sending.number != 0 && now_ns < sending_ends_ns(schedule);
-}
-
-static void give_send(struct journal_schedule *schedule, struct job *job)
-{
-    struct send_order *order = &job->u.send;
-
-    *order = schedule->sends[0];
-    memmove(schedule->sends, schedule->sends + 1, --schedule->send_count * sizeof(*order));
-    order->reopens = !is_sending(schedule, job->began_ns) ||
-                     (order->digest == 0 && order->to == schedule->sending.to);
-}
-
-static void done_send(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
-{
-    const struct send_order *order = &job->u.send;
-
-    schedule->sending.number = job->outcome.number;
-    schedule->sending.bytes = job->outcome.bytes;
-    if (order->reopens || order->digest == job->outcome.digest)
-        schedule->sending.to = order->to;
-    if (order->to == schedule->sending.to)
-        schedule->sending.asked_ns = now_ns;
-    if (job->outcome.is_damaged) /* the next start would fail, so another one is due */
-        schedule->state.is_damaged = true;
-    wake_owner(schedule);
-}
-
-static void done_fetch(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
-{
-    if (job->outcome.count > 0 && job->u.fetch.fetch.to == schedule->sending.to)
-        schedule->sending.asked_ns = now_ns; /* it has the checkpoint, and now gets what followed */
-    schedule->state.sizes = job->outcome.sizes;
-    wake_owner(schedule);
-}
-
-/* ---- checkpoints and cuts ---- */
-
-/* The owner asks again in each turn until it is permitted. */
-void schedule_permit(struct journal_schedule *schedule)
-{
-    if (schedule->wants_permit || schedule->state.is_permitted)
-        return;
-    schedule->wants_permit = true;
-    wake(schedule, WORKER_WRITER);
-}
-
-static void done_permit(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
-{
-    schedule->wants_permit = false;
-    schedule->state.is_permitted = job->outcome.result == 0;
-    schedule->permit_ns = now_ns + PERMIT_AGAIN_SECONDS * schedule->limits.second_ns;
-    wake_owner(schedule);
-}
-
-/* These heads (member/checkpoint/loader.h) are written only when no member has an earlier release. */
-static bool has_new_head(const struct decree_value *piece)
-{
-    return piece->size >= 4 &&
-           (memcmp(piece->data, "DSUM", 4) == 0 || memcmp(piece->data, "DLOC", 4) == 0);
-}
-
-/* A peer's state comes without a first_lsn, because it replaces no records of this node. */
-void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order)
-{
-    assert(schedule->checkpoint.type == JOB_NONE && !schedule->checkpoint.is_news);
-    assert(order->cut.first_lsn <= schedule->synced); /* (5) */
-    schedule->checkpoint.order = *order;
-    schedule->checkpoint.type = order->piece != NULL ? JOB_PIECE : JOB_FINISH;
-    if (order->first) {
-        assert(order->piece != NULL);
-        schedule->checkpoint.is_cancelled = false;
-        schedule->is_upgraded = has_new_head(order->piece);
-    }
-    if (order->cut.first_lsn != 0)
-        schedule->policy.rewritten_bytes = order->cut.again_bytes;
-    else
-        schedule->checkpoint.order.cut.first_lsn = schedule->needed_lsn;
-    wake_by(schedule, WORKER_CHECKPOINTS, schedule->checkpoint.due_ns);
-}
-
-/* (8) A send that begins after the new name finds the new file. One that is under way may be opening the old one. */
-static void give_checkpoint(struct journal_schedule *schedule, struct job *job)
-{
-    const struct job *writers = &schedule->workers[WORKER_WRITER].job;
-    bool may_open = writers->type == JOB_SEND && writers->u.send.reopens;
-
-    job->u.checkpoint = schedule->checkpoint.order;
-    job->u.checkpoint.read_number = may_open || schedule->checkpoint.is_cancelled
-                                        ? UINT64_MAX
-                                        : schedule->sending.number;
-}
-
-static void done_checkpoint(struct journal_schedule *schedule, const struct job *job,
-                            uint64_t now_ns)
-{
-    const struct job_outcome *outcome = &job->outcome;
-    bool rests = outcome->has_flushed && now_ns < schedule->synced_ns + QUIET_NS;
-
-    schedule->checkpoint.due_ns = now_ns + (rests ? least(now_ns - job->began_ns, REST_MAX_NS) : 0);
-    schedule->checkpoint.is_named = outcome->is_named;
-    if (job->type == JOB_FINISH && outcome->result == 0 && !outcome->is_complete)
-        return;
-    schedule->checkpoint.type = JOB_NONE;
-    schedule->checkpoint.bytes = outcome->is_complete ? outcome->bytes : 0;
-    schedule->checkpoint.error = outcome->result != 0 ? job->error
-                                                      : (struct store_error){.code = 0};
-    schedule->checkpoint.is_news = true;
-    wake_owner(schedule);
-}
-
-/* (6) The cut begins when the owner hears of the checkpoint, so no fetch misses slots before that. */
-static void take_report(struct journal_schedule *schedule, struct schedule_news *news)
-{
-    schedule->checkpoint.is_news = false;
-    news->report = schedule->checkpoint.error;
-    news->checkpoint_bytes = schedule->checkpoint.bytes;
-    if (news->report.code != 0) {
-        checkpoint_policy_on_failure(&schedule->policy,
-                                     schedule->checkpoint.due_ns +
-                                         CHECKPOINT_AGAIN_SECONDS * schedule->limits.second_ns);
-    } else if (schedule->checkpoint.order.piece == NULL) {
-        checkpoint_policy_on_complete(&schedule->policy, news->checkpoint_bytes);
-        schedule->cut = schedule->checkpoint.order.cut;
-        schedule->needed_lsn = schedule->cut.first_lsn;
-        schedule->state.is_cutting = true;
-        schedule->state.is_damaged = false;
-        schedule->policy.state = schedule->state;
-        wake(schedule, WORKER_WRITER);
-    }
-}
-
-void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes)
-{
-    if (bytes < schedule->kept_bytes && schedule->kept_bytes > schedule->limits.tail_bytes) {
-        schedule->cut_ns = 0;
-        wake(schedule, WORKER_WRITER);
-    }
-    schedule->kept_bytes = bytes;
-}
-
-/* While a member gets a checkpoint, segments of the same size stay: it needs what is written meanwhile, and if its link
- * is faster than the journal grows, that is less. So it does not need another checkpoint afterwards. */
-static void give_tail(const struct journal_schedule *schedule, struct job *job)
-{
-    bool may_reuse = schedule->is_upgraded || !schedule->limits.may_go_back;
-
-    job->u.cut.spare_bytes = may_reuse ? schedule->limits.spare_bytes : 0;
-    job->u.cut.tail_bytes = schedule->limits.tail_bytes;
-    if (is_sending(schedule, job->began_ns) && schedule->sending.bytes > job->u.cut.tail_bytes)
-        job->u.cut.tail_bytes = schedule->sending.bytes;
-    if (schedule->kept_bytes > job->u.cut.tail_bytes)
-        job->u.cut.tail_bytes = schedule->kept_bytes;
-}
-
-/* A journal that nobody writes to needs no spares. */
-static uint64_t spares_end_ns(const struct journal_schedule *schedule)
-{
-    return schedule->synced_ns + SPARE_SECONDS * schedule->limits.second_ns;
-}
-
-static void give_cut(struct journal_schedule *schedule, struct job *job)
-{
-    job->u.cut = schedule->cut;
-    give_tail(schedule, job);
-    if (job->type == JOB_MAKE_ROOM || job->began_ns >= spares_end_ns(schedule))
-        job->u.cut.spare_bytes = 0;
-    schedule->may_have_spares = job->u.cut.spare_bytes > 0;
-    if (job->type == JOB_MAKE_ROOM) {
-        job->u.cut.tail_bytes = 0;
-        schedule->trouble.needs_room = false;
-    }
-    schedule->cut.first_lsn = 0;
-}
-
-static void done_cut(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
-{
-    schedule->state.sizes = job->outcome.sizes;
-    schedule->state.is_cutting = schedule->cut.first_lsn != 0;
-    if (job->type == JOB_CUT)
-        schedule->cut_ns = due_if(job->outcome.bytes > 0, now_ns + CUT_AGAIN_NS);
-    if (job->outcome.bytes > 0) {
-        schedule->trouble.again_ns = schedule->members_ns = 0;
-        if (schedule->segment.state != SEGMENT_FILLING)
-            schedule->segment.due_ns = 0;
-    } else if (job->type == JOB_MAKE_ROOM && schedule->trouble.error.code != 0) {
-        set_stuck(schedule, true);
-    }
-    if (job->outcome.bytes > 0 || job->u.cut.first_lsn != 0)
-        wake_owner(schedule);
-}
-
 /* ---- jobs ---- */
 
 static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_type type)
@@ -744,13 +474,14 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
     case JOB_SEND:
         return due_if(schedule->send_count > 0, 0);
     case JOB_END_SENDING:
-        return schedule->sending.number != 0 ? sending_ends_ns(schedule) : NEVER;
+        return schedule->sending.number != 0 ? schedule_sending_ends_ns(schedule) : NEVER;
     case JOB_PERMIT:
         return due_if(schedule->wants_permit, schedule->permit_ns);
     case JOB_CUT:
         if (schedule->cut.first_lsn != 0)
             return 0;
-        return least(schedule->cut_ns, due_if(schedule->may_have_spares, spares_end_ns(schedule)));
+        return least(schedule->cut_ns,
+                     due_if(schedule->may_have_spares, schedule_spares_end_ns(schedule)));
     case JOB_SEAL:
         return due_if(schedule->is_unsealed && schedule->synced == schedule->appended,
                       schedule->synced_ns + schedule->limits.idle_ns);
@@ -783,7 +514,7 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
         break;
     case JOB_MAKE_ROOM:
     case JOB_CUT:
-        give_cut(schedule, job);
+        schedule_give_cut(schedule, job);
         break;
     case JOB_TAKE_SEGMENT:
         job->u.is_made = schedule->segment.state == SEGMENT_MADE;
@@ -809,7 +540,7 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
             job->u.fetch.fetch.last, job->u.fetch.fetch.first + schedule->limits.fetch_slots - 1);
         break;
     case JOB_SEND:
-        give_send(schedule, job);
+        schedule_give_send(schedule, job);
         break;
     case JOB_END_SENDING:
         schedule->sending.number = 0;
@@ -826,10 +557,10 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
         break;
     case JOB_PIECE:
     case JOB_FINISH:
-        give_checkpoint(schedule, job);
+        schedule_give_checkpoint(schedule, job);
         break;
     case JOB_ORDER_SEGMENT:
-        give_tail(schedule, job);
+        schedule_give_tail(schedule, job);
         break;
     case JOB_PERMIT:
     case JOB_DROP_SEGMENT:
@@ -905,7 +636,7 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
         break;
     case JOB_MAKE_ROOM:
     case JOB_CUT:
-        done_cut(schedule, job, now_ns);
+        schedule_done_cut(schedule, job, now_ns);
         break;
     case JOB_WRITE:
         done_write(schedule, job, now_ns);
@@ -919,13 +650,13 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
         done_members(schedule, job, now_ns);
         break;
     case JOB_FETCH:
-        done_fetch(schedule, job, now_ns);
+        schedule_done_fetch(schedule, job, now_ns);
         break;
     case JOB_SEND:
-        done_send(schedule, job, now_ns);
+        schedule_done_send(schedule, job, now_ns);
         break;
     case JOB_PERMIT:
-        done_permit(schedule, job, now_ns);
+        schedule_done_permit(schedule, job, now_ns);
         break;
     case JOB_ORDER_SEGMENT:
         done_order(schedule, job);
@@ -936,7 +667,7 @@ void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64
         break;
     case JOB_PIECE:
     case JOB_FINISH:
-        done_checkpoint(schedule, job, now_ns);
+        schedule_done_checkpoint(schedule, job, now_ns);
         break;
     case JOB_TAKE_SEGMENT:
     case JOB_END_SENDING:
@@ -963,5 +694,5 @@ void schedule_take_news(struct journal_schedule *schedule, struct schedule_news 
                                                          : none;
     schedule->trouble.is_news = false;
     if (ret_news->has_report)
-        take_report(schedule, ret_news);
+        schedule_take_report(schedule, ret_news);
 }

@@ -186,11 +186,12 @@ void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_jou
     *ret_checkpoint = thread->driver.schedule.policy.checkpoint_bytes;
 }
 
-uint64_t journal_thread_grown_bytes(const struct journal_thread *thread)
+struct journal_growth journal_thread_growth(const struct journal_thread *thread)
 {
     const struct journal_state *state = &thread->driver.schedule.policy.state;
 
-    return state->is_cutting ? 0 : state->sizes.grown_bytes;
+    return (struct journal_growth){state->is_cutting ? 0 : state->sizes.grown_bytes,
+                                   thread->driver.held_bytes};
 }
 
 void journal_thread_trim(struct journal_thread *thread)

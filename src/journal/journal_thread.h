@@ -73,8 +73,14 @@ void journal_thread_metrics(struct journal_thread *thread, struct journal_metric
 void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_journal,
                           uint64_t *ret_checkpoint);
 
-/* The bytes by which the journal has grown beyond what a checkpoint would leave of it; on the owner's thread. */
-uint64_t journal_thread_grown_bytes(const struct journal_thread *thread);
+struct journal_growth {
+    uint64_t grown_bytes; /* A checkpoint would shorten the journal by so much. */
+    uint64_t
+        unsynced_bytes; /* of values that are appended, and may not have their space on the disk yet */
+};
+
+/* On the owner's thread. */
+struct journal_growth journal_thread_growth(const struct journal_thread *thread);
 
 /* Deletes the segments that a checkpoint has replaced, and that stay only for peers or for reuse. */
 void journal_thread_trim(struct journal_thread *thread);

@@ -49,6 +49,19 @@ static int members_decode(const struct directory *directory, const uint8_t *data
     return 0;
 }
 
+/* A copy with a lost sector has a wrong checksum too. Then the read error takes the place of that message. */
+static int members_find_cause(const struct directory *directory)
+{
+    uint8_t *data;
+    size_t size;
+    int result = directory_read_all(directory, MEMBERS_NAME, FILE_BYTES_MAX, &data, &size);
+
+    if (result != 0)
+        return result;
+    free(data);
+    return DECREE_CORRUPT;
+}
+
 static int members_load(const struct directory *directory, struct decree_value **ret_contents)
 {
     uint8_t *data;
@@ -61,7 +74,7 @@ static int members_load(const struct directory *directory, struct decree_value *
     if (result == DECREE_CORRUPT)
         result = members_decode(directory, data + size / 2, size / 2, ret_contents);
     free(data);
-    return result;
+    return result == DECREE_CORRUPT ? members_find_cause(directory) : result;
 }
 
 int members_file_read(struct fs *fs, const char *directory, struct decree_value **ret_contents,

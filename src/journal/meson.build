@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # The journal: its format, recovery, its schedule, and the threads that carry that out.
-journal_pure = ['checkpoint_policy.c', 'journal_schedule.c', 'store_error.c']
+journal_pure = ['checkpoint_policy.c', 'journal_schedule.c', 'journal_schedule_cuts.c', 'store_error.c']
 journal_lib = static_library('journal', journal_pure, 'appender.c', 'aside.c', 'checkpoint.c',
   'directory.c', 'disk_journal.c', 'disk_journal_cut.c', 'disk_journal_open.c', 'end_mark.c', 'fetch.c',
   'format.c', 'frame.c', 'fs.c', 'fs_direct.c', 'fs_split.c', 'fs_trial.c', 'fs_util.c', 'identity.c', 'journal_driver.c', 'journal_jobs.c',

@@ -115,11 +115,8 @@ static int read_segment(struct recovery *recovery, int file, const char *path, u
         recovery->capacity = bytes;
     }
     got = fs_read_all(fs, file, recovery->data, (size_t)bytes, 0);
-    if (fs_is_bad_sector(fs, file, got, recovery->data, (size_t)bytes, 0))
-        return store_error_set(recovery->error, DECREE_CORRUPT, EIO,
-                               "%s is damaged: the disk cannot read a part of it", path);
     if (got < 0)
-        return fs_fail(recovery->error, (int)got, "read", path);
+        return fs_fail_read(recovery->error, got, fs, file, path, recovery->data, (size_t)bytes, 0);
     *ret_bytes = (uint64_t)got;
     if (*ret_bytes < bytes)
         *ret_file_bytes = *ret_bytes;
@@ -460,25 +457,33 @@ static int mend(struct recovery *recovery)
     return journal->spares_syncs ? 0 : disk_journal_sync_file(journal, recovery->error);
 }
 
-/* Reads the header of a segment's first frame. Returns false if there is none: the segment is not in
+/* Reads the header of a segment's first frame. Returns NOT_FOUND, without a text, if there is none: the segment is not in
  * use, is damaged or missing. */
-static bool read_first_frame(const struct disk_journal *journal, uint64_t number,
-                             struct frame_header *ret_header)
+static int read_first_frame(const struct recovery *recovery, uint64_t number,
+                            struct frame_header *ret_header)
 {
+    const struct disk_journal *journal = recovery->journal;
+    struct fs *fs = journal->fs;
     uint8_t data[FRAME_HEADER_BYTES];
     char path[FS_PATH_MAX];
     uint64_t sum;
     ssize_t got;
-    int file;
+    int file, result;
 
     disk_journal_path(journal, number, path);
-    if (journal->fs->ops->open(journal->fs, path, FS_OPEN_READ, &file) != 0)
-        return false;
-    got = fs_read_all(journal->fs, file, data, sizeof(data), SEGMENT_FRAMES_AT);
-    journal->fs->ops->close(journal->fs, file);
-    return got == (ssize_t)sizeof(data) &&
-           frame_header_decode(data, journal->identity.incarnation,
-                               position_make(number, SEGMENT_FRAMES_AT), ret_header, &sum);
+    if ((result = fs->ops->open(fs, path, FS_OPEN_READ, &file)) != 0)
+        return result == -ENOENT ? DECREE_NOT_FOUND
+                                 : fs_fail(recovery->error, result, "open", path);
+    got = fs_read_all(fs, file, data, sizeof(data), SEGMENT_FRAMES_AT);
+    if (got < 0)
+        result = fs_fail_read(recovery->error, got, fs, file, path, data, sizeof(data),
+                              SEGMENT_FRAMES_AT);
+    else if (got != (ssize_t)sizeof(data) ||
+             !frame_header_decode(data, journal->identity.incarnation,
+                                  position_make(number, SEGMENT_FRAMES_AT), ret_header, &sum))
+        result = DECREE_NOT_FOUND;
+    fs->ops->close(fs, file);
+    return result;
 }
 
 #define FIND_TRIES 1024u /* of numbers, before the directory is asked for the next one */
@@ -488,7 +493,7 @@ static bool read_first_frame(const struct disk_journal *journal, uint64_t number
 static int find_first(struct recovery *recovery, uint64_t highest)
 {
     const struct disk_journal *journal = recovery->journal;
-    struct frame_header header;
+    struct frame_header header = {.first_lsn = 0};
 
     recovery->first = 1;
     if (journal->needed_lsn == 1)
@@ -504,7 +509,10 @@ static int find_first(struct recovery *recovery, uint64_t highest)
             return result;
         if (number == 0)
             break;
-        if (!read_first_frame(journal, number, &header) || header.first_lsn > journal->needed_lsn)
+        result = read_first_frame(recovery, number, &header);
+        if (result != 0 && result != DECREE_NOT_FOUND)
+            return result;
+        if (result != 0 || header.first_lsn > journal->needed_lsn)
             continue;
         recovery->first = number;
         if (number > 1) {

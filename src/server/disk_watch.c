@@ -5,36 +5,102 @@
 #include <inttypes.h>
 
 #include "arithmetic.h"
-#include "data_files.h"
 #include "kv_files.h"
 #include "memory_budget.h"
 #include "slab_folder.h"
 
 #define MS_NS UINT64_C(1000000)
-#define LOOK_BYTES (UINT64_C(1) << 20) /* of applied commands between two looks, at most */
+
+/* A look begins when the member has taken in so many bytes, or after so much time if it has taken in any. */
+#define LOOK_BYTES (UINT64_C(1) << 20)
 #define LOOK_MS 200u
-#define WAITING_LOOK_MS 10u /* while writes wait for the next look */
+
+/* While writes wait for room, looks follow each other more quickly. */
+#define WAITING_LOOK_MS 10u
+
+/* The meters wake nobody, so the watch asks for their answer at this interval. */
+#define ANSWER_MS 2u
+
 #define RETRY_NS (1000 * MS_NS)
+
+int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir)
+{
+    *watch = (struct disk_watch){
+        .data_dir = data_dir,
+        .journal_dir = journal_dir,
+        .data_meter = space_meter_start(data_dir, SPACE_METER_IS_ASKED),
+        .journal_meter = space_meter_start(journal_dir, SPACE_METER_IS_ASKED)};
+    return watch->data_meter == NULL || (journal_dir != NULL && watch->journal_meter == NULL)
+               ? DECREE_NOMEM
+               : 0;
+}
+
+void disk_watch_release(struct disk_watch *watch)
+{
+    space_meter_free(watch->data_meter);
+    space_meter_free(watch->journal_meter);
+    *watch = (struct disk_watch){.data_dir = NULL};
+}
+
+/* All that has arrived since the start, and takes space on the disk. */
+static uint64_t intake_bytes(const struct kv_backend *backend)
+{
+    return backend->stores.applied_bytes + backend->stores.taken_bytes +
+           backend->register_set_bytes;
+}
 
 static uint64_t look_interval_ms(const struct disk_watch *watch)
 {
-    return watch->guard.lacks_headroom && !watch->guard.is_low ? WAITING_LOOK_MS : LOOK_MS;
+    bool do_writes_wait = watch->guard.lacks_headroom && !watch->guard.is_low;
+
+    return do_writes_wait || watch->orders.refuses_peers ? WAITING_LOOK_MS : LOOK_MS;
 }
 
-/* An idle member with room does not ask, because a network file system may keep the loop waiting. */
-static bool look_is_due(const struct disk_watch *watch, uint64_t applied_bytes,
-                        uint64_t grown_bytes, uint64_t now_ns)
+static bool look_is_due(const struct disk_watch *watch, uint64_t intake, uint64_t grown,
+                        uint64_t now_ns)
 {
-    if (!watch->has_looked || applied_bytes - watch->applied_bytes >= LOOK_BYTES)
+    uint64_t unseen = intake - watch->look.intake_bytes;
+
+    if (watch->look.began_ns == 0 || unseen > min_u64(LOOK_BYTES, watch->orders.unseen_bytes))
         return true;
-    return now_ns - watch->looked_ns >= look_interval_ms(watch) * MS_NS &&
-           (watch->is_tight || applied_bytes != watch->applied_bytes ||
-            grown_bytes != watch->grown_bytes);
+    return now_ns - watch->look.began_ns >= look_interval_ms(watch) * MS_NS &&
+           (watch->orders.is_tight || unseen > 0 || grown != watch->look.facts.grown);
 }
 
-static void log_change(const struct disk_watch *watch, const struct disk_facts *facts,
-                       const struct logger *logger)
+static void begin_look(struct disk_watch *watch, const struct kv_backend *backend,
+                       const struct host *host, const struct kv_stats *stats, uint64_t now_ns)
 {
+    struct journal_growth growth = host_journal_growth(host);
+    uint64_t register_bytes = backend->quota.register_bytes;
+
+    watch->look.is_open = true;
+    watch->look.began_ns = now_ns;
+    watch->look.intake_bytes = intake_bytes(backend);
+    watch->look.facts = (struct disk_facts){
+        .is_journal_apart = watch->journal_dir != NULL,
+        .segment = host_segment_bytes(host),
+        .grown = growth.grown_bytes,
+        .unwritten = growth.unsynced_bytes,
+        .unfiled = kv_files_checkpoint_bytes(stats) + backend->base.memory->other_bytes -
+                   register_bytes,
+        .repeated = register_bytes,
+        .largest_file = backend->stores.port.folder->largest_bytes};
+    space_meter_ask(watch->data_meter);
+    space_meter_ask(watch->journal_meter);
+}
+
+/* A file system that tells no size sets no bound. */
+static uint64_t room_of(struct space_meter *meter)
+{
+    uint64_t bytes, free_bytes;
+
+    return space_meter_read(meter, &bytes, &free_bytes) ? free_bytes : UINT64_MAX;
+}
+
+/* A deletion frees nothing at a member whose journal cannot take it. */
+static void log_change(const struct disk_watch *watch, bool is_full, const struct logger *logger)
+{
+    const struct disk_facts *facts = &watch->look.facts;
     bool is_journals = facts->journal_room < facts->room;
     const char *path = is_journals ? watch->journal_dir : watch->data_dir;
 
@@ -42,56 +108,62 @@ static void log_change(const struct disk_watch *watch, const struct disk_facts *
         log_warn(logger, "disk_low",
                  "path=%s free_bytes=%" PRIu64
                  " effect=\"this member refuses writes that add data\""
-                 " hint=\"free space on the disk, or delete keys and compact\"",
-                 path, min_u64(facts->room, facts->journal_room));
+                 " hint=\"free space on the disk%s\"",
+                 path, min_u64(facts->room, facts->journal_room),
+                 is_full ? "" : ", or delete keys and compact");
     else
         log_info(logger, "disk_has_room", "path=%s", path);
 }
 
-static void look(struct disk_watch *watch, struct kv_backend *backend, struct host *host,
-                 const struct kv_stats *stats)
+static void carry_out_orders(struct disk_watch *watch, struct kv_backend *backend,
+                             struct host *host, uint64_t now_ns)
 {
     struct slab_folder *folder = backend->stores.port.folder;
-    uint64_t room = data_files_space(watch->data_dir).free_bytes;
-    const struct disk_facts facts = {
-        .room = room,
-        .journal_room = watch->journal_dir != NULL ? data_files_space(watch->journal_dir).free_bytes
-                                                   : room,
-        .segment = host_segment_bytes(host),
-        .grown = watch->grown_bytes,
-        .unfiled = kv_files_checkpoint_bytes(stats) + backend->base.memory->other_bytes -
-                   backend->quota.register_bytes,
-        .repeated = backend->quota.register_bytes,
-        .largest_file = folder->largest_bytes};
-    struct disk_orders orders = disk_guard_judge(&watch->guard, &facts, watch->looked_ns);
+    const struct disk_orders *orders = &watch->orders;
 
     if (backend->quota.is_disk_low != watch->guard.is_low)
-        log_change(watch, &facts, backend->stores.logger);
+        log_change(watch, host_disk_is_full(host), backend->stores.logger);
     backend->quota.is_disk_low = watch->guard.is_low;
-    backend->undecided.bytes_max = orders.undecided_bytes;
-    watch->is_tight = folder->is_tight = orders.is_tight;
-    folder->rewrite_bytes_max = orders.rewrite_bytes;
-    folder->wants_list |= orders.wants_checkpoint;
-    if (orders.trims_journal)
+    folder->is_tight = orders->is_tight;
+    folder->rewrite_bytes_max = orders->rewrite_bytes;
+    folder->wants_list |= orders->wants_checkpoint;
+    host_refuse_peers(host, orders->refuses_peers);
+    if (orders->trims_journal)
         host_trim_journal(host);
-    if (orders.is_tight && watch->looked_ns - watch->retried_ns >= RETRY_NS) {
-        watch->retried_ns = watch->looked_ns;
+    if (orders->is_tight && now_ns - watch->retried_ns >= RETRY_NS) {
+        watch->retried_ns = now_ns;
         kv_retry_files(backend->stores.kv);
     }
+}
+
+static void end_look(struct disk_watch *watch, uint64_t now_ns)
+{
+    struct disk_facts *facts = &watch->look.facts;
+
+    facts->room = room_of(watch->data_meter);
+    facts->journal_room = watch->journal_dir != NULL ? room_of(watch->journal_meter) : facts->room;
+    watch->orders = disk_guard_judge(&watch->guard, facts, now_ns);
+    watch->judged_bytes = watch->look.intake_bytes;
+    watch->look.is_open = false;
 }
 
 uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, struct host *host,
                          const struct kv_stats *stats, uint64_t now_ns)
 {
-    uint64_t applied_bytes = backend->stores.applied_bytes + backend->stores.taken_bytes;
-    uint64_t grown_bytes = host_grown_bytes(host);
+    uint64_t intake = intake_bytes(backend);
 
-    if (look_is_due(watch, applied_bytes, grown_bytes, now_ns)) {
-        watch->has_looked = true;
-        watch->looked_ns = now_ns;
-        watch->applied_bytes = applied_bytes;
-        watch->grown_bytes = grown_bytes;
-        look(watch, backend, host, stats);
+    if (watch->look.is_open && !space_meter_is_busy(watch->data_meter) &&
+        !space_meter_is_busy(watch->journal_meter)) {
+        end_look(watch, now_ns);
+        carry_out_orders(watch, backend, host, now_ns);
     }
-    return watch->is_tight ? look_interval_ms(watch) : TASKS_NEVER;
+    if (!watch->look.is_open &&
+        look_is_due(watch, intake, host_journal_growth(host).grown_bytes, now_ns))
+        begin_look(watch, backend, host, stats, now_ns);
+    backend->undecided_bytes_max = intake - watch->judged_bytes > watch->orders.unseen_bytes
+                                       ? 0
+                                       : watch->orders.undecided_bytes;
+    if (watch->look.is_open)
+        return ANSWER_MS;
+    return watch->orders.is_tight ? look_interval_ms(watch) : TASKS_NEVER;
 }

@@ -1,20 +1,36 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_watch.h -- measures the disks of a real member for its guard (disk_guard.h), and carries out the guard's orders. */
+/* disk_watch.h -- measures the disks of a real member for its guard (disk_guard.h), and carries out the guard's orders.
+ *
+ * A look at the disks has two steps, because threads measure (space_meter.h). The first notes what the member still has to
+ * write, and asks the meters. The second judges when they have answered. What is written in between counts twice, never not at all.
+ */
 #ifndef DECREE_SERVER_DISK_WATCH_H
 #define DECREE_SERVER_DISK_WATCH_H
 
 #include "disk_guard.h"
 #include "host.h"
 #include "kv_backend.h"
+#include "space_meter.h"
 
-struct disk_watch { /* the owner sets the folders, which are borrowed; the rest begins as zero */
+struct disk_watch {
     const char *data_dir;
     const char *journal_dir; /* NULL: the journal is in data_dir */
+    struct space_meter *data_meter, *journal_meter;
     struct disk_guard guard;
-    bool has_looked, is_tight;
-    uint64_t looked_ns, applied_bytes, grown_bytes; /* as of the last look at the disks */
-    uint64_t retried_ns; /* when the store last looked for files to rewrite */
+    struct disk_orders orders; /* of the last look that has ended */
+    uint64_t judged_bytes;     /* The member had taken in so many when that look began. */
+    uint64_t retried_ns;       /* when the store last looked for files to rewrite */
+    struct {                   /* the last look that has begun */
+        bool is_open;
+        uint64_t began_ns; /* 0: there is none */
+        uint64_t intake_bytes;
+        struct disk_facts facts;
+    } look;
 };
+
+/* Borrows the folders until disk_watch_release(), which is needed after an error too. Errors: NOMEM. */
+int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir);
+void disk_watch_release(struct disk_watch *watch); /* all zero is fine */
 
 /* After each turn. Returns the milliseconds until it needs the next one, or TASKS_NEVER. */
 uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, struct host *host,

@@ -9,7 +9,6 @@
 #include "grpc_port.h"
 #include "host_metrics.h"
 #include "memory_budget.h"
-#include "metrics_space.h"
 #include "migration_host.h"
 #include "request_inflate.h"
 #include "sentence.h"
@@ -88,7 +87,7 @@ static void read_machine(void *machine, struct machine_figures *figures)
 {
     const struct web *web = machine;
 
-    (void)metrics_space_read(web->space, &figures->disk_bytes, &figures->disk_free_bytes);
+    (void)space_meter_read(web->space, &figures->disk_bytes, &figures->disk_free_bytes);
     figures->tls[CERTIFICATE_FOR_CLIENTS] = read_tls(web->client_tls);
     figures->tls[CERTIFICATE_FOR_PEERS] = read_tls(web->peer_tls);
 }

@@ -84,14 +84,15 @@ static uint64_t file_bytes_for(const char *folder)
     return disk_guard_file_bytes(data_files_space(existing).bytes);
 }
 
-/* btrfs frees an extent, which may be a whole file, only when no part of it is used. */
+/* btrfs frees an extent, which may be a whole file, only when no part of it is used. The trial needs a new file, and
+ * the name still tells on a full disk. */
 static bool holes_free_nothing(const char *folder)
 {
     char existing[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
 
     find_existing(folder, existing);
     (void)os_direct_is_durable(existing, kind, sizeof(kind));
-    return strcmp(kind, "btrfs") == 0;
+    return strcmp(kind, "btrfs") == 0 || slab_files_are_copied_on_write(existing);
 }
 
 /* Nothing else needs the memory of a scratch store, so its slabs move late. */
@@ -192,6 +193,11 @@ static struct engine_progress node_progress(void *context, decree_node_id member
     return host_progress(host_of(context), member);
 }
 
+static uint64_t node_proposal_bytes(void *context)
+{
+    return host_proposal_bytes(host_of(context));
+}
+
 static void node_not_taken(void *context)
 {
     host_not_taken(host_of(context));
@@ -244,6 +250,7 @@ void host_store_attach(struct host_store *store, struct host *host, struct etcd 
                                       .roster = node_roster,
                                       .progress = node_progress,
                                       .not_taken = node_not_taken,
+                                      .proposal_bytes = node_proposal_bytes,
                                       .describe = node_describe};
 
     os_trim_heap(); /* the start has sorted the keys in memory that is free now */
@@ -274,7 +281,7 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
     struct slab_disk disk;
     int error;
 
-    *store = (struct host_store){.data_dir = data_dir, .watch.data_dir = data_dir};
+    *store = (struct host_store){.data_dir = data_dir};
     error = slab_files_open(&store->files, &files, &disk);
     if (error != 0)
         return error;
@@ -291,6 +298,7 @@ void host_store_release(struct host_store *store)
 {
     if (store->files == NULL)
         return;
+    disk_watch_release(&store->watch);
     slab_files_cancel(store->files);
     kv_backend_release(&store->backend);
     slab_folder_release(&store->folder);
@@ -322,17 +330,20 @@ int host_store_load_base(struct host_store *store, char *error_text)
     return 0;
 }
 
-uint64_t host_store_place_journal(struct host_store *store, const char *journal_dir)
+uint64_t host_store_segment_bytes_max(const struct host_store *store)
 {
-    store->watch.journal_dir = journal_dir;
+    const char *journal_dir = store->watch.journal_dir;
+
     return file_bytes_for(journal_dir != NULL ? journal_dir : store->data_dir);
 }
 
-int host_store_try_disk(const struct host_store *store, char *error_text)
+int host_store_use_disks(struct host_store *store, const char *journal_dir, char *error_text)
 {
     char folder[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
-    int error;
+    int error = disk_watch_init(&store->watch, store->data_dir, journal_dir);
 
+    if (error != 0)
+        return sentence_explain(error_text, error);
     find_existing(store->data_dir, folder);
     error = slab_files_try_mapping(folder);
     if (error == 0)

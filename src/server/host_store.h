@@ -42,12 +42,12 @@ void host_store_release(struct host_store *store); /* all zero is fine */
 /* The options for another store in the same folder. */
 struct kv_options host_store_options(struct host_store *store);
 
-/* Before the start, for a member whose journal is in this folder, which is borrowed; NULL: in the data directory. Returns the size of
- * segments that suits its disk. */
-uint64_t host_store_place_journal(struct host_store *store, const char *journal_dir);
+/* Before the start, tries the file system and begins to watch the disks. journal_dir is borrowed, and is NULL if the journal is in
+ * the data directory. Errors, with an explanation in error_text: IO, if the file system cannot hold slab files; NOMEM. */
+int host_store_use_disks(struct host_store *store, const char *journal_dir, char *error_text);
 
-/* Before the start. Errors, with an explanation in error_text: IO, if the file system cannot hold slab files; NOMEM. */
-int host_store_try_disk(const struct host_store *store, char *error_text);
+/* After that call, returns the largest segment that suits the journal's disk. */
+uint64_t host_store_segment_bytes_max(const struct host_store *store);
 
 /* After a start that has failed with this error. If a slab file was the cause, explains that in error_text, and returns its
  * error instead. */

@@ -254,7 +254,7 @@ static int member_open_node(struct member *member, char *error_text)
         .election_ms = options->settings.election_ms,
         .register_versions = options->settings.register_versions,
         .journal_bytes = (uint64_t)options->settings.journal_bytes,
-        .segment_bytes_max = host_store_place_journal(&member->store, options->journal_dir),
+        .segment_bytes_max = host_store_segment_bytes_max(&member->store),
         .announces_promptly = true, /* for the watches of the other members */
         .peers_poll = options->settings.spin_us > 0,
         .cached_writes = options->settings.cached_writes,
@@ -498,7 +498,7 @@ static int init_machines(struct member *member, bool restored, char *error_text)
 
     if (error != 0)
         return sentence_explain(error_text, error);
-    error = host_store_try_disk(&member->store, error_text);
+    error = host_store_use_disks(&member->store, member->options->journal_dir, error_text);
     if (error != 0)
         return error;
     member->begins_with_base = restored;

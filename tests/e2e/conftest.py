@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: MIT
 """conftest.py -- clusters as fixtures; whatever a test does, no process of it stays."""
+import subprocess
+
 import pytest
 
 import plain_malloc  # noqa: F401, for its effect
@@ -24,6 +26,22 @@ def pytest_runtest_makereport(item, call):
 def sandbox():
     """For a test with fixed ports or with mounts."""
     need_sandbox()
+
+
+@pytest.fixture
+def make_disk(sandbox, tmp_path):
+    """Makes small file systems."""
+    folders = []
+
+    def make(size):
+        folder = tmp_path / f"disk{len(folders)}"
+        folder.mkdir()
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", str(folder)], check=True)
+        folders.append(folder)
+        return folder
+    yield make
+    for folder in folders:
+        subprocess.run(["umount", "-l", str(folder)], check=True)
 
 
 @pytest.fixture

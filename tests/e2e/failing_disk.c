@@ -9,6 +9,8 @@
  *     DISK_MAPS       "private": mmap() of a file fails with MAP_SHARED; "none": it always fails
  *     DISK_OPENS      the errno with which open() of a slab file fails
  *     DISK_READS      a path; while a file there has an errno, reads of slab files fail with it, and their new mappings raise SIGBUS
+ *     DISK_NOCOW      if it is set, files have the flags that they have on btrfs after `chattr +C`
+ *     DISK_SPACE      a path; while a FIFO is there, statvfs() waits until it is opened for writing and closed again
  *
  * Asynchronous writes are refused, so the journal's thread makes all writes.
  */
@@ -16,14 +18,17 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/fs.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -186,6 +191,43 @@ int statfs(const char *path, struct statfs *status)
     if (result == 0 && magic != NULL)
         status->f_type = (__typeof__(status->f_type))strtoul(magic, NULL, 0);
     return result;
+}
+
+int statvfs(const char *restrict path, struct statvfs *restrict status)
+{
+    int (*next)(const char *, struct statvfs *);
+    const char *fifo = getenv("DISK_SPACE");
+    int gate = fifo == NULL ? -1 : open(fifo, O_RDONLY | O_CLOEXEC);
+    char byte;
+
+    if (gate >= 0) {
+        while (read(gate, &byte, 1) > 0) {}
+        close(gate);
+    }
+    FIND_NEXT(next, "statvfs64");
+    return next(path, status);
+}
+
+#ifdef __GLIBC__
+typedef unsigned long ioctl_request;
+#else
+typedef int ioctl_request;
+#endif
+
+int ioctl(int file, ioctl_request request, ...)
+{
+    int (*next)(int, ioctl_request, ...), *flags;
+    va_list arguments;
+
+    va_start(arguments, request);
+    flags = va_arg(arguments, void *);
+    va_end(arguments);
+    FIND_NEXT(next, "ioctl");
+    if (getenv("DISK_NOCOW") == NULL ||
+        (request != (ioctl_request)FS_IOC_GETFLAGS && request != (ioctl_request)FS_IOC_SETFLAGS))
+        return next(file, request, flags);
+    *flags = FS_NOCOW_FL;
+    return 0;
 }
 
 long syscall(long number, ...)

@@ -13,6 +13,9 @@ failing_disk = shared_module('failing_disk', 'failing_disk.c', dependencies: cc.
   gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
 wrong_clock = shared_module('wrong_clock', 'wrong_clock.c', dependencies: cc.find_library('dl', required: false),
   override_options: ['b_sanitize=none', 'b_lto=false'])
+# With _FORTIFY_SOURCE, the headers define some of its functions themselves.
+file_errors = shared_module('file_errors', 'file_errors.c', dependencies: cc.find_library('dl', required: false),
+  c_args: '-U_FORTIFY_SOURCE', gnu_symbol_visibility: 'default', override_options: ['b_sanitize=none', 'b_lto=false'])
 silent_resolver = shared_module('silent_resolver', 'silent_resolver.c', dependencies: cc.find_library('dl', required: false),
   override_options: ['b_sanitize=none', 'b_lto=false'])
 
@@ -27,11 +30,11 @@ e2e_thorough = ['admin_tools', 'auto_join', 'backup_faults',
   'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
   'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
-e2e_thorough += ['damaged_states', 'lone_damage']
+e2e_thorough += ['damaged_states', 'lone_damage', 'small_disks']
 
 # These need ports and mounts of their own.
 e2e_sandboxed = ['as_etcd', 'cert', 'demo', 'files', 'finding_servers', 'folders', 'full_disk', 'machines', 'partition', 'readme',
-  'start_scripts', 'synod_partition', 'users_certificates']
+  'small_disks', 'start_scripts', 'synod_partition', 'users_certificates']
 # These take longest, so they begin first.
 e2e_first = ['backup', 'backup_faults', 'etcdctl_habits', 'kill', 'lease', 'lock', 'memory', 'readme', 'register', 'synod', 'takeover']
 
@@ -46,6 +49,8 @@ endforeach
 
 test('e2e-manual', e2e_python, suite: ['e2e', 'thorough'], timeout: 180, depends: [manual, decree_shared], env: e2e_environment,
   args: [pytest, files('test_manual.py')])
+test('e2e-file_errors', e2e_python, suite: ['e2e', 'processes', 'thorough'], timeout: 300, depends: [decree_exe, file_errors],
+  env: e2e_environment + {'FILE_ERRORS': file_errors.full_path()}, args: [pytest, files('test_file_errors.py')])
 test('e2e-takeover_under_load', e2e_python, suite: 'slow', timeout: 300, depends: decree_exe, env: e2e_environment,
   args: [pytest, files('test_takeover_under_load.py')])
 test('e2e-slab_files', e2e_python, suite: 'slow', timeout: 600, depends: decree_exe, env: e2e_environment,

@@ -17,7 +17,7 @@ from test_slab_files import ALL, SMALL_JOURNAL, compact, fill, slab_bytes, slab_
 from wait import wait_until
 
 SHIM = os.environ["FAILING_DISK"]
-EXT4, FUSE, BTRFS = "0xef53", "0x65735546", "0x9123683e"
+EXT4, FUSE, BTRFS, OVERLAYFS = "0xef53", "0x65735546", "0x9123683e", "0x794c7630"
 
 
 def start(cluster, *arguments, **variables):
@@ -86,7 +86,7 @@ def test_an_exhausted_quota_only_delays_a_checkpoint(make_cluster, tmp_path):
     assert node.terminate() == 0
 
 
-@pytest.mark.parametrize("magic, name", [(FUSE, "fuse"), ("0x794c7630", "overlayfs"), ("0x12345", "0x12345")])
+@pytest.mark.parametrize("magic, name", [(FUSE, "fuse"), (OVERLAYFS, "overlayfs"), ("0x12345", "0x12345")])
 def test_each_put_is_synced_where_direct_writes_may_not_be_durable(make_cluster, tmp_path, magic, name):
     syncs = tmp_path / "syncs"
     _, node = serve(make_cluster, DISK_MAGIC=magic, DISK_SYNCS=str(syncs))
@@ -157,7 +157,8 @@ def test_a_read_error_is_no_damage_and_ends_with_its_cause(make_cluster, tmp_pat
     with pytest.raises(rpc.Failure, match="the disk of this member has failed to read a file"):
         values(node)
     assert re.search(f"slab_unreadable path={path} .* errno={errno.ESTALE} ", node.text_of_log())
-    path.write_bytes(whole)
+    with open(path, "ab") as file:  # The keys at its beginning must stay readable.
+        file.write(whole[2 << 20:])
     trigger.unlink()
     wait_until(lambda: "info checkpoint " in node.text_of_log().partition("slab_read_again")[2], 60, "the file is replaced")
     assert values(node) == ALL
@@ -185,10 +186,23 @@ def test_a_member_whose_start_could_not_read_its_keys_continues_without_its_peer
         with contextlib.suppress(rpc.Failure):
             return node.client.range(b"k000", serializable=True).kvs
     wait_until(reads, 60, "the member has its keys again")
+    assert "damaged" not in node.text_of_log()
 
 
-def test_on_btrfs_space_is_freed_by_rewrites_and_not_by_holes(make_cluster):
-    _, node = serve(make_cluster, *SMALL_JOURNAL, DISK_MAGIC=BTRFS)
+def test_a_member_serves_while_its_file_system_does_not_tell_its_free_space(make_cluster, tmp_path):
+    gate = tmp_path / "gate"
+    _, node = serve(make_cluster, DISK_SPACE=str(gate))
+    os.mkfifo(gate)
+    with open(gate, "w"):  # This returns when a call of statvfs() has begun to wait.
+        put_much(node)
+        assert node.client.range(b"before", timeout=60).kvs
+        gate.unlink()
+    assert node.terminate() == 0
+
+
+@pytest.mark.parametrize("disk", [{"DISK_MAGIC": BTRFS}, {"DISK_MAGIC": OVERLAYFS, "DISK_NOCOW": "1"}])
+def test_on_btrfs_space_is_freed_by_rewrites_and_not_by_holes(make_cluster, disk):
+    _, node = serve(make_cluster, *SMALL_JOURNAL, **disk)
     for number in range(70):
         node.client.put(b"%d/%d" % (number % 5, number), bytes(1_000_000), timeout=60)
     compact(node, node.client.delete(b"1/", b"5/").header.revision)

@@ -19,15 +19,8 @@ DISK_BYTES = 96 * 1024 * 1024
 
 
 @pytest.fixture
-def small_disk(sandbox, tmp_path):
-    """A small file system of its own."""
-    folder = tmp_path / "small"
-    folder.mkdir()
-    result = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "tmpfs", str(folder)],
-                            capture_output=True, text=True)
-    assert result.returncode == 0, result.stderr
-    yield folder
-    subprocess.run(["umount", "-l", str(folder)], check=True)
+def small_disk(make_disk):
+    return make_disk(DISK_BYTES)
 
 
 def fill(folder):
@@ -109,6 +102,12 @@ def try_put(node, key):
         return None
 
 
+def free_half_and_write(node):
+    compact(node, node.client.delete(b"0/", b"00", timeout=60).header.revision)
+    for number in range(15):
+        wait_until(lambda: try_put(node, b"again/%d" % number), 60, "the member has freed the space")
+
+
 def test_a_bulk_load_leaves_the_room_to_free_room(make_cluster, small_disk):
     cluster = make_cluster(1)
     node = cluster.nodes[0]
@@ -120,9 +119,7 @@ def test_a_bulk_load_leaves_the_room_to_free_room(make_cluster, small_disk):
     assert "disk_low" in node.text_of_log() and "journal_stuck" not in node.text_of_log()
     node.kill()
     cluster.started()
-    compact(node, node.client.delete(b"0/", b"00").header.revision)
-    for number in range(15):
-        wait_until(lambda: try_put(node, b"again/%d" % number), 60, "the member has freed the space")
+    free_half_and_write(node)
 
 
 def test_a_full_disk_on_one_node_stops_no_cluster(make_cluster, small_disk):
@@ -153,15 +150,16 @@ def test_a_full_disk_stops_the_registers_of_a_single_node_too(make_cluster, smal
     node.data = str(small_disk / "data")
     cluster.started()
     registers = Registers(node)
+    acknowledged = [registers.set(b"full/0", bytes(100000), timeout=60)]
     ballast = fill(small_disk)
-    acknowledged = []
-    for number in range(2000):
+    for number in range(1, 2000):
         try:
             acknowledged.append(registers.set(f"full/{number}".encode(), bytes(100000), timeout=3))
         except rpc.Failure as failure:
             assert failure.code.name in ("UNKNOWN", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED"), failure
+            assert "too many" not in str(failure)
             break
-    assert 0 < len(acknowledged) < 2000
+    assert len(acknowledged) < 2000
     assert node.is_running(), "a full disk ended the process"
     os.remove(ballast)
 

@@ -94,11 +94,36 @@ static void writes_wait_before_they_are_refused(void **state)
     assert_false(guard.is_low || orders.is_tight || orders.trims_journal);
 }
 
+static void peers_pause_only_for_a_checkpoint_that_can_help(void **state)
+{
+    const struct disk_facts scarce = {.room = 60 * MIB,
+                                      .journal_room = 60 * MIB,
+                                      .segment = 8 * MIB,
+                                      .grown = MIB,
+                                      .unfiled = 40 * MIB};
+    struct disk_facts facts = scarce;
+    struct disk_guard guard = {0};
+
+    (void)state;
+    assert_true(disk_guard_judge(&guard, &facts, 1).refuses_peers);
+    assert_false(disk_guard_judge(&guard, &facts, 1 + DISK_GUARD_PAUSE_NS).refuses_peers);
+    facts.grown = 0;
+    assert_false(disk_guard_judge(&guard, &facts, 2 + DISK_GUARD_PAUSE_NS).refuses_peers);
+    assert_true(disk_guard_judge(&guard, &scarce, 3 + DISK_GUARD_PAUSE_NS).refuses_peers);
+
+    facts = scarce;
+    facts.unwritten = 21 * MIB; /* The checkpoint does not fit now, so only a deletion can help. */
+    assert_false(disk_guard_judge(&guard, &facts, 4 + DISK_GUARD_PAUSE_NS).refuses_peers);
+    facts.is_journal_apart = true;
+    assert_true(disk_guard_judge(&guard, &facts, 5 + DISK_GUARD_PAUSE_NS).refuses_peers);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_load_of_any_speed_leaves_the_room_to_free_room),
         cmocka_unit_test(writes_wait_before_they_are_refused),
+        cmocka_unit_test(peers_pause_only_for_a_checkpoint_that_can_help),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

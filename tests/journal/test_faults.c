@@ -310,6 +310,100 @@ static void test_a_segment_made_ahead_costs_the_writer_no_making(void **state)
     fixture_release(&fixture);
 }
 
+/* ---- a start: only a wrong checksum is damage ---- */
+
+/* The journal has a checkpoint, and the segments before it are cut. Returns its last record. */
+static decree_lsn make_used_journal(struct fixture *fixture)
+{
+    decree_lsn last;
+
+    fixture_init(fixture, 1, VALUE_MAX);
+    fixture->loads = true;
+    assert_int_equal(fixture_open(fixture), 0);
+    for (uint32_t batch = 0; batch < 2 * BATCHES; batch++) {
+        assert_int_equal(fixture_append(fixture, 5), 0);
+        if (batch == BATCHES)
+            assert_int_equal(fixture_checkpoint(fixture, 3000, 0), 0);
+    }
+    last = disk_journal_synced_lsn(fixture->journal);
+    fixture_kill(fixture);
+    assert_null(fake_disk_file(fixture->disk, FIXTURE_DIRECTORY "/0000000001.journal"));
+    return last;
+}
+
+static void expect_cause(const struct store_error *error, int number)
+{
+    if (error->system_errno != number || strstr(error->text, strerror(number)) == NULL ||
+        strstr(error->text, "damaged") != NULL)
+        fail_msg("for \"%s\" the journal says: %s", strerror(number), error->text);
+}
+
+/* Returns false if the start has fewer operations of this kind. */
+static bool start_with_error(enum fake_op op, uint64_t nth, int number, bool lasts)
+{
+    struct fixture fixture;
+    decree_lsn last = make_used_journal(&fixture);
+    bool has_failed;
+    int result;
+
+    fixture.disk->fail_op = op;
+    fixture.disk->fail_at = nth;
+    fixture.disk->fail_errno = number;
+    fixture.disk->fail_all_after = lasts;
+    result = fixture_open(&fixture);
+    has_failed = fixture.disk->counts[op] >= nth;
+    if (result != 0) {
+        expect_cause(&fixture.error, number);
+        assert_true(result == DECREE_IO || result == DECREE_NOMEM);
+    }
+    fixture_kill(&fixture);
+    assert_int_equal(fixture_open(&fixture), 0);
+    assert_int_equal(fixture.restored, last);
+    fixture_release(&fixture);
+    return has_failed;
+}
+
+static void test_an_error_in_a_start_keeps_its_cause_and_costs_nothing(void **state)
+{
+    static const int numbers[] = {EIO, EACCES, ENOSPC, ENOMEM, EMFILE};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+        for (enum fake_op op = FAKE_OPEN; op < FAKE_OPS; op++)
+            for (uint64_t nth = 1; start_with_error(op, nth, numbers[i], false); nth++)
+                (void)start_with_error(op, nth, numbers[i], true);
+}
+
+/* The result CORRUPT lets a member with peers repair itself. */
+static void test_a_lost_sector_is_named_as_unreadable(void **state)
+{
+    struct fixture fixture;
+    decree_lsn last = make_used_journal(&fixture);
+    unsigned refusals = 0;
+
+    (void)state;
+    for (size_t i = 0; i < FAKE_FILES_MAX; i++) {
+        char name[FAKE_NAME_MAX];
+
+        memcpy(name, fixture.disk->seen[i].name, sizeof(name));
+        if (strstr(name, ".journal") == NULL && strstr(name, ".checkpoint") == NULL)
+            continue;
+        for (uint64_t at = 1; at < fake_disk_file(fixture.disk, name)->seen_size; at += 512) {
+            fake_disk_file(fixture.disk, name)->bad_at = at;
+            assert_int_equal(fixture_open(&fixture), DECREE_CORRUPT);
+            expect_cause(&fixture.error, EIO);
+            assert_non_null(strstr(fixture.error.text, name));
+            refusals++;
+        }
+        fake_disk_file(fixture.disk, name)->bad_at = 0;
+    }
+    assert_true(refusals > 0);
+    assert_int_equal(fixture.disk->written_bytes, 0);
+    assert_int_equal(fixture_open(&fixture), 0);
+    assert_int_equal(fixture.restored, last);
+    fixture_release(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -322,6 +416,8 @@ int main(void)
         cmocka_unit_test(test_a_failed_sync_is_the_end),
         cmocka_unit_test(test_a_batch_is_one_write_one_sync_and_the_end_mark),
         cmocka_unit_test(test_a_segment_made_ahead_costs_the_writer_no_making),
+        cmocka_unit_test(test_an_error_in_a_start_keeps_its_cause_and_costs_nothing),
+        cmocka_unit_test(test_a_lost_sector_is_named_as_unreadable),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

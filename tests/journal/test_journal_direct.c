@@ -331,6 +331,18 @@ static void test_the_owners_writes_continue_through_several_segments(void **stat
 
 #define STORY(name) cmocka_unit_test_setup_teardown(name, start_owner, stop_owner)
 
+static void test_the_owners_writes_count_in_the_metrics(void **state)
+{
+    struct journal_metrics before, after;
+
+    (void)state;
+    begin_write(0);
+    journal_thread_metrics(owner.thread, &before);
+    await_all();
+    journal_thread_metrics(owner.thread, &after);
+    assert_true(after.written_bytes > before.written_bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -346,6 +358,7 @@ int main(void)
         STORY(test_a_kernel_without_asynchronous_writes_leaves_them_to_the_thread),
         STORY(test_a_file_system_without_direct_writes_gets_cached_ones_and_syncs),
         STORY(test_the_owners_writes_continue_through_several_segments),
+        STORY(test_the_owners_writes_count_in_the_metrics),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

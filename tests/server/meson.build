@@ -13,8 +13,8 @@ endforeach
 foreach name, sources : {
     'audit_log': files('../../src/server/auth/audit_log.c'),
     'auth_workers': files('../../src/server/auth/auth_workers.c'),
-    'metrics_space': files('../../src/server/web/metrics_space.c', '../../src/server/web/metrics_text.c'),
     'safe_map': files('../../src/io/slabs/safe_map.c', '../../src/io/slabs/sudden_end.c'),
+    'space_meter': files('../../src/server/space_meter.c'),
     'start_report': files('../../src/server/start_report.c', '../../src/server/notify.c')}
   test('server-' + name, executable('test_' + name, 'test_' + name + '.c', sources, include_directories: [server_rooms, etcd_rooms],
       dependencies: [kv_dep, node_dep, cmocka_dep]),

@@ -81,8 +81,8 @@ int takeover_record_read(struct takeover_record *record, const char *folder, cha
     int error = directory_check_path(&directory);
 
     if (error == 0)
-        error = directory_read(&directory, TAKEOVER_RECORD_NAME, RECORD_FILE_BYTES_MAX, &data,
-                               &size);
+        error = directory_read_all(&directory, TAKEOVER_RECORD_NAME, RECORD_FILE_BYTES_MAX, &data,
+                                   &size);
     if (error != 0)
         return sentence_fail(sentence, error, "%s", failure.text);
     error = record_decode(record, data, size);

@@ -38,6 +38,7 @@ static const struct chronicle_news SENTENCES[MEMBER_EVENT_KINDS] = {
     [MEMBER_MEMORY_FULL] = {WARN, "memory_full", "", "The memory is full: $t."},
     [MEMBER_MEMORY_FREE] = {INFO, "memory_free", "", "The memory has room again."},
     [MEMBER_DATA_DAMAGED] = {WARN, "data_damaged", "", "The data of $n are damaged: $t."},
+    [MEMBER_DATA_UNREADABLE] = {WARN, "data_unreadable", "", "The disk of $n fails: $t."},
     [MEMBER_STATE_DAMAGED] = {FAULT, "state_damaged", "", "$t."},
     [MEMBER_DIVERGED] = {FAULT, "diverged", "", "$t."},
     [MEMBER_FOLDER_REFUSED] = {FAULT, "folder_refused", "", "$t."},

@@ -250,6 +250,8 @@ static int paxoskv_ask(struct grpc_call *call, const struct decree_register_mess
 
     if (!register_has_space(call, message->key.size + DIGITS_MAX))
         return 0;
+    if (register_waits_for_disk(call, message->key.size + DIGITS_MAX))
+        return register_await_disk(call);
     paxoskv_call_of(call)->ballot = message->ballot;
     grpc_keep(call);
     if (backend->ops->call_acceptor != NULL)

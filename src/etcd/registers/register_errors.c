@@ -3,6 +3,8 @@
 #include "register_errors.h"
 #include "kept_call.h"
 #include "memory_budget.h"
+#include "register_load.h"
+#include "services.h"
 
 #include <assert.h>
 
@@ -79,6 +81,22 @@ bool register_has_space(struct grpc_call *call, size_t size)
         return true;
     etcd_fail(call, ETCD_NO_SPACE);
     return false;
+}
+
+bool register_waits_for_disk(struct grpc_call *call, uint32_t size)
+{
+    struct backend *backend = call_backend(call);
+
+    return backend->ops->has_disk_room != NULL &&
+           !backend->ops->has_disk_room(backend, size, call_services(call)->register_load->bytes);
+}
+
+int register_await_disk(struct grpc_call *call)
+{
+    if (kept_call_may_wait(call))
+        return DECREE_FULL;
+    etcd_fail(call, ETCD_NO_SPACE);
+    return 0;
 }
 
 int register_offered(struct grpc_call *call, int error)

@@ -137,6 +137,8 @@ static int register_ask(struct grpc_call *call, struct decree_register_request *
         return 0;
     if (value != NULL && !register_has_space(call, request->key.size + value->len))
         return 0;
+    if (value != NULL && register_waits_for_disk(call, (uint32_t)value->len))
+        return register_await_disk(call);
     grpc_keep(call);
     error = register_send(call, request, value, done);
     call->is_once_only = error == 0 && register_access(request) != AUTH_READ;

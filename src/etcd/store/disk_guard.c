@@ -6,22 +6,28 @@
 
 #define MIB (UINT64_C(1) << 20)
 
-/* For the small files, and for what is applied between two looks at the disk. */
+/* This much is reserved for the small files, and for the records of deletions and a compaction. */
 #define SPARE_BYTES (3 * MIB)
 
 /* A low disk takes writes again with so much headroom, so that it does not change its mind with each write. */
 #define RELIEF_BYTES MIB
 
-/* Only an image that a peer has sent, or a long lack of space, makes larger files. They may wait until more of them is dead. */
+/* The reserve covers the rewrite of a file up to this size. Only a peer's image or a long lack of space makes larger files, and
+ * their rewrite may wait until more of them is dead. */
 #define REWRITE_BYTES_MAX (128 * MIB)
 
-/* With less headroom than so many segments, checkpoints come early; with less than the second, the journal is trimmed. */
+/* With less headroom than so many segments, checkpoints come early. */
 #define TIGHT_SEGMENTS 4u
-#define TRIM_SEGMENTS 2u
 
-/* A write goes to the journal and to a file. Until it is decided, each new leader and each checkpoint write it again. Other
- * members admit writes too. */
+/* With less than so many, the journal is trimmed too, and the commands of peers pause for each checkpoint. */
+#define SCARCE_SEGMENTS 2u
+
+/* Undecided writes may have only this part of the headroom. Each goes to the journal and to a file, each new leader and each
+ * checkpoint write it again until it is decided, and other members admit writes too. */
 #define UNDECIDED_PART 16u
+
+/* The next measurement may take long. Until it comes, writes may take this part of the headroom, in the journal and in a file. */
+#define UNSEEN_PART 4u
 
 /* A segment or a slab file takes at most this part of the disk, but need not be smaller than the largest frame. */
 #define FILE_PART 16u
@@ -42,25 +48,39 @@ static void guard_follow(struct disk_guard *guard, uint64_t headroom, uint64_t n
     guard->is_low = lacks_headroom && now_ns - guard->lacks_since_ns >= DISK_GUARD_WAIT_NS;
 }
 
+/* Returns true while the pause lasts. */
+static bool guard_pause(struct disk_guard *guard, bool needs_pause, uint64_t now_ns)
+{
+    if (needs_pause && !guard->needs_pause)
+        guard->pause_since_ns = now_ns;
+    guard->needs_pause = needs_pause;
+    return needs_pause && now_ns - guard->pause_since_ns < DISK_GUARD_PAUSE_NS;
+}
+
 /* While the slabs are written to a file, they count twice. So the disk is tight early enough for that too. */
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,
                                     uint64_t now_ns)
 {
-    uint64_t checkpoint = SPARE_BYTES + facts->repeated + facts->unfiled;
-    uint64_t reserve = facts->segment + checkpoint +
-                       min_u64(facts->largest_file, REWRITE_BYTES_MAX);
+    uint64_t room = beyond(facts->room, facts->is_journal_apart ? 0 : facts->unwritten);
+    uint64_t journal_room = beyond(facts->journal_room, facts->unwritten);
+    uint64_t checkpoint = facts->repeated + facts->unfiled;
     uint64_t journal_reserve = facts->segment + SPARE_BYTES + facts->repeated;
-    uint64_t headroom = min_u64(beyond(facts->room, reserve),
-                                beyond(facts->journal_room, journal_reserve));
+    uint64_t reserve = journal_reserve + facts->unfiled +
+                       min_u64(facts->largest_file, REWRITE_BYTES_MAX);
+    uint64_t headroom = min_u64(beyond(room, reserve), beyond(journal_room, journal_reserve));
     bool is_tight = headroom < TIGHT_SEGMENTS * facts->segment + facts->unfiled;
+    bool is_scarce = headroom < SCARCE_SEGMENTS * facts->segment;
+    bool can_free = (facts->grown > 0 || facts->unwritten > facts->segment) && room >= checkpoint;
 
     guard_follow(guard, headroom, now_ns);
     return (struct disk_orders){
         .is_tight = is_tight,
         .wants_checkpoint = is_tight && facts->grown > 0,
-        .trims_journal = headroom < TRIM_SEGMENTS * facts->segment,
+        .trims_journal = is_scarce,
+        .refuses_peers = guard_pause(guard, is_scarce && can_free, now_ns),
         .undecided_bytes = guard->lacks_headroom ? 0 : headroom / UNDECIDED_PART + 1,
-        .rewrite_bytes = beyond(facts->room, checkpoint - SPARE_BYTES + MIB)};
+        .unseen_bytes = headroom / UNSEEN_PART,
+        .rewrite_bytes = beyond(room, checkpoint + MIB)};
 }
 
 uint64_t disk_guard_file_bytes(uint64_t disk_bytes)

@@ -11,6 +11,9 @@
  *     low      They have not, so such writes are refused until there is headroom again.
  *
  * A write takes its space only when it is decided. So the undecided ones must fit into the headroom too.
+ *
+ * The commands of peers cannot be refused for good, or one small disk would stop the cluster. But they may arrive more quickly
+ * than a checkpoint frees the journal, and take the room that this checkpoint needs. So the member pauses them for it.
  */
 #ifndef DECREE_ETCD_DISK_GUARD_H
 #define DECREE_ETCD_DISK_GUARD_H
@@ -18,28 +21,37 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define DISK_GUARD_WAIT_NS UINT64_C(2000000000) /* writes wait so long before they are refused */
+/* Without headroom, writes wait so long before they are refused. */
+#define DISK_GUARD_WAIT_NS UINT64_C(2000000000)
 
-struct disk_facts { /* in bytes */
-    uint64_t room,
-        journal_room;  /* free on the disks of the folder and of the journal, which may be one */
-    uint64_t segment;  /* of the journal */
-    uint64_t grown;    /* of the journal, beyond what a checkpoint would leave of it */
-    uint64_t unfiled;  /* a checkpoint would write so much to the folder */
-    uint64_t repeated; /* and so much, at most, to the journal */
-    uint64_t largest_file; /* the live bytes of that slab file */
+/* The commands of peers pause at most so long for one checkpoint, which may fail for another reason than room. */
+#define DISK_GUARD_PAUSE_NS UINT64_C(10000000000)
+
+struct disk_facts {        /* in bytes */
+    uint64_t room;         /* free on the disk of the data folder */
+    uint64_t journal_room; /* free on the disk of the journal, which may be the same */
+    bool is_journal_apart; /* The two disks are not known to be the same. */
+    uint64_t unwritten;    /* The journal has still to write so much. */
+    uint64_t segment;      /* the size of the journal's next file */
+    uint64_t grown;        /* A checkpoint would shorten the journal by so much. */
+    uint64_t unfiled;      /* It would write so much to the data folder. */
+    uint64_t repeated;     /* It would append at most so much to the journal again. */
+    uint64_t largest_file; /* The rewrite of one slab file would write at most so much. */
 };
 
 struct disk_guard { /* begins as all zero */
     bool lacks_headroom, is_low;
     uint64_t lacks_since_ns;
+    bool needs_pause;
+    uint64_t pause_since_ns;
 };
 
+/* Writes that add data wait while one of the first two bounds is reached. */
 struct disk_orders {
-    bool is_tight, wants_checkpoint, trims_journal;
-    uint64_t
-        undecided_bytes; /* writes that add data wait while so many are undecided; 0: they all wait */
-    uint64_t rewrite_bytes; /* a rewrite may take so many */
+    uint64_t undecided_bytes; /* of writes that are proposed and not yet applied */
+    uint64_t unseen_bytes;    /* of writes that are applied after this measurement */
+    uint64_t rewrite_bytes;   /* The disk has room for a rewrite of this size. */
+    bool is_tight, wants_checkpoint, trims_journal, refuses_peers;
 };
 
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,

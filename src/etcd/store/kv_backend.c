@@ -25,7 +25,6 @@
 
 #define JOBS_CHECK_MS 2u
 #define RETRY_FILES_MS 2000u
-#define UNDECIDED_MS_MAX 60000u
 #define MS_NS UINT64_C(1000000)
 
 static struct kv_backend *kv_backend_of(struct backend *backend)
@@ -55,13 +54,9 @@ static int propose(struct backend *backend, struct decree_value *command, decree
                    void *argument)
 {
     struct engine *engine = backend_engine(backend);
-    int error = engine == NULL
-                    ? DECREE_CLOSED
-                    : note_full(backend, engine_propose(engine, command, done, argument));
 
-    if (error == 0)
-        kv_backend_of(backend)->undecided.bytes += command->size;
-    return error;
+    return engine == NULL ? DECREE_CLOSED
+                          : note_full(backend, engine_propose(engine, command, done, argument));
 }
 
 static int read_store(struct backend *backend, decree_done *done, void *argument)
@@ -75,9 +70,13 @@ static int ask_register(struct backend *backend, const struct decree_register_re
                         decree_register_done *done, void *argument)
 {
     struct engine *engine = backend_engine(backend);
+    int error = engine == NULL
+                    ? DECREE_CLOSED
+                    : note_full(backend, engine_register(engine, request, done, argument));
 
-    return engine == NULL ? DECREE_CLOSED
-                          : note_full(backend, engine_register(engine, request, done, argument));
+    if (error == 0 && request->value != NULL)
+        kv_backend_of(backend)->register_set_bytes += request->value->size;
+    return error;
 }
 
 static int call_acceptor(struct backend *backend, const struct decree_register_message *message,
@@ -212,22 +211,17 @@ static bool room(struct backend *backend, size_t size)
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
 }
 
-/* The count does not notice a proposal that is lost. So it begins anew if writes wait for long, and nothing is applied. */
-static bool fits_beside_undecided(struct kv_backend *backend, uint32_t size)
+/* A write that is larger than the bound may go alone, unless the bound is 0. */
+static bool has_disk_room(struct backend *base, uint32_t size, uint64_t other_bytes)
 {
-    uint64_t now_ms;
+    const struct kv_backend *backend = kv_backend_of(base);
+    const struct kv_node_port *node = &backend->node;
+    uint64_t undecided = other_bytes;
 
-    if (backend->undecided.bytes + size <= backend->undecided.bytes_max)
-        return true;
-    now_ms = tasks_now_ms(etcd_tasks(backend->etcd));
-    if (backend->undecided.seen_bytes != backend->stores.applied_bytes) {
-        backend->undecided.seen_bytes = backend->stores.applied_bytes;
-        backend->undecided.seen_ms = now_ms;
-    } else if (now_ms - backend->undecided.seen_ms >= UNDECIDED_MS_MAX) {
-        backend->undecided.bytes = 0;
-        backend->undecided.seen_ms = now_ms;
-    }
-    return backend->undecided.bytes == 0 && backend->undecided.bytes_max > 0;
+    if (node->context != NULL && node->proposal_bytes != NULL)
+        undecided += node->proposal_bytes(node->context);
+    return undecided + size <= backend->undecided_bytes_max ||
+           (undecided == 0 && backend->undecided_bytes_max > 0);
 }
 
 static bool is_in_pace(struct backend *base, uint32_t size)
@@ -235,7 +229,7 @@ static bool is_in_pace(struct backend *base, uint32_t size)
     struct kv_backend *backend = kv_backend_of(base);
     uint64_t rate = kv_files_write_rate(backend->stores.kv);
 
-    if (!fits_beside_undecided(backend, size))
+    if (!has_disk_room(base, size, 0))
         return false;
     return rate == UINT64_MAX || write_pace_admits(&backend->write_pace, rate, size,
                                                    tasks_now_ns(etcd_tasks(backend->etcd)));
@@ -265,6 +259,7 @@ static const struct backend_ops ops = {.propose = propose,
                                        .all_hash_as_etcd = backend_all_hash_as_etcd,
                                        .room = room,
                                        .is_in_pace = is_in_pace,
+                                       .has_disk_room = has_disk_room,
                                        .hand_over = hand_over};
 
 /* If other members know the command, the comparison of the stores shows its effect. */
@@ -334,7 +329,6 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
 
     assert(slot > 0);
     backend->stores.applied_bytes += size;
-    backend->undecided.bytes -= min_u64(size, backend->undecided.bytes);
     if (kv_losses_cover(&backend->losses, slot))
         kv_losses_apply(&backend->losses, data, size, &backend->result);
     else if (backend->apply == NULL)
@@ -361,7 +355,7 @@ int kv_backend_init(struct kv_backend *backend, const struct kv_store_port *stor
                     struct member_memory *memory)
 {
     *backend = (struct kv_backend){.base = {.ops = &ops, .role = BACKEND_VOTER, .memory = memory},
-                                   .undecided.bytes_max = UINT64_MAX};
+                                   .undecided_bytes_max = UINT64_MAX};
     kv_backend_set_quota(backend, 0);
     if (stores->folder != NULL)
         backend->base.spoiled_reads = &stores->folder->spoiled_reads;

@@ -36,6 +36,8 @@ struct kv_node_port {
     struct engine_progress (*progress)(void *context, decree_node_id member);
     /* The others may be NULL. The engine was full, so it needs no turn for that request. */
     void (*not_taken)(void *context);
+    /* As engine_proposal_bytes(), but without a turn. */
+    uint64_t (*proposal_bytes)(void *context);
     /* Adds the bytes on disk, and the texts for people. */
     void (*describe)(void *context, struct backend_status *status);
 };
@@ -47,12 +49,8 @@ struct kv_backend {
     struct task tidying; /* in their queue while the store has work left */
     struct compaction_pace pace;
     struct write_pace write_pace;
-    struct {
-        uint64_t bytes;     /* of this member's proposals, about */
-        uint64_t bytes_max; /* the owner's bound for writes that add data; see disk_guard.h */
-        uint64_t seen_bytes,
-            seen_ms; /* the applied bytes, and since when writes have waited with them */
-    } undecided;
+    uint64_t undecided_bytes_max; /* set by the owner; see disk_guard.h */
+    uint64_t register_set_bytes;  /* of all values that this member has given to the registers */
     /* Two hooks of the owner, which may be NULL. The first applies a command in place of kv_apply(). The second is
      * called after each slice of tidying, and returns the milliseconds until it needs the next, or TASKS_NEVER. */
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);

@@ -247,11 +247,20 @@ uint64_t host_segment_bytes(const struct host *host)
     return host->segment_bytes;
 }
 
-uint64_t host_grown_bytes(const struct host *host)
+struct journal_growth host_journal_growth(const struct host *host)
 {
-    return host->common.journal_thread != NULL
-               ? journal_thread_grown_bytes(host->common.journal_thread)
-               : 0;
+    return host->common.journal_thread != NULL ? journal_thread_growth(host->common.journal_thread)
+                                               : (struct journal_growth){0};
+}
+
+uint64_t host_proposal_bytes(const struct host *host)
+{
+    return engine_proposal_bytes(host->engine);
+}
+
+void host_refuse_peers(struct host *host, bool is_on)
+{
+    engine_refuse_peers(host->engine, is_on);
 }
 
 void host_trim_journal(struct host *host)

@@ -24,6 +24,7 @@
 #include "engine_compare.h"
 #include "failpoints.h"
 #include "host_members.h"
+#include "journal_thread.h"
 #include "logger.h"
 #include "peer_network.h"
 #include "request_queue.h"
@@ -148,10 +149,12 @@ const char *host_trouble(const struct host *host);
 /* Whether the journal waits for space, so that this member votes for nothing. */
 bool host_disk_is_full(const struct host *host);
 
-/* The usual size of the journal's segments. For the other two, see journal_thread.h. */
+/* For the guard of the disk's room. All but the first pass on to journal_thread.h or engine.h, and cause no turn. */
 uint64_t host_segment_bytes(const struct host *host);
-uint64_t host_grown_bytes(const struct host *host);
+struct journal_growth host_journal_growth(const struct host *host);
 void host_trim_journal(struct host *host);
+uint64_t host_proposal_bytes(const struct host *host);
+void host_refuse_peers(struct host *host, bool is_on);
 
 /* See engine_compare.h. */
 struct engine_comparison host_comparison(const struct host *host);

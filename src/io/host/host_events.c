@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "engine_machine.h"
 #include "host_inside.h"
@@ -125,6 +126,16 @@ static bool note_machine_fate(struct host *host)
 
 /* ---- fates and repairs ---- */
 
+static void note_unread_state(struct host *host)
+{
+    (void)snprintf(host->fate, sizeof(host->fate),
+                   "%s; at its next start, %s builds its state again from its data directory",
+                   MEMBER_ROT_UNREAD, host->name);
+    log_error(host->logger, "data_unreadable", "node=%s reason=\"%s\"", host->name, host->fate);
+    member_event_tell(host->logger, &(struct member_event){MEMBER_DATA_UNREADABLE,
+                                                           .node = host->name, .text = host->fate});
+}
+
 /* witness: the peer that has shown it. */
 static void note_fate(struct host *host, const char *witness)
 {
@@ -139,6 +150,10 @@ static void note_fate(struct host *host, const char *witness)
         .detail = is_rotten ? comparison.rot : difference_text(comparison.part),
         .numbers = {slot, comparison.agreed < slot ? comparison.agreed : 0}};
 
+    if (is_rotten && strcmp(comparison.rot, MEMBER_ROT_UNREAD) == 0) {
+        note_unread_state(host);
+        return;
+    }
     (void)start_refuse_fate(&refusal, fate, comparison.is_repaired_next);
     (void)start_refusal_write(&refusal, host->members.wording, host->fate);
     if (fate == ENGINE_FATE_REMOVED)

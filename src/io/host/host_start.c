@@ -193,6 +193,22 @@ static int host_restore(void *context, const struct decree_record *record)
     return engine_restore(start->host->engine, record);
 }
 
+static void note_set_aside(const struct host *host, const struct store_error *cause)
+{
+    bool is_unreadable = cause->system_errno != 0;
+
+    log_warn(host->logger, is_unreadable ? "data_unreadable" : "data_damaged",
+             "node=%s reason=\"%s\" action=\"the member sets its journal aside, keeps the whole "
+             "records, and %s\"",
+             host->name, cause->text,
+             host->is_recovering ? "makes the new cluster of them"
+                                 : "gets the rest from its peers");
+    member_event_tell(
+        host->logger,
+        &(struct member_event){is_unreadable ? MEMBER_DATA_UNREADABLE : MEMBER_DATA_DAMAGED,
+                               .node = host->name, .text = cause->text});
+}
+
 static void host_on_start_event(void *context, enum start_event event, uint64_t count)
 {
     struct host_start *start = context;
@@ -208,15 +224,7 @@ static void host_on_start_event(void *context, enum start_event event, uint64_t 
             host->name, host->data_dir);
         break;
     case START_SETS_DAMAGE_ASIDE:
-        log_warn(
-            host->logger, "data_damaged",
-            "node=%s reason=\"%s\" action=\"the member sets its journal aside, keeps the whole "
-            "records, and %s\"",
-            host->name, start->run.failure.text,
-            host->is_recovering ? "makes the new cluster of them" : "gets the rest from its peers");
-        member_event_tell(host->logger,
-                          &(struct member_event){MEMBER_DATA_DAMAGED, .node = host->name,
-                                                 .text = start->run.failure.text});
+        note_set_aside(host, &start->run.failure);
         break;
     case START_SALVAGED:
         (void)snprintf(host->repair, sizeof(host->repair),

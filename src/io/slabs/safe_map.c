@@ -16,8 +16,10 @@
 #include "sudden_end.h"
 
 #define MAPPINGS_MAX 65536u /* about what Linux allows by default */
-#define RESCUED_BYTES \
-    ((size_t)64 << 10) /* move to memory together, because each piece is a mapping for the kernel */
+
+/* So many bytes move to memory together, because the kernel counts each piece as a mapping. */
+#define RESCUED_BYTES ((size_t)64 << 10)
+
 #define READ_BYTES 16384u
 
 static struct mapping {
@@ -25,9 +27,9 @@ static struct mapping {
     _Atomic size_t size;
     _Atomic bool is_writable;
     uint64_t *_Atomic owners_faults;
-    /* Rises before and after a page turns into zeros. So whoever sees the zeros finds it above `healed`. */
+    /* This count rises before and after a page turns into zeros. So whoever sees the zeros finds it above `healed`. */
     _Atomic uint32_t faults;
-    _Atomic uint32_t healed; /* the faults before the file was mapped last */
+    _Atomic uint32_t healed; /* the count at the time when the file was last mapped */
 } mappings[MAPPINGS_MAX];
 static _Atomic size_t mapping_count;
 static size_t next_to_trim, page_bytes;

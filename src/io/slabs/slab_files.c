@@ -6,8 +6,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -604,6 +606,23 @@ int slab_files_try_mapping(const char *directory)
         safe_unmap(mapped, 1);
     close(file);
     return error;
+}
+
+/* Only a file system that copies on write accepts the flag that turns this off, and overlayfs passes the flag on. To try a hole
+ * would show nothing: other programs change the free space too, and btrfs reports freed space only after its next commit. */
+bool slab_files_are_copied_on_write(const char *directory)
+{
+    int file = unnamed_file_open_empty(directory), flags = 0;
+    bool has_flag;
+
+    if (file < 0)
+        return false;
+    (void)ioctl(file, FS_IOC_GETFLAGS, &flags);
+    flags |= FS_NOCOW_FL;
+    has_flag = ioctl(file, FS_IOC_SETFLAGS, &flags) == 0 &&
+               ioctl(file, FS_IOC_GETFLAGS, &flags) == 0 && (flags & FS_NOCOW_FL) != 0;
+    close(file);
+    return has_flag;
 }
 
 void slab_files_cancel(struct slab_files *files)

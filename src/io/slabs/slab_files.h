@@ -54,6 +54,9 @@ int slab_files_lock(const struct slab_files *files, int *ret_file);
 /* Maps a file without a name in the directory. Returns 0, or the errno with which its file system refuses that. */
 int slab_files_try_mapping(const char *directory);
 
+/* Returns true if a trial shows that the directory is on a file system like btrfs, even below overlayfs. */
+bool slab_files_are_copied_on_write(const char *directory);
+
 /* From now on, jobs that write fail at once. */
 void slab_files_cancel(struct slab_files *files);
 

@@ -29,7 +29,6 @@
 
 #define STORE_ROT_IN_MEMORY "records in memory have a wrong checksum"
 #define STORE_ROT_IN_FILE "keys in a slab file have a wrong checksum"
-#define STORE_ROT_UNREAD "the disk has failed to read keys in a slab file"
 
 struct slab {
     uint8_t *bytes;           /* NULL: it is in a file, or nothing is left in it */

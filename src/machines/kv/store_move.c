@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "arithmetic.h"
+#include "member_event.h"
 #include "store_files.h"
 
 #define SPARSE_PART 6u /* a file with at most this part alive is cheap to rewrite */
@@ -11,11 +12,12 @@
 #define SMALL_PART 8u       /* of the usual size: such a file is small ... */
 #define FILES_WANTED 4096u  /* ... and so is one with less than this part of all live bytes */
 #define SMALL_FILES_MAX 32u /* more are merged */
-#define TIGHT_WASTE_PART \
-    8u /* on a tight disk, waste of this part of the live bytes is worth a rewrite */
 #define BEHIND_FILES 4u
 #define TIGHT_FILES 16u /* on a disk that is short of space, so many are written as one */
 #define WARM_PART 4u    /* tables that are more of their file are too large to be read in advance */
+
+/* On a tight disk, a file is worth a rewrite if its waste is more than this part of its live bytes. */
+#define TIGHT_WASTE_PART 8u
 
 /* ---- the end of a job that writes ---- */
 
@@ -89,7 +91,7 @@ static void store_note_source(struct store *store, const struct slab_source *sou
         store_note_fault(store, slab, source->damage, source->read_error);
     if (source->damage == SLAB_BAD_TABLE)
         store->rot = source->file == NULL      ? STORE_ROT_IN_MEMORY
-                     : source->read_error != 0 ? STORE_ROT_UNREAD
+                     : source->read_error != 0 ? MEMBER_ROT_UNREAD
                                                : STORE_ROT_IN_FILE;
 }
 
@@ -498,7 +500,7 @@ static void store_note_check(struct store *store, const struct slab *slab,
 
     if (slab->filed->damage == SLAB_BAD_TABLE) {
         if (is_read_again)
-            store->rot = STORE_ROT_UNREAD;
+            store->rot = MEMBER_ROT_UNREAD;
         return;
     }
     if (source->damage == SLAB_UNDAMAGED || is_read_again)

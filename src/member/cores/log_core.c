@@ -112,6 +112,9 @@ int log_core_propose(struct log_core *log, struct decree_event *event, decree_do
         return log_core_refuse(log, error);
     assert(decree_paxos_last_sequence(log->paxos) == sequence);
     *place = (struct waiter){.done = done, .argument = argument, .sequence = sequence};
+    place->size =
+        (event->type == DECREE_EVENT_PROPOSE ? event->u.propose : event->u.configure)->size;
+    log->proposal_bytes += place->size;
     log->proposals_open++;
     log->proposals_made++;
     return 0;
@@ -168,6 +171,7 @@ void log_core_complete(struct log_core *log, const struct decree_pvalue *decisio
     place->done = NULL;
     assert(log->proposals_open > 0);
     log->proposals_open--;
+    log->proposal_bytes -= waiter.size;
     waiter.done(waiter.argument, error, error == 0 ? decision->slot : 0, result);
 }
 
@@ -205,6 +209,7 @@ void log_core_lose_dropped(struct log_core *log)
             decree_paxos_is_open(log->paxos, sequence))
             continue;
         log->proposals_open--;
+        log->proposal_bytes -= place->size;
         waiter_lose(place);
     }
 }
@@ -218,4 +223,5 @@ void log_core_lose_all(struct log_core *log)
     for (uint32_t i = 0; i < log->reads_used; i++)
         waiter_lose(&log->reads[i]);
     log->proposals_open = log->reads_open = 0;
+    log->proposal_bytes = 0;
 }

@@ -21,6 +21,7 @@ struct waiter {        /* an open proposal or read */
     decree_done *done; /* NULL: the place is free */
     void *argument;
     uint64_t sequence;  /* proposals only */
+    uint32_t size;      /* of the command; proposals only */
     uint32_t next_free; /* reads only */
 };
 
@@ -38,7 +39,8 @@ struct log_core { /* lsns are the core's own; see lsn_map.h */
 
     struct waiter *proposals; /* ring of proposals_max, a power of two */
     uint32_t proposals_max, proposals_open;
-    struct waiter *reads; /* table of reads_max */
+    uint64_t proposal_bytes; /* of the open ones */
+    struct waiter *reads;    /* table of reads_max */
     uint32_t reads_max, reads_open, reads_free;
     uint32_t reads_used; /* the places from here on are free, and not in the list */
     uint64_t proposals_made, reads_made;

@@ -108,7 +108,8 @@ static bool engine_send_foreign(struct engine *engine,
 /* is_own: from this member's program. */
 static bool engine_refuses_commands(const struct engine *engine, bool is_own)
 {
-    return engine->applier != NULL && !applier_has_room(engine->applier, is_own);
+    return (engine->refuses_peers && !is_own) ||
+           (engine->applier != NULL && !applier_has_room(engine->applier, is_own));
 }
 
 /* A vote that comes after its leader has decided the slots would only wake that leader. Only the leader's own word counts:

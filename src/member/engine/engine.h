@@ -189,6 +189,12 @@ uint64_t engine_wake_at(const struct engine *engine);
 /* The number of proposals, reads and operations on registers that are not complete. */
 uint32_t engine_open_count(const struct engine *engine);
 
+/* The size of this node's proposals that are not complete. */
+uint64_t engine_proposal_bytes(const struct engine *engine);
+
+/* While this is on, the engine drops the commands that peers send, and asks for none. The peers repeat them later. */
+void engine_refuse_peers(struct engine *engine, bool is_on);
+
 /* Every slot up to the returned one is applied at this node. */
 decree_slot engine_applied(const struct engine *engine);
 

@@ -43,6 +43,7 @@ struct engine {
     decree_lsn persisted_seen; /* by the journal's numbers: as of the last take */
     bool can_save;             /* machine and journal know checkpoints */
     bool peers_poll;
+    bool refuses_peers;    /* see engine_refuse_peers() */
     uint32_t asking_again; /* the seats of peers that have asked for the same slots before */
     uint64_t warn_ns;      /* the earliest time for a difference that is repeated */
     uint64_t round, round_sent_ns; /* of the last round of heartbeats */

@@ -362,6 +362,16 @@ uint32_t engine_open_count(const struct engine *engine)
            engine->registers.calls_open;
 }
 
+uint64_t engine_proposal_bytes(const struct engine *engine)
+{
+    return engine->log.proposal_bytes;
+}
+
+void engine_refuse_peers(struct engine *engine, bool is_on)
+{
+    engine->refuses_peers = is_on;
+}
+
 void engine_counters(const struct engine *engine, struct engine_counters *ret_counters)
 {
     *ret_counters = engine->counters;

@@ -378,6 +378,19 @@ static void take_sample(struct web *web, struct sample *sample)
     sample->leads = sample->status.leader_id == backend->member_id;
 }
 
+static void put_space(const struct web *web, struct byte_buffer *out)
+{
+    uint64_t bytes, free_bytes;
+
+    if (!space_meter_read(web->space, &bytes, &free_bytes))
+        return;
+    metrics_single(out, "decree_disk_size_bytes", "gauge",
+                   "Size of the file system that holds the data directory.", bytes);
+    metrics_single(out, "decree_disk_available_bytes", "gauge",
+                   "Free space on that file system, without the part reserved for root.",
+                   free_bytes);
+}
+
 static void put_numbers(struct web *web, struct byte_buffer *out)
 {
     const struct backend *backend = web->backend;
@@ -425,7 +438,7 @@ void metrics(struct http_call *call)
     metrics_members_put(web->backend, &out);
     metrics_node_put(web->backend, web->insight, &out);
     metrics_memory_put(web->backend->memory, &out);
-    metrics_space_put(web->space, &out);
+    put_space(web, &out);
     metrics_grpc_put(&web->calls, web->grpc, is_brief, &out);
     if (!is_brief) {
         metrics_requests_put(web->grpc, &out);

@@ -6,7 +6,6 @@
  *     metrics_node.c      what the node below counts: roles, disk, peers, loop
  *     metrics_process.c   what the system knows of the process
  *     metrics_requests.c  durations of requests, under the names that etcd 3.6 has for them
- *     metrics_space.c     free space on the disk
  *     metrics_text.c      how all of it is written
  */
 #ifndef DECREE_SERVER_METRICS_INSIDE_H

@@ -157,7 +157,7 @@ int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *
     if (error != 0)
         web_access_release(&web->access);
     else
-        web->space = metrics_space_start(options->data_dir);
+        web->space = space_meter_start(options->data_dir, SPACE_METER_REPEATS);
     return error;
 }
 
@@ -190,7 +190,7 @@ void web_release(struct web *web)
     if (web->metrics != NULL)
         http1_free(web->metrics);
     gateway_release(&web->gateway);
-    metrics_space_free(web->space);
+    space_meter_free(web->space);
     metrics_grpc_release(&web->calls);
     web_access_release(&web->access);
 }

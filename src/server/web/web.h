@@ -18,7 +18,7 @@
 #include "health.h"
 #include "http1.h"
 #include "metrics.h"
-#include "metrics_space.h"
+#include "space_meter.h"
 #include "web_access.h"
 
 struct auth_state;
@@ -45,7 +45,7 @@ struct web {
     struct watch_hub *watch_hub;   /* borrowed */
     const struct insight *insight; /* likewise */
     struct metrics_grpc calls;
-    struct metrics_space *space;
+    struct space_meter *space;
     struct web_access access;
     uint64_t health_successes, health_failures;
     struct health_tallies health_checks;

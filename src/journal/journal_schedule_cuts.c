@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: MIT */
+/* journal_schedule_cuts.c -- schedules checkpoints, the cuts that follow them, and the reads for peers, which a cut must respect.
+ * The numbers in comments are those of the argument in journal_schedule.h. */
+#include "journal_schedule_inside.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define PERMIT_AGAIN_SECONDS 60u
+#define CHECKPOINT_AGAIN_SECONDS 30u
+#define SPARE_SECONDS 10u
+#define CUT_AGAIN_NS (20 * MS_NS)
+#define HOLD_NS_PER_BYTE 50u /* the peer checks its copy before it asks for the slots that follow */
+#define QUIET_NS (100 * MS_NS) /* without a sync; then the maker of checkpoints does not rest */
+
+/* ---- reading for peers ----
+ *
+ * A peer on a slow link may need longer for a checkpoint than the next one takes to come. So a checkpoint that is being
+ * sent stays open, though its name is gone, until no piece was asked for in a while. But a peer that begins anew gets
+ * the latest: it may have loaded the other one, and lack what came after it. */
+
+void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch)
+{
+    assert(fetch->first > 0);
+    if (schedule->fetch_count < SCHEDULE_FETCHES_MAX)
+        schedule->fetches[schedule->fetch_count++] = (struct fetch_order){*fetch,
+                                                                          schedule->appended};
+    wake(schedule, WORKER_WRITER);
+}
+
+void schedule_send(struct journal_schedule *schedule, const struct send_order *order)
+{
+    if (schedule->send_count < SCHEDULE_SENDS_MAX)
+        schedule->sends[schedule->send_count++] = *order;
+    wake(schedule, WORKER_WRITER);
+}
+
+uint64_t schedule_sending_ends_ns(const struct journal_schedule *schedule)
+{
+    return schedule->sending.asked_ns + schedule->limits.hold_ns +
+           schedule->sending.bytes * HOLD_NS_PER_BYTE;
+}
+
+static bool is_sending(const struct journal_schedule *schedule, uint64_t now_ns)
+{
+    return schedule->sending.number != 0 && now_ns < schedule_sending_ends_ns(schedule);
+}
+
+void schedule_give_send(struct journal_schedule *schedule, struct job *job)
+{
+    struct send_order *order = &job->u.send;
+
+    *order = schedule->sends[0];
+    memmove(schedule->sends, schedule->sends + 1, --schedule->send_count * sizeof(*order));
+    order->reopens = !is_sending(schedule, job->began_ns) ||
+                     (order->digest == 0 && order->to == schedule->sending.to);
+}
+
+void schedule_done_send(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    const struct send_order *order = &job->u.send;
+
+    schedule->sending.number = job->outcome.number;
+    schedule->sending.bytes = job->outcome.bytes;
+    if (order->reopens || order->digest == job->outcome.digest)
+        schedule->sending.to = order->to;
+    if (order->to == schedule->sending.to)
+        schedule->sending.asked_ns = now_ns;
+    if (job->outcome.is_damaged) /* the next start would fail, so another one is due */
+        schedule->state.is_damaged = true;
+    wake_owner(schedule);
+}
+
+void schedule_done_fetch(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    if (job->outcome.count > 0 && job->u.fetch.fetch.to == schedule->sending.to)
+        schedule->sending.asked_ns = now_ns; /* it has the checkpoint, and now gets what followed */
+    schedule->state.sizes = job->outcome.sizes;
+    wake_owner(schedule);
+}
+
+/* ---- checkpoints and cuts ---- */
+
+/* The owner asks again in each turn until it is permitted. */
+void schedule_permit(struct journal_schedule *schedule)
+{
+    if (schedule->wants_permit || schedule->state.is_permitted)
+        return;
+    schedule->wants_permit = true;
+    wake(schedule, WORKER_WRITER);
+}
+
+void schedule_done_permit(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    schedule->wants_permit = false;
+    schedule->state.is_permitted = job->outcome.result == 0;
+    schedule->permit_ns = now_ns + PERMIT_AGAIN_SECONDS * schedule->limits.second_ns;
+    wake_owner(schedule);
+}
+
+/* These heads (member/checkpoint/loader.h) are written only when no member has an earlier release. */
+static bool has_new_head(const struct decree_value *piece)
+{
+    return piece->size >= 4 &&
+           (memcmp(piece->data, "DSUM", 4) == 0 || memcmp(piece->data, "DLOC", 4) == 0);
+}
+
+/* A peer's state comes without a first_lsn, because it replaces no records of this node. */
+void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order)
+{
+    assert(schedule->checkpoint.type == JOB_NONE && !schedule->checkpoint.is_news);
+    assert(order->cut.first_lsn <= schedule->synced); /* (5) */
+    schedule->checkpoint.order = *order;
+    schedule->checkpoint.type = order->piece != NULL ? JOB_PIECE : JOB_FINISH;
+    if (order->first) {
+        assert(order->piece != NULL);
+        schedule->checkpoint.is_cancelled = false;
+        schedule->is_upgraded = has_new_head(order->piece);
+    }
+    if (order->cut.first_lsn != 0)
+        schedule->policy.rewritten_bytes = order->cut.again_bytes;
+    else
+        schedule->checkpoint.order.cut.first_lsn = schedule->needed_lsn;
+    wake_by(schedule, WORKER_CHECKPOINTS, schedule->checkpoint.due_ns);
+}
+
+/* (8) A send that begins after the new name finds the new file. One that is under way may be opening the old one. */
+void schedule_give_checkpoint(struct journal_schedule *schedule, struct job *job)
+{
+    const struct job *writers = &schedule->workers[WORKER_WRITER].job;
+    bool may_open = writers->type == JOB_SEND && writers->u.send.reopens;
+
+    job->u.checkpoint = schedule->checkpoint.order;
+    job->u.checkpoint.read_number = may_open || schedule->checkpoint.is_cancelled
+                                        ? UINT64_MAX
+                                        : schedule->sending.number;
+}
+
+void schedule_done_checkpoint(struct journal_schedule *schedule, const struct job *job,
+                              uint64_t now_ns)
+{
+    const struct job_outcome *outcome = &job->outcome;
+    bool rests = outcome->has_flushed && now_ns < schedule->synced_ns + QUIET_NS;
+
+    schedule->checkpoint.due_ns = now_ns + (rests ? least(now_ns - job->began_ns, REST_MAX_NS) : 0);
+    schedule->checkpoint.is_named = outcome->is_named;
+    if (job->type == JOB_FINISH && outcome->result == 0 && !outcome->is_complete)
+        return;
+    schedule->checkpoint.type = JOB_NONE;
+    schedule->checkpoint.bytes = outcome->is_complete ? outcome->bytes : 0;
+    schedule->checkpoint.error = outcome->result != 0 ? job->error
+                                                      : (struct store_error){.code = 0};
+    schedule->checkpoint.is_news = true;
+    wake_owner(schedule);
+}
+
+/* (6) The cut begins when the owner hears of the checkpoint, so no fetch misses slots before that. */
+void schedule_take_report(struct journal_schedule *schedule, struct schedule_news *news)
+{
+    schedule->checkpoint.is_news = false;
+    news->report = schedule->checkpoint.error;
+    news->checkpoint_bytes = schedule->checkpoint.bytes;
+    if (news->report.code != 0) {
+        checkpoint_policy_on_failure(&schedule->policy,
+                                     schedule->checkpoint.due_ns +
+                                         CHECKPOINT_AGAIN_SECONDS * schedule->limits.second_ns);
+    } else if (schedule->checkpoint.order.piece == NULL) {
+        checkpoint_policy_on_complete(&schedule->policy, news->checkpoint_bytes);
+        schedule->cut = schedule->checkpoint.order.cut;
+        schedule->needed_lsn = schedule->cut.first_lsn;
+        schedule->state.is_cutting = true;
+        schedule->state.is_damaged = false;
+        schedule->policy.state = schedule->state;
+        wake(schedule, WORKER_WRITER);
+    }
+}
+
+void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes)
+{
+    if (bytes < schedule->kept_bytes && schedule->kept_bytes > schedule->limits.tail_bytes) {
+        schedule->cut_ns = 0;
+        wake(schedule, WORKER_WRITER);
+    }
+    schedule->kept_bytes = bytes;
+}
+
+/* While a member gets a checkpoint, segments of the same size stay: it needs what is written meanwhile, and if its link
+ * is faster than the journal grows, that is less. So it does not need another checkpoint afterwards. */
+void schedule_give_tail(const struct journal_schedule *schedule, struct job *job)
+{
+    bool may_reuse = schedule->is_upgraded || !schedule->limits.may_go_back;
+
+    job->u.cut.spare_bytes = may_reuse ? schedule->limits.spare_bytes : 0;
+    job->u.cut.tail_bytes = schedule->limits.tail_bytes;
+    if (is_sending(schedule, job->began_ns) && schedule->sending.bytes > job->u.cut.tail_bytes)
+        job->u.cut.tail_bytes = schedule->sending.bytes;
+    if (schedule->kept_bytes > job->u.cut.tail_bytes)
+        job->u.cut.tail_bytes = schedule->kept_bytes;
+}
+
+/* A journal that nobody writes to needs no spares. */
+uint64_t schedule_spares_end_ns(const struct journal_schedule *schedule)
+{
+    return schedule->synced_ns + SPARE_SECONDS * schedule->limits.second_ns;
+}
+
+void schedule_give_cut(struct journal_schedule *schedule, struct job *job)
+{
+    job->u.cut = schedule->cut;
+    schedule_give_tail(schedule, job);
+    if (job->type == JOB_MAKE_ROOM || job->began_ns >= schedule_spares_end_ns(schedule))
+        job->u.cut.spare_bytes = 0;
+    schedule->may_have_spares = job->u.cut.spare_bytes > 0;
+    if (job->type == JOB_MAKE_ROOM) {
+        job->u.cut.tail_bytes = 0;
+        schedule->trouble.needs_room = false;
+    }
+    schedule->cut.first_lsn = 0;
+}
+
+void schedule_done_cut(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
+{
+    schedule->state.sizes = job->outcome.sizes;
+    schedule->state.is_cutting = schedule->cut.first_lsn != 0;
+    if (job->type == JOB_CUT)
+        schedule->cut_ns = due_if(job->outcome.bytes > 0, now_ns + CUT_AGAIN_NS);
+    if (job->outcome.bytes > 0) {
+        schedule->trouble.again_ns = schedule->members_ns = 0;
+        if (schedule->segment.state != SEGMENT_FILLING)
+            schedule->segment.due_ns = 0;
+    } else if (job->type == JOB_MAKE_ROOM && schedule->trouble.error.code != 0) {
+        set_stuck(schedule, true);
+    }
+    if (job->outcome.bytes > 0 || job->u.cut.first_lsn != 0)
+        wake_owner(schedule);
+}

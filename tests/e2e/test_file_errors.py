@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: MIT
+"""test_file_errors.py -- only a wrong checksum is damage: each file operation of a member fails in turn; see file_errors.c.
+
+By default each operation gets one of the errors, and reads get EIO too. With DECREE_TEST_ALL_ERRORS=1 each gets all of them.
+"""
+import errno
+import os
+import pathlib
+import shutil
+import zlib
+
+import pytest
+
+import rpc
+from wait import wait_until
+
+ERRORS = [errno.EIO, errno.EACCES, errno.ENOSPC, errno.ENOMEM, errno.EMFILE]
+FLAGS = ["--journal-bytes", str(5 << 20), "--cached-writes"]
+LARGE = [b"large/%d" % number for number in range(7)]  # They cause a checkpoint with a slab file.
+
+
+def value_of(key):
+    return key.ljust(900_000 if key.startswith(b"large") else 10, b".")
+
+
+class Member:
+    """The first node of a cluster, under the library."""
+
+    def __init__(self, cluster, folder):
+        self.cluster, self.node = cluster, cluster.nodes[0]
+        self.fault, self.list, self.lost = folder / "fault", folder / "list", folder / "lost"
+        self.number = None
+        self.keys = set()  # Their puts were acknowledged.
+
+    def start(self, operation=None, number=None):
+        self.number = number
+        if operation:
+            self.fault.write_text(f"{number} {operation}\n")
+        open(self.node.log, "w").close()
+        self.node.client.close()
+        self.node.serve("--name", self.node.name, "--cluster", self.cluster.spec, *FLAGS, LD_PRELOAD=os.environ["FILE_ERRORS"],
+                        FILES_FOLDER=self.node.data, FILES_LIST=str(self.list), FILES_FAULT=str(self.fault),
+                        FILES_LOST=str(self.lost))
+        return self.logs(" serving ")
+
+    def names_cause(self):
+        return self.number is not None and os.strerror(self.number) in self.node.text_of_log()
+
+    def logs(self, text):
+        """Returns False if the member ends or names the error instead."""
+        wait_until(lambda: text in self.node.text_of_log() or self.names_cause() or not self.node.is_running(), 60,
+                   f"the member logs {text!r}, or the cause of its trouble")
+        return text in self.node.text_of_log() and self.node.is_running()
+
+    def put(self, key):
+        def is_settled():
+            try:
+                self.node.client.put(key, value_of(key), timeout=1)
+                self.keys.add(key)
+            except rpc.Failure:
+                pass
+            return key in self.keys or self.names_cause() or not self.node.is_running()
+        wait_until(is_settled, 60, "the member takes a put, or names the cause of its trouble")
+        return key in self.keys
+
+    def live(self, suffix, operation=None, number=None):
+        """A start, a checkpoint and one more put. Returns True if nothing has hindered them."""
+        return (self.start(operation, number) and all(self.put(key + suffix) for key in LARGE) and
+                self.logs(" checkpoint ") and self.put(b"small" + suffix))
+
+    def check_data(self):
+        found = {pair.key: pair.value for pair in self.node.client.range(b"a", b"z", timeout=60).kvs}
+        assert self.keys <= found.keys() and all(value == value_of(key) for key, value in found.items())
+
+    def files(self):
+        return {path.name: zlib.crc32(path.read_bytes()) for path in pathlib.Path(self.node.data).iterdir()}
+
+
+def used_member(cluster, folder):
+    """Its folder has a checkpoint, a slab file, and a later write in the journal."""
+    member = Member(cluster, folder)
+    cluster.arguments = FLAGS
+    for peer in cluster.nodes[1:]:
+        cluster.start(peer)
+    assert member.live(b"/old")
+    member.node.kill()
+    return member
+
+
+def errors_for(operation, index):
+    if os.environ.get("DECREE_TEST_ALL_ERRORS"):
+        return ERRORS
+    return {ERRORS[index % len(ERRORS)]} | ({errno.EIO} if operation.startswith("pread") else set())
+
+
+def check_error(member, operation, number):
+    node = member.node
+    is_unhindered = member.live(b"/new", operation, number)
+    assert is_unhindered or member.names_cause(), node.text_of_log()
+    assert node.process.poll() in (None, 71, 74), node.text_of_log()
+    node.kill()
+    assert "damage" not in node.text_of_log(), node.text_of_log()
+    member.fault.unlink()
+    assert member.start() and "damage" not in node.text_of_log(), node.text_of_log()
+    member.check_data()
+
+
+def test_each_error_keeps_its_cause_and_loses_nothing(make_cluster, tmp_path):
+    member = used_member(make_cluster(1), tmp_path)
+    node, old_keys, failures = member.node, set(member.keys), []
+    shutil.copytree(node.data, tmp_path / "used")
+    member.list.touch()
+    assert member.live(b"/new")
+    operations = sorted(set(member.list.read_text().splitlines()))
+    member.list.unlink()
+    assert {"pread .journal", "pread .checkpoint", "pread members", "mmap .slabs", "pwrite .slabs", "sync ."} <= set(operations)
+    for index, operation in enumerate(operations):
+        for number in errors_for(operation, index):
+            node.kill()
+            shutil.rmtree(node.data)
+            shutil.copytree(tmp_path / "used", node.data)
+            member.keys = set(old_keys)
+            try:
+                check_error(member, operation, number)
+            except AssertionError as failure:
+                failures.append(f"{operation} with {errno.errorcode[number]}: {failure}")
+    assert not failures, "\n\n".join(failures)
+
+
+@pytest.mark.parametrize("kind", [".journal", ".checkpoint"])
+def test_a_member_with_peers_waits_for_an_unreadable_file_and_repairs_a_lost_sector(make_cluster, tmp_path, kind):
+    member = used_member(make_cluster(3), tmp_path)
+    node, files = member.node, member.files()
+    assert not member.start("pread " + kind, errno.EIO)
+    assert node.wait() == 74 and member.names_cause() and "damage" not in node.text_of_log()
+    assert member.files() == files
+
+    member.fault.unlink()
+    os.link(max(pathlib.Path(node.data).glob("*" + kind)), member.lost)
+    member.start(number=errno.EIO)
+    wait_until(lambda: " repaired " in node.text_of_log(), 60, "the peers repair the member")
+    assert "data_unreadable" in node.text_of_log() and member.names_cause() and "damage" not in node.text_of_log()
+    member.check_data()
