@@ -30,7 +30,7 @@ cmd_sources = cmd_sim_sources + files(
   'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
   'maintenance/cmd_defrag.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_status.c',
   'maintenance/etcdutl.c', 'maintenance/file_store.c', 'maintenance/snapshot_convert.c',
-  'maintenance/backup_build.c', 'maintenance/backup_folder.c', 'maintenance/backup_follow.c', 'maintenance/backup_full.c',
+  'maintenance/backup_build.c', 'maintenance/backup_cluster.c', 'maintenance/backup_folder.c', 'maintenance/backup_follow.c', 'maintenance/backup_full.c',
   'maintenance/backup_proof.c', 'maintenance/backup_reports.c', 'maintenance/backup_retention.c', 'maintenance/backup_store.c',
   'maintenance/backup_revisions.c', 'maintenance/backup_text.c', 'maintenance/backup_undo.c', 'maintenance/put_back.c',
   'maintenance/backup_scrub.c', 'maintenance/backup_verify.c', 'maintenance/cmd_backup.c',

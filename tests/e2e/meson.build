@@ -26,7 +26,7 @@ e2e_usual = ['abuse', 'admin_outputs', 'as_etcd', 'auth_commands', 'backup', 'ce
   'old_copies', 'partition', 'pictures', 'readme', 'refusals', 'register_trust', 'remedies', 'rights', 'snapshot', 'stop',
   'streams', 'synod', 'tls', 'to_etcd', 'watch', 'watch_command']
 # These take long or need further packages, and `make test` has another test of the same part.
-e2e_thorough = ['admin_tools', 'auto_join', 'backup_faults',
+e2e_thorough = ['admin_tools', 'auto_join', 'backup_doubts', 'backup_faults',
   'certificate_forms', 'checkpoint', 'client_access', 'damage', 'demo', 'divergence',
   'etcd_members', 'etcdctl_habits', 'failpoints', 'folders', 'lease', 'log_security', 'members', 'memory', 'peer_tls', 'register',
   'relay', 'slow_links', 'start_scripts', 'synod_partition', 'takeover', 'tls_advice', 'transports', 'users_certificates']
@@ -40,7 +40,7 @@ e2e_first = ['backup', 'backup_faults', 'etcdctl_habits', 'kill', 'lease', 'lock
 
 foreach name : e2e_usual + e2e_thorough
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'] + (name in e2e_thorough ? ['thorough'] : []),
-    timeout: name in ['backup_faults', 'memory'] ? 900 : 180, priority: name in e2e_first ? 1 : 0,
+    timeout: name in ['backup_doubts', 'backup_faults', 'memory'] ? 900 : 180, priority: name in e2e_first ? 1 : 0,
     depends: [decree_exe, decree_archive, decree_shared, failing_disk, silent_resolver, wrong_clock],
     env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),
       'WRONG_CLOCK': wrong_clock.full_path()},

@@ -422,26 +422,23 @@ def test_undo_refuses_a_stale_or_foreign_backup(make_cluster, follower):
 
     # The backup's only deletion is not the one that the user means.
     node.client.delete(b"app/wanted")
-    assert f"may lack the deletion that you mean. Choose --revision {innocent}" in undo(status=64)
+    assert re.search(f"may lack the deletion that you mean.*\n  --revision {innocent} ", undo(status=64))
     assert '"app/innocent" would come back' in undo("--revision", innocent, "--dry-run")
     assert '"app/wanted" would come back' in undo("--to", "latest", "--dry-run")
 
     # A follower that runs, but copies nothing, is no help.
     follower.start("127.0.0.1:%d" % free_ports(1)[0])
     follower.says("trying again")
-    clock = follower.log.with_name("clock")
-    clock.write_text("60")
-    late = subprocess.run([DECREE, "backup", "undo", follower.folder, "app/", "--endpoints", node.endpoint], check=False,
-                          env=dict(os.environ, LD_PRELOAD=os.environ["WRONG_CLOCK"], WRONG_CLOCK_FILE=str(clock)))
-    assert late.returncode == 64
+    assert "may lack" in undo(status=64)
     follower.kill()
 
     begin_anew(cluster)
-    assert "may lack" in undo(status=64)
+    assert "--other-cluster" in undo(status=1)
     node = make_cluster(1, ["--initial-cluster-token", "other"]).started().nodes[0]
     for words in ([], ["--revision", innocent], ["--to", "latest"], ["--dry-run"]):
         assert "--other-cluster" in undo(*words, status=1)
-    assert "Put back: 1" in undo("--other-cluster")
+    assert "may lack" in undo("--other-cluster", status=64)
+    assert "Put back: 1" in undo("--other-cluster", "--revision", innocent)
 
 
 def test_a_large_deletion_is_remembered_with_its_author(make_cluster):

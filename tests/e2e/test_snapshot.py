@@ -213,7 +213,7 @@ def test_what_transfers_do_to_a_file(single, tmp_path):
         file.write_bytes(contents)
         return decree("snapshot", "status", file, "--native", "--json", status=status)
 
-    for options, endings in ((["--native"], []), ([], [bytes(480), b"Snapshot saved\n" * 99])):
+    for options, endings in ((["--native"], []), ([], [bytes(480), bytes(512), b" " * 512, b" " * 4096, b"Snapshot saved\n" * 99])):
         sound = save(node, file, *options)
         numbers = status(sound)
         for ending in (b"\n", b"\r\n", *endings):

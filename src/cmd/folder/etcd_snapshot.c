@@ -97,9 +97,9 @@ static int sum_find(struct etcd_snapshot *snapshot, const struct bolt *bolt)
 
     snapshot->sum_at = file->size - rest;
     snapshot->has_sum = rest == SHA256_BYTES;
-    if (snapshot->has_sum || snapshot->logger != NULL)
+    if (snapshot->logger != NULL)
         return 0;
-    snapshot->has_sum = rest > SHA256_BYTES;
+    snapshot->has_sum = rest >= SHA256_BYTES;
     if (sum_follows_pages(file, bolt)) {
         snapshot->has_sum = true;
         snapshot->sum_at = bolt->page_count * bolt->page_bytes;

@@ -12,6 +12,7 @@ struct backup_arguments {
     const char *to;     /* NULL: the latest moment */
     int64_t keep_ms, full_every_ms, age_ms_max;
     int64_t first_revision, last_revision; /* of undo; 0: none is named */
+    uint64_t history; /* of these revisions: the number of one of its files; 0: any */
     bool wants_deletions, is_dry_run, allows_other_cluster;
 };
 

@@ -16,6 +16,7 @@
 
 #define LOCK_FILE "backup.lock"
 #define NAME_BYTES_MAX 64u
+#define MARK_READS 3 /* a read may meet the follower's write */
 
 /* The mark's file has the number 0, so that a copy in the order of names takes it first. */
 #define MARK_ENDING ".end"
@@ -64,17 +65,29 @@ static uint64_t folder_number_of(const char *name, const char *ending)
                : 0;
 }
 
-static struct backup_mark folder_read_mark(const struct backup_folder *folder)
+/* Returns 0, an errno, or BACKUP_WRONG. */
+static int folder_read_mark(const struct backup_folder *folder, struct backup_mark *ret_mark)
 {
     int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_RDONLY | O_CLOEXEC);
-    uint8_t bytes[BACKUP_MARK_BYTES];
-    bool is_read;
+    uint8_t right[BACKUP_MARK_BYTES];
+    int fault = BACKUP_WRONG;
 
+    *ret_mark = (struct backup_mark){0};
     if (file < 0)
-        return (struct backup_mark){0};
-    is_read = pread(file, bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes);
+        return errno;
+    for (int i = 0; i < MARK_READS && fault == BACKUP_WRONG; i++) {
+        uint8_t bytes[BACKUP_MARK_BYTES] = {0};
+        ssize_t got = fs_read_all(fs_system(), file, bytes, sizeof(bytes), 0);
+
+        *ret_mark = backup_mark_read(bytes);
+        backup_mark_write(right, ret_mark);
+        if (got < 0)
+            fault = (int)-got;
+        else if (memcmp(bytes, right, sizeof(right)) == 0)
+            fault = 0;
+    }
     close(file);
-    return is_read ? backup_mark_read(bytes) : (struct backup_mark){0};
+    return fault;
 }
 
 int backup_folder_list(struct backup_folder *folder)
@@ -83,12 +96,12 @@ int backup_folder_list(struct backup_folder *folder)
     int error = folder_check_path(folder);
     DIR *directory;
 
-    folder->count = 0;
+    folder->count = folder->snapshot_count = 0;
     folder->damaged_file = folder->torn_file = folder->last_snapshot = 0;
     backup_moments_release(&folder->moments);
     if (error != 0)
         return error;
-    folder->mark = folder_read_mark(folder);
+    folder->mark_fault = folder_read_mark(folder, &folder->mark);
     directory = opendir(folder->path);
     if (directory == NULL && errno == ENOTDIR)
         return sentence_fail(folder->sentence, DECREE_INVALID,
@@ -102,10 +115,14 @@ int backup_folder_list(struct backup_folder *folder)
 
         if (snapshot > folder->last_snapshot)
             folder->last_snapshot = snapshot;
-        if (!ARRAY_RESERVE(folder->numbers, folder->room, folder->count + 1, 16))
+        if (!ARRAY_RESERVE(folder->numbers, folder->room, folder->count + 1, 16) ||
+            !ARRAY_RESERVE(folder->snapshots, folder->snapshot_room, folder->snapshot_count + 1,
+                           16))
             error = sentence_explain(folder->sentence, DECREE_NOMEM);
         else if (number != 0)
             folder->numbers[folder->count++] = number;
+        else if (snapshot != 0)
+            folder->snapshots[folder->snapshot_count++] = snapshot;
     }
     if (error == 0 && errno != 0)
         error = folder_fail(folder, "list", folder->path, errno);
@@ -127,8 +144,9 @@ void backup_folder_release(struct backup_folder *folder)
 {
     backup_moments_release(&folder->moments);
     free(folder->numbers);
-    folder->numbers = NULL;
-    folder->count = folder->room = 0;
+    free(folder->snapshots);
+    folder->numbers = folder->snapshots = NULL;
+    folder->count = folder->room = folder->snapshot_count = folder->snapshot_room = 0;
 }
 
 /* ---- reading ---- */
@@ -162,35 +180,43 @@ int backup_folder_close_file(struct backup_folder *folder, uint64_t number,
     return error;
 }
 
-bool backup_snapshot_identify(const char *path, struct backup_full *ret_full)
+int backup_snapshot_identify(const char *path, struct backup_full *ret_full)
 {
-    int file = open(path, O_RDONLY | O_CLOEXEC);
+    int fault = BACKUP_WRONG, file = open(path, O_RDONLY | O_CLOEXEC);
     struct stat found;
-    bool is_read;
 
+    *ret_full = (struct backup_full){0};
     if (file < 0)
-        return false;
-    is_read = fstat(file, &found) == 0 && found.st_size > (off_t)BACKUP_SUM_BYTES &&
-              pread(file, ret_full->sum, BACKUP_SUM_BYTES,
-                    found.st_size - (off_t)BACKUP_SUM_BYTES) == (ssize_t)BACKUP_SUM_BYTES;
-    ret_full->bytes = is_read ? (uint64_t)found.st_size : 0;
+        return errno;
+    if (fstat(file, &found) != 0) {
+        fault = errno;
+    } else if (found.st_size > (off_t)BACKUP_SUM_BYTES) {
+        ssize_t got = fs_read_all(fs_system(), file, ret_full->sum, BACKUP_SUM_BYTES,
+                                  (uint64_t)found.st_size - BACKUP_SUM_BYTES);
+
+        ret_full->bytes = (uint64_t)found.st_size;
+        fault = got < 0 ? (int)-got : 0;
+    }
     close(file);
-    return is_read;
+    return fault;
 }
 
-bool backup_folder_has_snapshot(const struct backup_folder *folder, uint64_t number,
-                                const struct backup_full *full)
+bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_t number,
+                                     const struct backup_full *full)
 {
     struct backup_full found;
+    int fault = backup_snapshot_identify(backup_path(folder->path, number, BACKUP_SNAPSHOT).text,
+                                         &found);
 
-    return backup_snapshot_identify(backup_path(folder->path, number, BACKUP_SNAPSHOT).text,
-                                    &found) &&
-           found.bytes == full->bytes && memcmp(found.sum, full->sum, BACKUP_SUM_BYTES) == 0;
+    if (fault != 0)
+        return fault == ENOENT || fault == BACKUP_WRONG;
+    return found.bytes != full->bytes || memcmp(found.sum, full->sum, BACKUP_SUM_BYTES) != 0;
 }
 
+/* A snapshot that cannot be read keeps its moments, and whoever loads it learns the cause. */
 static bool folder_has_snapshot(void *folder, uint64_t number, const struct backup_full *full)
 {
-    return backup_folder_has_snapshot(folder, number, full);
+    return !backup_folder_has_lost_snapshot(folder, number, full);
 }
 
 static int folder_read_file(struct backup_folder *folder, uint64_t number)
@@ -201,7 +227,7 @@ static int folder_read_file(struct backup_folder *folder, uint64_t number)
     int error = backup_folder_open_file(folder, number, &reader);
 
     if (error != 0)
-        return folder->moments.chain_count == 0 && access(path.text, F_OK) != 0
+        return folder->moments.chain_count == 0 && folder->last_errno == ENOENT
                    ? 0 /* the follower has just trimmed it */
                    : error;
     result = backup_moments_add(&folder->moments, &reader, number);
@@ -251,6 +277,21 @@ int backup_folder_read_newest(struct backup_folder *folder)
     return error;
 }
 
+/* Only a follower of release 0.3.0 writes no mark, and that one writes no digests either. */
+static int folder_check_mark(struct backup_folder *folder, const struct backup_place *end)
+{
+    struct backup_path path = backup_path(folder->path, 0, MARK_ENDING);
+    int fault = folder->mark_fault;
+
+    if (fault == 0 || end->file == 0 || (fault == ENOENT && !history_is_digest(end->proof)))
+        return 0;
+    if (fault != ENOENT && fault != BACKUP_WRONG)
+        return folder_fail(folder, "read", path.text, fault);
+    return sentence_fail(folder->sentence, DECREE_CORRUPT,
+                         "'%.500s' is %s, so nothing proves that the backup has its newest changes",
+                         path.text, fault == ENOENT ? "missing" : "damaged");
+}
+
 int backup_folder_check_end(struct backup_folder *folder, const struct backup_moment *latest)
 {
     struct backup_place end = backup_moments_end(&folder->moments);
@@ -278,7 +319,7 @@ int backup_folder_check_end(struct backup_folder *folder, const struct backup_mo
         fault = "begins anew, and has no full snapshot yet";
         error = DECREE_NOT_FOUND;
     } else {
-        return 0;
+        return folder_check_mark(folder, &end);
     }
     return sentence_fail(folder->sentence, error, "the latest moment is %s: '%.500s' %s",
                          error == DECREE_CORRUPT ? "damaged" : "incomplete",
@@ -287,17 +328,27 @@ int backup_folder_check_end(struct backup_folder *folder, const struct backup_mo
 
 /* ---- for the follower ---- */
 
+bool backup_folder_has_mark(const struct backup_folder *folder)
+{
+    struct backup_mark mark;
+
+    return folder_read_mark(folder, &mark) == 0;
+}
+
+/* Only a new file needs a sync, because a mark may be behind. */
 bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark)
 {
     int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_WRONLY | O_CREAT | O_CLOEXEC,
                     0600);
     uint8_t bytes[BACKUP_MARK_BYTES];
-    bool is_written;
+    bool is_written, is_new;
 
     if (file < 0)
         return false;
     backup_mark_write(bytes, mark);
-    is_written = fs_write_all(fs_system(), file, bytes, sizeof(bytes), 0) == 0;
+    is_new = lseek(file, 0, SEEK_END) == 0;
+    is_written = fs_write_all(fs_system(), file, bytes, sizeof(bytes), 0) == 0 &&
+                 (!is_new || fdatasync(file) == 0);
     return close(file) == 0 && is_written;
 }
 

@@ -13,12 +13,18 @@
 #define BACKUP_CHANGES ".changes"
 #define BACKUP_SNAPSHOT ".snapshot"
 
+/* This stands in the place of an errno if a file can be read, but has wrong contents. */
+#define BACKUP_WRONG (-1)
+
 struct backup_folder {
     const char *path;
     uint64_t *numbers; /* of the files of changes, ascending */
     size_t count, room;
+    uint64_t *snapshots; /* their numbers, in any order */
+    size_t snapshot_count, snapshot_room;
     uint64_t last_snapshot;  /* the highest number of a snapshot; 0: none */
     struct backup_mark mark; /* as it was before the listing */
+    int mark_fault;          /* 0, an errno, or BACKUP_WRONG */
     struct backup_moments moments;
     uint64_t damaged_file; /* the last one that is damaged; 0: none */
     uint64_t torn_file;    /* the last one that continues a missing file or a lost end; 0: none */
@@ -45,7 +51,7 @@ int backup_folder_read_newest(struct backup_folder *folder);
 int backup_folder_read_between(struct backup_folder *folder, uint64_t first, uint64_t last);
 
 /* After a reading up to the last file: whether the folder still has its newest changes, and this moment is their last. Errors:
- * CORRUPT; NOT_FOUND if the follower has begun anew, and has no full snapshot yet. */
+ * CORRUPT; IO; NOT_FOUND if the follower has begun anew, and has no full snapshot yet. */
 int backup_folder_check_end(struct backup_folder *folder, const struct backup_moment *latest);
 
 /* The highest number that a file has, or has had. */
@@ -57,12 +63,15 @@ int backup_folder_open_file(struct backup_folder *folder, uint64_t number,
 int backup_folder_close_file(struct backup_folder *folder, uint64_t number,
                              struct backup_reader *reader, int error);
 
-/* Gives the size of a snapshot file, and the SHA-256 at its end. */
-bool backup_snapshot_identify(const char *path, struct backup_full *ret_full);
+/* Gives the size of a snapshot file, and the SHA-256 at its end. Returns 0, an errno, or BACKUP_WRONG. */
+int backup_snapshot_identify(const char *path, struct backup_full *ret_full);
 
-/* Whether the snapshot with this number has that size and ends with that sum. */
-bool backup_folder_has_snapshot(const struct backup_folder *folder, uint64_t number,
-                                const struct backup_full *full);
+/* Whether the snapshot with this number is missing, or has another size or sum. A file that cannot be read is not lost. */
+bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_t number,
+                                     const struct backup_full *full);
+
+/* Whether the folder has a mark with a right checksum now. */
+bool backup_folder_has_mark(const struct backup_folder *folder);
 
 /* Returns false if the mark cannot be written. */
 bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark);

@@ -126,6 +126,9 @@ static bool follower_begin_file(struct follower *follower, uint64_t cluster_id)
     struct backup_path path = backup_path(follower->folder.path, header.number, BACKUP_CHANGES);
     struct fs *fs = fs_system();
 
+    /* Readers demand a mark as soon as the chain has a snapshot. */
+    if (follower->cluster_id == 0 && !backup_folder_has_mark(&follower->folder))
+        (void)backup_folder_write_mark(&follower->folder, &(struct backup_mark){0});
     follower->file = open(path.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (follower->file < 0)
         return follower_check_disk(follower, -errno);
@@ -169,22 +172,28 @@ static void follower_mark(struct follower *follower)
         follower->mark = (struct backup_mark){synced->file, synced->end, synced->revision};
         follower->has_entries = follower->is_marked = false;
     }
-    if (!follower->is_marked && !follower->is_tentative)
+    if (!follower->is_tentative &&
+        (!follower->is_marked || !backup_folder_has_mark(&follower->folder)))
         follower->is_marked = backup_folder_write_mark(&follower->folder, &follower->mark);
 }
 
 /* ---- files that rot, or that somebody else deletes, cuts or replaces ---- */
 
-/* Returns the number of a file of changes that a restore needs, and that is not as it was written; 0: there is none. */
+/* Returns the number of a file of changes that a restore needs, and that is not as it was written; 0: there is none. An error
+ * other than a missing file is no loss. */
 static uint64_t follower_find_loss(const struct follower *follower)
 {
-    struct stat found;
+    struct stat named, opened;
 
-    if (!backup_path_names(follower_path(follower, BACKUP_CHANGES).text, follower->file) ||
-        fstat(follower->file, &found) != 0 || (uint64_t)found.st_size != follower->written.end)
+    if (stat(follower_path(follower, BACKUP_CHANGES).text, &named) != 0)
+        return errno == ENOENT || errno == ENOTDIR || errno == ESTALE ? follower->number : 0;
+    if (fstat(follower->file, &opened) == 0 &&
+        (named.st_dev != opened.st_dev || named.st_ino != opened.st_ino ||
+         (uint64_t)opened.st_size != follower->written.end))
         return follower->number;
     for (uint64_t number = follower->base.file; number != 0 && number < follower->number; number++)
-        if (access(backup_path(follower->folder.path, number, BACKUP_CHANGES).text, F_OK) != 0)
+        if (access(backup_path(follower->folder.path, number, BACKUP_CHANGES).text, F_OK) != 0 &&
+            errno == ENOENT)
             return number;
     return 0;
 }
@@ -203,7 +212,7 @@ static bool follower_has_its_changes(struct follower *follower)
     return false;
 }
 
-/* Returns false if the chain must end, because its latest moment needs a file in which the scrub has found a fault. */
+/* Returns false if the chain must end, because its latest moment needs a file in which the scrub has found damage. */
 static bool follower_is_sound(struct follower *follower)
 {
     uint64_t faulty = backup_scrub_take_fault();
@@ -219,7 +228,8 @@ static void follower_check_snapshot(struct follower *follower)
 {
     struct backup_base *base = &follower->base;
 
-    if (base->file == 0 || backup_folder_has_snapshot(&follower->folder, base->file, &base->full))
+    if (base->file == 0 ||
+        !backup_folder_has_lost_snapshot(&follower->folder, base->file, &base->full))
         return;
     backup_say("'%s' was deleted or changed by somebody else. A new full snapshot follows",
                backup_path(follower->folder.path, base->file, BACKUP_SNAPSHOT).text);
@@ -303,7 +313,7 @@ static bool follower_name_full(struct follower *follower, struct backup_frame fr
     }
     if (follower->job.is_saved && full->revision > frame.revision)
         return true;
-    if (!full_job_end(&follower->job)) {
+    if (!full_job_end(&follower->job, &follower->whole)) {
         follower_postpone_full(follower);
         return true;
     }

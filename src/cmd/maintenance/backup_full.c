@@ -4,7 +4,9 @@
 
 #include <unistd.h>
 
+#include "backup_proof.h"
 #include "backup_text.h"
+#include "client_backup.h"
 #include "client_connection.h"
 #include "etcd_snapshot.h"
 #include "exit_status.h"
@@ -50,7 +52,7 @@ static const char *full_check_file(struct full_saving *saving)
     if (etcd_snapshot_read(&snapshot, NULL, saving->sentence) != 0 ||
         snapshot_annex_read(snapshot.path, NULL, &annex, saving->sentence) != 0)
         return saving->sentence;
-    if (!snapshot.has_sum || !backup_snapshot_identify(snapshot.path, &job->full))
+    if (!snapshot.has_sum || backup_snapshot_identify(snapshot.path, &job->full) != 0)
         return "its end is missing";
     job->full.revision = snapshot.database.revision;
     return job->full.revision >= job->revision_min ? NULL : "the server lags behind the backup";
@@ -67,6 +69,7 @@ static const char *full_receive(struct full_saving *saving)
     code = client_snapshot(job->client, SILENCE_MS, full_take_blob, saving);
     if (code != GRPC_OK)
         return code == GRPC_CANCELLED ? "it cannot be written" : client_error_text(job->client);
+    job->connection = client_connection_number(job->client);
     fault = full_check_cluster(job);
     return fault != NULL ? fault : full_check_file(saving);
 }
@@ -110,17 +113,44 @@ bool full_job_start(struct full_job *job, const struct client_settings *settings
     return job->is_running;
 }
 
-bool full_job_end(struct full_job *job)
+/* One address may lead to two clusters with the same id. If the process that has sent the snapshot has the chain's history up to
+ * a later revision, the snapshot is of that history. A member of release 0.3.0 cannot tell. */
+static const char *full_check_history(struct full_job *job, const struct backup_place *end)
 {
+    struct history_answer answer;
+
+    if (!history_is_digest(end->proof))
+        return NULL;
+    answer = backup_ask_history(job->client, job->cluster_id, end);
+    if (answer.code != GRPC_OK)
+        return client_error_text(job->client);
+    if (answer.connection != job->connection)
+        return "its connection has ended before its history was proved";
+    return answer.is_proven || !answer.compares_digests ? NULL
+                                                        : "the server cannot prove its history";
+}
+
+bool full_job_end(struct full_job *job, const struct backup_place *end)
+{
+    const char *fault = NULL;
+    bool is_kept;
+
     (void)pthread_join(job->thread, NULL);
+    if (job->is_saved && end != NULL)
+        fault = full_check_history(job, end);
+    if (fault != NULL)
+        backup_say("the full snapshot from %s has failed: %s", client_endpoint(job->client), fault);
+    is_kept = job->is_saved && end != NULL && fault == NULL;
+    if (job->is_saved && !is_kept)
+        (void)unlink(job->path.text);
     client_free(job->client);
     job->is_running = false;
-    return job->is_saved;
+    return is_kept;
 }
 
 void full_job_cancel(struct full_job *job)
 {
     atomic_store(&job->is_cancelled, true);
-    if (job->is_running && full_job_end(job))
-        (void)unlink(job->path.text);
+    if (job->is_running)
+        (void)full_job_end(job, NULL);
 }

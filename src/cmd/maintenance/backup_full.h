@@ -18,6 +18,7 @@ struct full_job {
     bool is_running; /* until full_job_end() */
     pthread_t thread;
     struct client *client;
+    uint64_t connection; /* over which the snapshot has come */
     atomic_bool is_cancelled, is_done;
     bool is_saved;
     struct backup_full full;
@@ -27,8 +28,9 @@ struct full_job {
 bool full_job_start(struct full_job *job, const struct client_settings *settings,
                     const char *endpoint);
 
-/* Waits for the thread. Returns true if the file is checked and durable; job->full then describes it. */
-bool full_job_end(struct full_job *job);
+/* Waits for the thread. Returns true if the file is saved, and its server has the history of `end`, a frame at or after the
+ * snapshot's revision. Otherwise, or if `end` is NULL, no file stays. */
+bool full_job_end(struct full_job *job, const struct backup_place *end);
 
 /* Ends a job that may run, and deletes its file. */
 void full_job_cancel(struct full_job *job);

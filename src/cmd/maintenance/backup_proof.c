@@ -12,6 +12,34 @@
 /* The server reads its whole store for the hash. It gets this time, and as much as a slow disk needs for the backup's size. */
 #define HASH_MS_MIN 30000u
 #define HASH_BYTES_PER_MS 4000u
+#define ANSWER_MS 10000u
+
+static bool proof_take_answer(void *context, const Decree__V1__BackupChanges *changes)
+{
+    *(struct history_answer *)context = (struct history_answer){
+        .compares_digests = changes->compares_digests,
+        .is_proven = changes->is_proven,
+        .compacted = changes->compacted};
+    return false;
+}
+
+struct history_answer backup_ask_history(struct client *client, uint64_t cluster_id,
+                                         const struct backup_place *end)
+{
+    Decree__V1__BackupRequest request = DECREE__V1__BACKUP_REQUEST__INIT;
+    struct history_answer answer = {.code = GRPC_UNAVAILABLE};
+    enum grpc_status code;
+
+    request.cluster_id = cluster_id;
+    request.revision = end->revision;
+    request.compacted = end->compacted;
+    request.digest = history_is_digest(end->proof) ? end->proof : 0;
+    code = client_backup_follow(client, &request, ANSWER_MS, proof_take_answer, &answer);
+    if (answer.code != GRPC_OK && code != GRPC_OK)
+        answer.code = code;
+    answer.connection = client_connection_number(client);
+    return answer;
+}
 
 static int proof_find_moment(struct backup_folder *folder, const struct backup_place *end,
                              struct backup_moment *ret_moment)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_proof.h -- proves a backup's history by a test restore, where the digest of its last frame cannot.
+/* backup_proof.h -- proves that a member has a backup's history: by the digest of its last frame, or else by a test restore.
  *
  * Usually the follower sends that digest (history_digest.h), and the member compares it with its own. This fails in two cases:
  *
@@ -14,6 +14,18 @@
 
 #include "backup_folder.h"
 #include "client.h"
+
+struct history_answer {
+    enum grpc_status
+        code; /* OK; ABORTED: another history; OUT_OF_RANGE: compacted beyond `end`; or another error of the client */
+    bool compares_digests, is_proven;
+    int64_t compacted;
+    uint64_t connection; /* see client_connection_number() */
+};
+
+/* Opens a stream from `end`, and ends it at its first message. It needs root's rights. */
+struct history_answer backup_ask_history(struct client *client, uint64_t cluster_id,
+                                         const struct backup_place *end);
 
 /* Gives `end` the digest for this compaction. After an error the chain must end, and the folder's sentence says why. */
 int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, int64_t compacted);

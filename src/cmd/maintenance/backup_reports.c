@@ -69,10 +69,15 @@ int backup_status(const struct backup_arguments *arguments)
     } else {
         if (last.file == 0)
             puts("There is no complete copy yet.");
+        else if (age_ms < -arguments->age_ms_max)
+            printf(
+                "The newest copy is dated %s ahead, so the clock here or the follower's is wrong: revision %" PRId64
+                " of %s.\n",
+                backup_age_text(-age_ms).text, last.revision, backup_time_text(last.time_ms).text);
         else
             printf("The newest copy is %s old%s: revision %" PRId64 " of %s.\n",
                    backup_age_text(age_ms).text,
-                   llabs(age_ms) <= arguments->age_ms_max ? "" : ", which exceeds --max-age",
+                   age_ms <= arguments->age_ms_max ? "" : ", which exceeds --max-age",
                    last.revision, backup_time_text(last.time_ms).text);
         if (last.file != 0 && error != 0)
             puts("The latest moment cannot be restored.");
@@ -145,6 +150,7 @@ int backup_list(const struct backup_arguments *arguments)
 struct changes_table {
     const struct backup_arguments *arguments;
     bool has_heading;
+    uint64_t history; /* of the last line */
 };
 
 static bool changes_print_line(void *context, const struct backup_revision *line)
@@ -158,12 +164,19 @@ static bool changes_print_line(void *context, const struct backup_revision *line
         return true;
     if (table->arguments->settings.format == OUTPUT_JSON) {
         printf("{\"revision\":%" PRId64 ",\"time\":\"%s\",\"late\":%s,\"puts\":%" PRIu64
-               ",\"deletions\":%" PRIu64 ",\"firstKey\":",
-               line->revision, time.text, json_bool(line->is_late), line->puts, line->deletions);
+               ",\"deletions\":%" PRIu64 ",\"history\":%" PRIu64 ",\"firstKey\":",
+               line->revision, time.text, json_bool(line->is_late), line->puts, line->deletions,
+               line->history);
         bytes_json_print(stdout, &key);
         puts("}");
         return ferror(stdout) == 0;
     }
+    if (table->has_heading && line->history != table->history && fflush(stdout) == 0)
+        fprintf(stderr,
+                "-- History @%" PRIu64 " ends, and @%" PRIu64
+                " follows, after a gap or a restore of the cluster.\n",
+                table->history, line->history);
+    table->history = line->history;
     quoted = go_quote(key.data, key.len);
     if (!table->has_heading)
         printf("%-10s  %-30s  %8s  %9s  FIRST KEY\n", "REVISION", "TIME", "PUTS", "DELETIONS");

@@ -14,7 +14,8 @@
 
 #define LOOK_MS_MIN 500 /* between two looks at the folder */
 #define LOOK_MS_MAX 10000
-#define RETRY_MS 3600000 /* before a snapshot that has failed its test gets another one */
+#define UNREAD_RETRY_MS 60000 /* after an error that says nothing about the contents */
+#define RETRY_MS 3600000      /* before a snapshot that has failed its test gets another one */
 
 struct aged_snapshot {
     uint64_t file;
@@ -56,11 +57,17 @@ static bool retention_look(struct retention *retention)
         return false;
     for (size_t i = 0; i < folder->count; i++) {
         struct aged_snapshot *seen = &found[count];
+        int fault;
 
         seen->file = folder->numbers[i];
-        if (!backup_snapshot_identify(backup_path(folder->path, seen->file, BACKUP_SNAPSHOT).text,
-                                      &seen->full))
+        fault = backup_snapshot_identify(
+            backup_path(folder->path, seen->file, BACKUP_SNAPSHOT).text, &seen->full);
+        if (fault == ENOENT || fault == BACKUP_WRONG)
             continue;
+        for (size_t j = 0; fault != 0 && j < retention->count; j++)
+            if (retention->snapshots[j].file == seen->file)
+                seen->full =
+                    retention->snapshots[j].full; /* it keeps its age while it cannot be read */
         seen->due_ms = retention_due_ms(retention, seen);
         count++;
     }
@@ -107,6 +114,14 @@ static void retention_delete_before(const struct backup_folder *folder, uint64_t
     }
 }
 
+static int64_t retention_retry_ms(const struct retention *retention, int error)
+{
+    if (error == DECREE_IO || error == DECREE_NOMEM)
+        return UNREAD_RETRY_MS;
+    return error == DECREE_NOT_FOUND && retention->keep_ms < RETRY_MS ? retention->keep_ms
+                                                                      : RETRY_MS;
+}
+
 static void retention_trim(struct retention *retention)
 {
     struct backup_folder *folder = &retention->folder;
@@ -118,10 +133,7 @@ static void retention_trim(struct retention *retention)
         if (snapshot->file == folder->numbers[0] || backup_steady_ms() < snapshot->due_ms)
             continue;
         error = retention_test(retention, i);
-        snapshot->due_ms = backup_steady_ms() +
-                           (error == DECREE_NOT_FOUND && retention->keep_ms < RETRY_MS
-                                ? retention->keep_ms
-                                : RETRY_MS);
+        snapshot->due_ms = backup_steady_ms() + retention_retry_ms(retention, error);
         if (error == 0) {
             retention_delete_before(folder, snapshot->file);
             return;

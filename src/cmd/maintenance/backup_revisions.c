@@ -11,6 +11,7 @@ struct revision_walk {
     backup_revision_take *take;
     void *context;
     bool is_stopped;
+    uint64_t last_sum;           /* of the file before */
     struct backup_revision open; /* the revision whose changes are being counted */
 };
 
@@ -66,9 +67,12 @@ static int walk_read_file(struct revision_walk *walk, struct backup_folder *fold
     walk->open.file = number;
     if (error == 0)
         result = backup_read_header(&reader, &header);
+    if (result == BACKUP_READ && (header.previous == 0 || header.previous != walk->last_sum))
+        walk->open.history = number;
     while (result == BACKUP_READ && (result = backup_read_frame(&reader, &frame)) == BACKUP_READ)
         if ((frame.flags & BACKUP_FULL) == 0)
             walk_add_frame(walk, &frame);
+    walk->last_sum = reader.sum;
     if (result != BACKUP_END) {
         fprintf(stderr, "warning: '%s' cannot be read after byte %" PRIu64 "\n",
                 backup_path(folder->path, number, BACKUP_CHANGES).text, reader.end);

@@ -10,7 +10,8 @@ struct backup_revision {
     bool is_late; /* the follower has only fetched it at that time */
     uint64_t puts, deletions;
     struct byte_buffer first_key;
-    uint64_t file; /* the number of its file of changes */
+    uint64_t file;    /* the number of its file of changes */
+    uint64_t history; /* the number of the first file of its chain */
 };
 
 /* The revision is borrowed. Returns false to stop. */

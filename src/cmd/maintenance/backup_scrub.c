@@ -22,9 +22,6 @@
 #define PAUSE_PER_ROUND 100
 #define PORTION_BYTES ((size_t)128 << 10)
 
-/* The checks return 0, an errno, or this. */
-#define DAMAGED (-1)
-
 struct scrubber {
     struct backup_folder folder;
     uint64_t *faulty; /* the numbers that the last round has found */
@@ -35,7 +32,7 @@ struct scrubber {
 
 static struct scrubber the_scrubber;
 
-/* ---- one file ---- */
+/* ---- one file; the checks return 0, an errno, or BACKUP_WRONG ---- */
 
 static int scrub_read(int file, uint8_t *data, size_t size, uint64_t at)
 {
@@ -43,7 +40,7 @@ static int scrub_read(int file, uint8_t *data, size_t size, uint64_t at)
 
     if (got < 0)
         return (int)-got;
-    return (size_t)got == size ? 0 : DAMAGED;
+    return (size_t)got == size ? 0 : BACKUP_WRONG;
 }
 
 static int scrub_check_sum(struct scrubber *scrubber, int file, uint64_t size)
@@ -64,7 +61,7 @@ static int scrub_check_sum(struct scrubber *scrubber, int file, uint64_t size)
     sha256_free(sha256);
     if (fault == 0)
         fault = scrub_read(file, scrubber->portion, SHA256_BYTES, size);
-    return fault == 0 && memcmp(sum, scrubber->portion, SHA256_BYTES) != 0 ? DAMAGED : fault;
+    return fault == 0 && memcmp(sum, scrubber->portion, SHA256_BYTES) != 0 ? BACKUP_WRONG : fault;
 }
 
 static int scrub_snapshot(struct scrubber *scrubber, const char *path)
@@ -78,7 +75,7 @@ static int scrub_snapshot(struct scrubber *scrubber, const char *path)
     if (fstat(file, &found) != 0)
         fault = errno;
     else if (found.st_size <= (off_t)SHA256_BYTES)
-        fault = DAMAGED;
+        fault = BACKUP_WRONG;
     else
         fault = scrub_check_sum(scrubber, file, (uint64_t)found.st_size - SHA256_BYTES);
     close(file);
@@ -104,8 +101,8 @@ static int scrub_changes(struct backup_folder *folder, uint64_t number,
     if (result == BACKUP_NO_MEMORY)
         return ENOMEM;
     if (next->number == number + 1 && next->previous != 0 && next->previous != reader.sum)
-        return DAMAGED;
-    return result == BACKUP_DAMAGED ? DAMAGED : 0;
+        return BACKUP_WRONG;
+    return result == BACKUP_DAMAGED ? BACKUP_WRONG : 0;
 }
 
 /* A file that is gone may be one that the follower has deleted, and a lack of resources says nothing about the file. */
@@ -123,11 +120,11 @@ static void scrub_report(struct scrubber *scrubber, uint64_t number, const char 
 
     for (size_t i = 0; i < scrubber->faulty_count; i++)
         is_known = is_known || scrubber->faulty[i] == number;
-    if (!is_known && fault == DAMAGED)
+    if (!is_known && fault == BACKUP_WRONG)
         backup_say("'%s' is damaged. `decree backup verify` shows what still restores", path.text);
     else if (!is_known)
         backup_say("cannot read '%s': %s", path.text, strerror(fault));
-    if (number > atomic_load(&scrubber->fault))
+    if (fault == BACKUP_WRONG && number > atomic_load(&scrubber->fault))
         atomic_store(&scrubber->fault, number);
 }
 

@@ -112,20 +112,23 @@ bool backup_duration_parse(const char *text, int64_t *ret_ms)
     return read_duration(plain_text(text).text, ret_ms);
 }
 
-bool backup_revisions_parse(const char *text, int64_t *ret_first, int64_t *ret_last)
+bool backup_revisions_parse(const char *text, int64_t *ret_first, int64_t *ret_last,
+                            uint64_t *ret_history)
 {
     struct backup_text plain = plain_text(text);
     const char *rest = plain.text;
-    uint64_t first, last;
+    uint64_t first, last, history = 0;
 
     if (!take_number(&rest, &first))
         return false;
     last = first;
-    if ((take_one_of(&rest, "-") && !take_number(&rest, &last)) || *rest != '\0' || first == 0 ||
-        last < first)
+    if ((take_one_of(&rest, "-") && !take_number(&rest, &last)) ||
+        (take_one_of(&rest, "@") && (!take_number(&rest, &history) || history == 0)) ||
+        *rest != '\0' || first == 0 || last < first)
         return false;
     *ret_first = (int64_t)first;
     *ret_last = (int64_t)last;
+    *ret_history = history;
     return true;
 }
 

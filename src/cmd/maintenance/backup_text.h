@@ -18,8 +18,9 @@ bool backup_duration_parse(const char *text, int64_t *ret_ms);
 /* Reads the value of --to. Returns NULL, or what is wrong with it. */
 const char *backup_wish_parse(const char *text, int64_t now_ms, struct backup_wish *ret_wish);
 
-/* Reads "1043" or "1043-1100". */
-bool backup_revisions_parse(const char *text, int64_t *ret_first, int64_t *ret_last);
+/* Reads "1043" or "1043-1100", each maybe with a history, as in "1043@7". Without one, *ret_history is 0. */
+bool backup_revisions_parse(const char *text, int64_t *ret_first, int64_t *ret_last,
+                            uint64_t *ret_history);
 
 /* The first two give values for --to. The time is local, as RFC 3339 with milliseconds. */
 struct backup_text backup_time_text(int64_t time_ms);

@@ -3,6 +3,7 @@
  *
  * It finds these revisions in the changes, and builds the store up to the last of them with all its history. Each key gets the value
  * that it had before its last deletion among them. If several revisions have deleted keys with the prefix, the user must choose.
+ * The same holds if the backup may lack a revision of the cluster.
  * With --to, it takes all keys that the prefix had at that moment instead. So it can undo a deletion that no follower has seen.
  */
 #include <inttypes.h>
@@ -10,6 +11,7 @@
 #include <decree/error.h>
 
 #include "array.h"
+#include "backup_cluster.h"
 #include "backup_commands.h"
 #include "backup_revisions.h"
 #include "backup_store.h"
@@ -20,12 +22,11 @@
 #include "output_finish.h"
 #include "put_back.h"
 
-#define STALE_MS 10000 /* a backup that ends earlier may lack the deletion that the user means */
-#define OFFERS_MAX 8u  /* deletions that a refusal lists */
+#define OFFERS_MAX 8u /* deletions that a refusal lists */
 
 struct deletion {
     int64_t revision, time_ms;
-    uint64_t keys, file;
+    uint64_t keys, file, history;
 };
 
 struct undo {
@@ -36,6 +37,8 @@ struct undo {
     struct deletion largest[OFFERS_MAX]; /* of all with the prefix, the largest first */
     uint64_t deletion_count;
     struct deletion first, last; /* of those to undo; revision 0: none */
+    bool is_ambiguous;           /* these are in several histories */
+    struct cluster_match match;
 
     struct backup_moment moment;
     struct backup_store store;
@@ -60,11 +63,20 @@ static void undo_offer(struct undo *undo, struct deletion deletion)
     }
 }
 
-/* After a restore of the cluster, the backup may have a revision twice. The later one counts. */
+static size_t undo_chain_of(const struct undo *undo, uint64_t file)
+{
+    const struct backup_moments *moments = &undo->folder.moments;
+    size_t chain = 0;
+
+    while (chain < moments->chain_count && moments->chains[chain].last.file < file)
+        chain++;
+    return chain;
+}
+
 static bool undo_take_revision(void *context, const struct backup_revision *revision)
 {
     struct deletion deletion = {revision->revision, revision->time_ms, revision->deletions,
-                                revision->file};
+                                revision->file, revision->history};
     struct undo *undo = context;
     const struct backup_arguments *arguments = undo->arguments;
 
@@ -74,10 +86,46 @@ static bool undo_take_revision(void *context, const struct backup_revision *revi
     if (arguments->first_revision != 0 && (deletion.revision < arguments->first_revision ||
                                            deletion.revision > arguments->last_revision))
         return true;
-    if (undo->first.revision == 0 || deletion.revision <= undo->last.revision)
+    if (arguments->history != 0 &&
+        undo_chain_of(undo, arguments->history) != undo_chain_of(undo, deletion.file))
+        return true;
+    if (undo->first.revision == 0)
         undo->first = deletion;
+    undo->is_ambiguous = undo->is_ambiguous || deletion.history != undo->first.history;
     undo->last = deletion;
     return true;
+}
+
+/* Returns NULL if the user's words, or the lack of any other candidate, leave no doubt about the deletion. */
+static const char *undo_doubt(const struct undo *undo)
+{
+    const struct backup_folder *folder = &undo->folder;
+
+    if (undo->first.revision == 0)
+        return "the backup has no such deletion at this revision";
+    if (undo->arguments->first_revision != 0)
+        return undo->is_ambiguous
+                   ? "several histories of the backup have such deletions, so choose one"
+                   : NULL;
+    if (undo->deletion_count > 1)
+        return "there are several deletions, so choose one";
+    if (folder->damaged_file != 0 || folder->moments.chain_count > 1)
+        return "the backup has a gap, and may lack the deletion that you mean. Choose one that it has, or --to TIME";
+    if (!undo->match.is_up_to_date)
+        return "the backup is not up to date with this cluster, and may lack the deletion that you mean. Choose one that it has, or --to latest";
+    return NULL;
+}
+
+static void undo_print_offer(const struct undo *undo, const struct deletion *deletion)
+{
+    size_t chains = undo->folder.moments.chain_count;
+
+    fprintf(stderr, "  --revision %" PRId64, deletion->revision);
+    if (chains > 1)
+        fprintf(stderr, "@%" PRIu64, deletion->history);
+    fprintf(stderr, " (%" PRIu64 " key%s, %s%s)\n", deletion->keys, deletion->keys == 1 ? "" : "s",
+            backup_time_text(deletion->time_ms).text,
+            undo_chain_of(undo, deletion->file) + 1 < chains ? ", before a gap or a restore" : "");
 }
 
 static int undo_refuse_choice(const struct undo *undo)
@@ -90,14 +138,9 @@ static int undo_refuse_choice(const struct undo *undo)
             "%s: the backup has no deletion of keys with the prefix '%s'. --to latest puts back what it has last seen\n",
             arguments->command, arguments->second);
     fprintf(stderr, "%s: %s. The largest deletions of keys with this prefix are:\n",
-            arguments->command,
-            arguments->first_revision != 0 ? "the backup has no such deletion at this revision"
-                                           : "there are several deletions, so choose one");
+            arguments->command, undo_doubt(undo));
     for (size_t i = 0; i < OFFERS_MAX && undo->largest[i].keys > 0; i++)
-        fprintf(stderr, "  --revision %" PRId64 " (%" PRIu64 " key%s, %s)\n",
-                undo->largest[i].revision, undo->largest[i].keys,
-                undo->largest[i].keys == 1 ? "" : "s",
-                backup_time_text(undo->largest[i].time_ms).text);
+        undo_print_offer(undo, &undo->largest[i]);
     return command_fail(EXIT_USAGE,
                         "`decree backup changes %s '%s' --deletions` lists all, and --revision "
                         "FIRST-LAST undoes several\n",
@@ -112,15 +155,14 @@ static int undo_find_moment(struct undo *undo)
     struct backup_folder *folder = &undo->folder;
     const struct backup_moments *moments = &folder->moments;
     const struct backup_base *base = NULL;
-    size_t chain = 0;
+    size_t chain;
     int error;
 
     folder->moments.wish = (struct backup_wish){WISH_REVISION, .revision = undo->last.revision};
     error = backup_folder_read(folder);
     if (error != 0)
         return error;
-    while (chain < moments->chain_count && moments->chains[chain].last.file < undo->last.file)
-        chain++;
+    chain = undo_chain_of(undo, undo->last.file);
     for (size_t i = 0; i < moments->base_count; i++)
         if (moments->bases[i].chain == chain && moments->bases[i].file <= undo->first.file &&
             moments->bases[i].full.revision < undo->first.revision)
@@ -226,48 +268,6 @@ static int undo_collect_pairs(struct undo *undo)
 
 /* ---- the cluster; these return an exit status ---- */
 
-/* A backup that is damaged or not kept up to date may lack the deletion that the user means, and offer another as the only one. */
-static bool undo_is_stale(const struct undo *undo, int64_t cluster_revision)
-{
-    const struct backup_folder *folder = &undo->folder;
-    struct backup_place end = backup_moments_end(&folder->moments);
-    bool is_kept_up = backup_folder_is_followed(folder) &&
-                      llabs(backup_now_ms() - end.time_ms) <= STALE_MS;
-
-    return folder->damaged_file != 0 || folder->torn_file != 0 ||
-           (cluster_revision != end.revision && !is_kept_up);
-}
-
-static int undo_check_cluster(const struct undo *undo)
-{
-    const struct backup_arguments *arguments = undo->arguments;
-    const struct backup_moments *moments = &undo->folder.moments;
-    bool has_choice = arguments->first_revision != 0 || arguments->to != NULL;
-    bool is_known = false, is_stale;
-    Etcdserverpb__StatusResponse *response;
-    enum grpc_status code = client_status(undo->client, &response);
-
-    if (code != GRPC_OK)
-        return client_failure(undo->client, code);
-    for (size_t i = 0; i < moments->chain_count && response->header != NULL; i++)
-        is_known = is_known || moments->chains[i].cluster_id == response->header->cluster_id;
-    is_stale = is_known && undo_is_stale(undo, response->header->revision);
-    etcdserverpb__status_response__free_unpacked(response, NULL);
-    if (!is_known && !arguments->allows_other_cluster)
-        return command_fail(EXIT_FAILED,
-                            "%s: %s is not of the cluster that this backup has followed. Correct "
-                            "--endpoints, or add --other-cluster\n",
-                            arguments->command, client_endpoint(undo->client));
-    if (is_stale && !has_choice)
-        return command_fail(EXIT_USAGE,
-                            "%s: the backup ends at revision %" PRId64
-                            ", and may lack the deletion that you mean. Choose "
-                            "--revision %" PRId64 ", which it has, or --to latest\n",
-                            arguments->command, backup_moments_end(moments).revision,
-                            undo->first.revision);
-    return EXIT_OK;
-}
-
 static void undo_report_pair(void *context, const struct kv_pair *pair, enum put_fate fate)
 {
     static const char *const words[] = {
@@ -344,19 +344,37 @@ static int undo_fail(const struct undo *undo, int error)
                         undo->folder.sentence);
 }
 
+static int undo_check_cluster(struct undo *undo)
+{
+    const struct backup_arguments *arguments = undo->arguments;
+    int error = backup_match_cluster(&undo->folder, undo->client, &undo->match);
+
+    if (error != 0)
+        return undo_fail(undo, error);
+    if (undo->match.code != GRPC_OK)
+        return client_failure(undo->client, undo->match.code);
+    if (undo->match.doubt == NULL || arguments->allows_other_cluster)
+        return EXIT_OK;
+    return command_fail(EXIT_FAILED,
+                        "%s: %s %s. Check --endpoints; --other-cluster writes to it anyway\n",
+                        arguments->command, client_endpoint(undo->client), undo->match.doubt);
+}
+
 static int undo_choose(struct undo *undo)
 {
     const struct backup_arguments *arguments = undo->arguments;
+    struct backup_folder walked = {.path = arguments->folder}; /* a walk would forget the chains */
     int error;
 
     if (arguments->to != NULL) {
         error = backup_moment_find(&undo->folder, arguments->to, &undo->moment);
         return error != 0 ? undo_fail(undo, error) : EXIT_OK;
     }
-    error = backup_revisions_visit(&undo->folder, arguments->second, undo_take_revision, undo);
+    error = backup_revisions_visit(&walked, arguments->second, undo_take_revision, undo);
+    backup_folder_release(&walked);
     if (error != 0)
-        return undo_fail(undo, error);
-    if (undo->first.revision == 0 || (arguments->first_revision == 0 && undo->deletion_count > 1))
+        return command_fail(exit_status(error), "%s: %s\n", arguments->command, walked.sentence);
+    if (undo_doubt(undo) != NULL)
         return undo_refuse_choice(undo);
     error = undo_find_moment(undo);
     return error != 0 ? undo_fail(undo, error) : EXIT_OK;
@@ -364,10 +382,10 @@ static int undo_choose(struct undo *undo)
 
 static int undo_run(struct undo *undo)
 {
-    int error, status = undo_choose(undo);
+    int error, status = undo_check_cluster(undo);
 
     if (status == EXIT_OK)
-        status = undo_check_cluster(undo);
+        status = undo_choose(undo);
     if (status != EXIT_OK)
         return status;
     error = undo_collect_pairs(undo);

@@ -4,19 +4,23 @@
  * The changes behind a snapshot must lead to the keys of the next snapshot of its chain. Otherwise the chain has two histories,
  * which a follower of release 0.3.0 could write.
  */
+#include <errno.h>
 #include <inttypes.h>
+#include <unistd.h>
 
 #include <decree/error.h>
 
 #include "backup_commands.h"
 #include "backup_store.h"
 #include "checksum.h"
+#include "etcd_snapshot.h"
 #include "exit_status.h"
 #include "output_finish.h"
 
 struct verifier {
     const char *command;
-    bool is_quiet, is_sound;
+    bool is_quiet;
+    int error; /* CORRUPT if anything is damaged; else the first one */
     struct backup_folder folder;
     bool expects_sum; /* of the next snapshot, from the changes before it */
     uint64_t sum;
@@ -28,7 +32,10 @@ static void verify_judge(struct verifier *verifier, int error)
     if (error == 0)
         return;
     fprintf(stderr, "%s: %s\n", verifier->command, verifier->folder.sentence);
-    verifier->is_sound = false;
+    if (error == DECREE_NOT_FOUND)
+        error = DECREE_CORRUPT;
+    if (verifier->error == 0 || error == DECREE_CORRUPT)
+        verifier->error = error;
 }
 
 static void verify_add_pair(void *context, const struct kv_pair *pair)
@@ -104,6 +111,35 @@ static void verify_missing(struct verifier *verifier, uint64_t number, const cha
                                          backup_path(folder->path, number, ending).text));
 }
 
+/* No restore reads a snapshot that no frame names. The follower may be about to name it, or to delete it. */
+static void verify_unnamed(struct verifier *verifier, uint64_t number)
+{
+    struct backup_folder *folder = &verifier->folder;
+    struct backup_path path = backup_path(folder->path, number, BACKUP_SNAPSHOT);
+    struct etcd_snapshot snapshot = {.path = path.text};
+    int error;
+
+    for (size_t i = 0; i < folder->moments.base_count; i++)
+        if (folder->moments.bases[i].file == number)
+            return;
+    error = etcd_snapshot_read(&snapshot, NULL, folder->sentence);
+    if (access(path.text, F_OK) != 0 && errno == ENOENT)
+        return;
+    verify_judge(verifier, error == DECREE_INVALID ? DECREE_CORRUPT : error);
+    if (folder->count == 0 || number < folder->numbers[0])
+        verify_missing(verifier, number, BACKUP_CHANGES);
+}
+
+static const char *verify_verdict(const struct verifier *verifier)
+{
+    if (verifier->folder.moments.span_count == 0)
+        return "There is no complete backup";
+    if (verifier->error == 0)
+        return "The backup is sound";
+    return verifier->error == DECREE_CORRUPT ? "The backup is damaged"
+                                             : "The backup could not be checked";
+}
+
 int backup_verify(const struct backup_arguments *arguments)
 {
     struct verifier verifier = {.command = arguments->command,
@@ -118,7 +154,7 @@ int backup_verify(const struct backup_arguments *arguments)
         backup_folder_release(folder);
         return command_fail(exit_status(error), "%s: %s\n", arguments->command, folder->sentence);
     }
-    verifier.is_sound = folder->damaged_file == 0 && folder->torn_file == 0;
+    verifier.error = folder->damaged_file != 0 || folder->torn_file != 0 ? DECREE_CORRUPT : 0;
     verify_judge(&verifier, backup_moment_latest(folder, &latest));
     if (moments->lost_base != 0)
         verify_missing(&verifier, moments->lost_base, BACKUP_SNAPSHOT);
@@ -127,14 +163,18 @@ int backup_verify(const struct backup_arguments *arguments)
             verify_missing(&verifier, folder->numbers[i] - 1, BACKUP_CHANGES);
     for (size_t i = 0; i < moments->base_count; i++)
         verify_base(&verifier, i);
+    for (size_t i = 0; i < folder->snapshot_count; i++)
+        verify_unnamed(&verifier, folder->snapshots[i]);
+    if (verifier.error == 0 && folder->mark_fault != 0)
+        fprintf(
+            stderr,
+            "warning: release 0.3.0 has not recorded where this backup ends, so nothing proves that it has its newest changes\n");
     if (verifier.is_quiet)
-        printf("{\"sound\":%s,\"snapshots\":%zu}\n", verifier.is_sound ? "true" : "false",
+        printf("{\"sound\":%s,\"snapshots\":%zu}\n", verifier.error == 0 ? "true" : "false",
                moments->base_count);
-    else if (moments->span_count == 0)
-        puts("There is no complete backup");
     else
-        puts(verifier.is_sound ? "The backup is sound" : "The backup is damaged");
+        puts(verify_verdict(&verifier));
     backup_folder_release(folder);
     status = output_finish();
-    return verifier.is_sound ? status : exit_status(DECREE_CORRUPT);
+    return verifier.error == 0 ? status : exit_status(verifier.error);
 }

@@ -86,13 +86,13 @@ static const struct argp_option changes_options[] = {
 
 static const struct argp_option undo_options[] = {
     {"revision", KEY_REVISION, "REV[-REV]", 0,
-     "The revision of the deletion, or the first and the last of several. It may be left out if the backup has only one",
+     "The revision of the deletion, or the first and the last of several. @N behind it chooses a history. It may be left out if the backup has only one, and lacks no revision",
      1},
     {"to", KEY_TO, "TIME|REV", 0,
      "Instead of a deletion: put back all absent keys that the prefix had at this moment", 1},
     {"dry-run", KEY_DRY_RUN, 0, 0, "Print what would happen to each key, and change nothing", 1},
-    {"other-cluster", KEY_OTHER_CLUSTER, 0, 0, "Accept a cluster that this backup has not followed",
-     1},
+    {"other-cluster", KEY_OTHER_CLUSTER, 0, 0,
+     "Accept a cluster that does not prove to have the backup's history", 1},
     {0},
 };
 
@@ -184,8 +184,10 @@ static int64_t backup_read_duration(const char *text, const char *option, struct
 static void backup_read_revisions(const char *text, struct backup_arguments *arguments,
                                   struct argp_state *state)
 {
-    if (!backup_revisions_parse(text, &arguments->first_revision, &arguments->last_revision))
-        argp_error(state, "--revision takes a revision, or two as in 1043-1100, not '%s'", text);
+    if (!backup_revisions_parse(text, &arguments->first_revision, &arguments->last_revision,
+                                &arguments->history))
+        argp_error(state, "--revision takes a revision, as in 1043, 1043-1100 or 1043@7, not '%s'",
+                   text);
 }
 
 static error_t backup_parse_option(int key, char *argument, struct argp_state *state)

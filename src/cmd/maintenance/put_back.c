@@ -77,7 +77,7 @@ static bool put_was_absent(const Etcdserverpb__TxnResponse *response, size_t ind
 static enum grpc_status put_batch(struct put_back *back, const struct kv_pair *pairs, size_t count)
 {
     Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
-    Etcdserverpb__RequestOp *ops[BATCH_PAIRS_MAX];
+    Etcdserverpb__RequestOp *ops[BATCH_PAIRS_MAX], *unused_puts[BATCH_PAIRS_MAX];
     struct guarded_put guarded[BATCH_PAIRS_MAX];
     ProtobufCMessage *response;
     enum grpc_status code;
@@ -89,7 +89,11 @@ static enum grpc_status put_batch(struct put_back *back, const struct kv_pair *p
         guarded[i].lease_lives = pairs[i].lease == 0 || back->lease_lives;
         put_guard(&guarded[i], &pairs[i], guarded[i].lease_lives && !back->is_dry_run);
         ops[i] = &guarded[i].op;
+        if (guarded[i].lease_lives && back->is_dry_run)
+            unused_puts[request.n_failure++] = &guarded[i].put_op;
     }
+    /* A txn without compares never takes this branch, but the server checks the rights and the size of its puts. */
+    request.failure = unused_puts;
     request.n_success = count;
     request.success = ops;
     code = client_request(back->client, &request.base, &response);

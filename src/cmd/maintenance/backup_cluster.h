@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: MIT */
+/* backup_cluster.h -- finds out whether a running cluster is the one that a backup has followed last.
+ *
+ * The cluster's id is not enough, because clusters with the same flags have the same one. So the member compares the digest of the
+ * backup's last frame (backup_proof.h). It does that only for root. For other users, a running follower must be at the cluster's
+ * present revision.
+ */
+#ifndef DECREE_CMD_BACKUP_CLUSTER_H
+#define DECREE_CMD_BACKUP_CLUSTER_H
+
+#include "backup_folder.h"
+#include "client.h"
+
+struct cluster_match {
+    enum grpc_status code; /* the rest counts only with OK; else the client has the error */
+    const char *doubt;     /* NULL: it is that cluster; else words that follow the server's name */
+    bool
+        is_up_to_date; /* it is that cluster, and the backup has reached the revision that it had at the call */
+};
+
+/* Reads the folder, and gives a running follower some seconds to catch up. Errors: INVALID if there is no backup, and those of
+ * reading. */
+int backup_match_cluster(struct backup_folder *folder, struct client *client,
+                         struct cluster_match *ret_match);
+
+#endif

@@ -1,0 +1,233 @@
+# SPDX-License-Identifier: MIT
+"""test_backup_doubts.py -- where a backup cannot prove something, its commands say so, and do not guess."""
+import contextlib
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import threading
+
+import pytest
+
+from nodes import DECREE
+from test_backup import SECONDS, begin_anew, follower, histories, put  # noqa: F401
+from test_backup_faults import YEAR, flip_bit, run
+from test_snapshot import decree
+from wait import wait_until
+
+
+def undo(backup, node, *words, status=0):
+    return decree("backup", "undo", backup.folder, "app/", "--endpoints", node.endpoint, *words, status=status)
+
+
+def delete(node, key):
+    return node.client.delete(key).header.revision
+
+
+def follow_a_deletion(backup, node, value=b"v"):
+    """Returns the revision of the deletion."""
+    put(node, b"app/innocent", value)
+    backup.start(node.endpoint)
+    backup.reach(put(node, b"app/wanted"))
+    revision = delete(node, b"app/innocent")
+    backup.reach(revision)
+    return revision
+
+
+@pytest.mark.parametrize("pause", ["compacted", "frozen"])
+def test_undo_does_not_guess_if_the_backup_lacks_a_revision(make_cluster, follower, pause):  # noqa: F811
+    node = make_cluster(1).started().nodes[0]
+    innocent = follow_a_deletion(follower, node)
+    if pause == "frozen":
+        follower.process.send_signal(signal.SIGSTOP)
+        os.waitpid(follower.process.pid, os.WUNTRACED)
+        delete(node, b"app/wanted")
+    else:
+        follower.kill()
+        delete(node, b"app/wanted")
+        last = put(node, b"x")
+        decree("compact", last, "--endpoints", node.endpoint)
+        assert "has compacted" in undo(follower, node, status=1)
+        follower.start(node.endpoint)
+        follower.reach(last)
+    assert "may lack" in undo(follower, node, status=64)
+    assert not node.client.range(b"app/", b"app0").kvs
+    assert "Put back: 1" in undo(follower, node, "--revision", innocent)
+
+
+def test_undo_refuses_another_cluster_with_the_same_id(make_cluster, follower):  # noqa: F811
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    revision = follow_a_deletion(follower, node)
+    follower.kill()
+    begin_anew(cluster)
+    for _ in range(revision + 1):  # the other cluster is behind the backup, at its revision, and ahead of it
+        for words in ([], ["--revision", revision], ["--to", "latest"]):
+            assert "--other-cluster" in undo(follower, node, *words, status=1)
+        put(node, b"other")
+    assert not node.client.range(b"app/", b"app0").kvs
+
+
+def test_undo_tells_two_histories_apart(make_cluster, follower):  # noqa: F811
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    revision = follow_a_deletion(follower, node, b"first")
+    follower.kill()
+    begin_anew(cluster)
+    assert follow_a_deletion(follower, node, b"second") == revision
+    choices = re.findall(r"--revision (\d\S*)", undo(follower, node, "--revision", revision, status=64))
+    assert sorted(choices) == [f"{revision}@{line['history']}" for line in follower.ask("changes", "--deletions")]
+    assert "History @1 ends, and @2 follows" in run("backup", "changes", follower.folder).stderr
+    for choice, value in zip(sorted(choices), [b"first", b"second"], strict=True):
+        undo(follower, node, "--revision", choice)
+        assert node.client.range(b"app/innocent").kvs[0].value == value
+        delete(node, b"app/innocent")
+
+
+def test_a_dry_run_needs_the_rights_of_the_real_one(make_cluster, follower):  # noqa: F811
+    node = make_cluster(1, ["--bcrypt-cost", "4"]).started().nodes[0]
+    for words in ["user add root:secret", "user grant-role root root"] + [
+            line.format(right) for right in ("read", "readwrite") for line in
+            ("user add {0}:secret", "role add {0}", "role grant-permission {0} {0} app/ --prefix", "user grant-role {0} {0}")]:
+        decree(*words.split(), "--endpoints", node.endpoint)
+    revision = follow_a_deletion(follower, node)
+    follower.kill()
+    decree("auth", "enable", "--endpoints", node.endpoint)
+    assert "only to root" in undo(follower, node, "--user", "readwrite:secret", status=1)
+    follower.start(node.endpoint, "--user", "root:secret")
+    follower.reach(revision)
+    for words in (["--dry-run"], []):
+        assert "permission denied" in undo(follower, node, "--user", "read:secret", *words, status=1)
+    assert "would come back" in undo(follower, node, "--user", "readwrite:secret", "--dry-run")
+    assert "Put back: 1" in undo(follower, node, "--user", "readwrite:secret")
+
+
+@contextlib.contextmanager
+def unreadable(file):
+    """A link to itself stops root too."""
+    kept, link = file.with_name("kept"), file.with_name("link")
+    os.link(file, kept)
+    link.symlink_to(file.name)
+    link.replace(file)
+    yield
+    kept.replace(file)
+
+
+@pytest.fixture
+def two_snapshots(make_cluster, follower):  # noqa: F811
+    node = make_cluster(1).started().nodes[0]
+    put(node, b"needle" * 9)
+    follower.start(node.endpoint, "--full-every", "1s")
+    follower.says("00000002.snapshot")
+    follower.kill()
+    follower.start(node.endpoint)
+    last = put(node, b"a")
+    follower.reach(last)
+    wait_until(max(follower.folder.glob("*.changes")).with_suffix(".snapshot").exists, SECONDS, "the newest file has a snapshot")
+    follower.reach(last)
+    follower.kill()
+    return node
+
+
+def test_verify_checks_every_file(two_snapshots, follower):  # noqa: F811
+    mark = follower.folder / "00000000.end"
+    for harm in (lambda: flip_bit(mark, 10), lambda: os.truncate(mark, 20), mark.unlink):
+        harm()
+        for part in ("status", "verify"):
+            assert "nothing proves" in decree("backup", part, follower.folder, status=78)
+        assert "The last sound one is" in follower.export("latest", status=78)
+    follower.start(two_snapshots.endpoint)
+    follower.reach(put(two_snapshots, b"a"))
+    flip_bit(mark, 10)
+    wait_until(lambda: run("backup", "verify", follower.folder).returncode == 0, SECONDS, "the mark is mended", pause=0.3)
+    follower.kill()
+
+    (follower.folder / "00000001.changes").unlink()
+    assert "00000001.changes' is missing" in decree("backup", "verify", follower.folder, status=78)
+    oldest = follower.folder / "00000001.snapshot"
+    oldest.write_bytes(oldest.read_bytes().replace(b"needle", b"noodle"))
+    assert "00000001.snapshot' is damaged" in decree("backup", "verify", follower.folder, status=78)
+
+
+def test_a_backup_of_0_3_0_has_no_proven_end(tmp_path):
+    shutil.unpack_archive(os.path.join(os.environ["DECREE_SOURCE"], "tests/compat/0.3.0/data/backups.tar.xz"), tmp_path)
+    done = run("backup", "verify", next(tmp_path.rglob("*.changes")).parent)
+    assert done.returncode == 0 and "nothing proves" in done.stderr
+
+
+def test_an_unreadable_file_is_no_damage(two_snapshots, follower):  # noqa: F811
+    newest = max(follower.folder.glob("*.snapshot"))
+    for file in (newest, newest.with_suffix(".changes"), follower.folder / "00000000.end"):
+        with unreadable(file):
+            for part in ("status", "verify"):
+                done = run("backup", part, follower.folder)
+                assert done.returncode == 74 and file.name in done.stderr and "symbolic links" in done.stderr, done
+                assert not re.search("damaged|missing", done.stdout + done.stderr)
+    with unreadable(newest):
+        follower.start(two_snapshots.endpoint, "--keep", "1ms")
+        follower.says(f"cannot read '{newest}'")
+        follower.says("stay, because a restore from it fails")
+        assert newest.with_stem("%08d" % (int(newest.stem) - 1)).exists()
+    follower.reach(put(two_snapshots, b"a"))
+    assert "new full snapshot" not in follower.log.read_text() and histories(follower) == 1
+
+
+def test_status_names_a_clock_that_is_ahead(two_snapshots, follower, tmp_path):  # noqa: F811
+    (tmp_path / "clock").write_text(str(-YEAR))
+    done = subprocess.run([DECREE, "backup", "status", follower.folder], capture_output=True, text=True, check=False,
+                          env=dict(os.environ, LD_PRELOAD=os.environ["WRONG_CLOCK"], WRONG_CLOCK_FILE=str(tmp_path / "clock")))
+    assert done.returncode == 1 and "hours ahead, so the clock" in done.stdout
+
+
+@contextlib.contextmanager
+def balancer(choose):
+    """Gives an address and the list of its connections. The one with the index i leads to the node choose(i)."""
+    connections = []
+
+    def copy(source, target):
+        with contextlib.suppress(OSError), source:
+            while data := source.recv(65536):
+                target.sendall(data)
+
+    def accept():
+        with contextlib.suppress(OSError):
+            for index in range(1000):
+                near = listener.accept()[0]
+                connections.append(near)
+                host, port = choose(index).endpoint.rsplit(":", 1)
+                far = socket.create_connection((host, int(port)))
+                for ends in ((near, far), (far, near)):
+                    threading.Thread(target=copy, args=ends, daemon=True).start()
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=accept, daemon=True).start()
+        yield "127.0.0.1:%d" % listener.getsockname()[1], connections
+        listener.shutdown(socket.SHUT_RDWR)
+
+
+@pytest.mark.parametrize("ahead, is_cut", [(0, False), (3, False), (3, True)])
+def test_a_snapshot_of_a_fork_never_counts(make_cluster, follower, ahead, is_cut):  # noqa: F811
+    """The first snapshot comes from a fork. If that is ahead, it waits for the changes, but only within their stream."""
+    own, fork = (make_cluster(1).started().nodes[0] for _ in range(2))
+    assert own.client.range(b"x").header.cluster_id == fork.client.range(b"x").header.cluster_id
+    last = put(own, b"own")
+    for _ in range(1 + ahead):
+        put(fork, b"fork")
+    with balancer(lambda index: fork if index == 1 else own) as (address, connections):
+        follower.start(address)
+        if ahead:
+            wait_until((follower.folder / "00000001.snapshot").exists, SECONDS, "the snapshot has come")
+            changes = follower.folder / "00000001.changes"
+            for _ in range(2):
+                size = changes.stat().st_size
+                wait_until(lambda: changes.stat().st_size > size, SECONDS, "a further check has come")
+            assert not re.search("saved|failed", follower.log.read_text())
+        if is_cut:
+            connections[0].shutdown(socket.SHUT_RDWR)
+        for _ in range(0 if is_cut else ahead):
+            last = put(own, b"own")
+        follower.reach(last)
+    assert follower.hash("latest") == own.client.hash_kv(last).hash
+    assert is_cut or "another history" in follower.log.read_text()
