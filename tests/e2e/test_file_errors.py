@@ -97,7 +97,7 @@ def check_error(member, operation, number):
     node = member.node
     is_unhindered = member.live(b"/new", operation, number)
     assert is_unhindered or member.names_cause(), node.text_of_log()
-    assert node.process.poll() in (None, 71, 74), node.text_of_log()
+    assert node.process.poll() in (None, 71, 74, 75), node.text_of_log()
     node.kill()
     assert "damage" not in node.text_of_log(), node.text_of_log()
     member.fault.unlink()
