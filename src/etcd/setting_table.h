@@ -90,7 +90,7 @@
     X(lead, TEXT, "normal", .own = "lead", .variable = "DECREE_LEAD", .word = "first|normal|last", \
       .choices = "first, normal or last", .group = GROUP_MEMBER, \
       .help = "first: the lead returns to this member whenever it has caught up. last: it leads only while no other member " \
-              "can (variable DECREE_LEAD; default normal)") \
+              "can (default normal; variable DECREE_LEAD)") \
     X(heartbeat_ms, NUMBER, 100, .own = "heartbeat-ms", .etcd = "heartbeat-interval", .word = "MS", .least = 1, .most = 3600000, \
       .group = GROUP_CLUSTER, .sharing = SHARED_AS_USED, .help = "Milliseconds between heartbeats") \
     X(election_ms, NUMBER, 1000, .own = "election-ms", .etcd = "election-timeout", .word = "MS", .least = 1, .most = 3600000, \

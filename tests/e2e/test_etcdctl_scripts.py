@@ -57,8 +57,8 @@ def test_lines_print_what_etcdctl_prints(make_cluster, tmp_path, name):
 def ask(tmp_path_factory):
     cluster = Cluster(tmp_path_factory.mktemp("shared"), 1).started()
 
-    def run(line, data=b"", **variables):
-        return subprocess.run([DECREE, *line.split()], input=data, capture_output=True, timeout=60,
+    def run(line, data=b"", program=DECREE, **variables):
+        return subprocess.run([program, *line.split()], input=data, capture_output=True, timeout=60,
                               env=dict(os.environ, ETCDCTL_ENDPOINTS=cluster.endpoints, **variables))
 
     run("put k v")
@@ -83,6 +83,15 @@ def test_a_wrong_request_is_named_and_nothing_changes(ask, line, error):
     done = ask("txn", f"\ndel k\n{line}\n".encode())
     assert done.returncode == 64 and done.stderr.startswith(b"decree txn: line 3: ") and error in done.stderr.decode()
     assert ask("get k").stdout == b"k\nv\n"
+
+
+@pytest.mark.parametrize("line", ["member remove", "member promote", "member update --peer-urls http://127.0.0.1:9", "move-leader"])
+def test_an_unknown_member_fails_as_in_etcdctl(ask, tmp_path, line):
+    (tmp_path / "etcdctl").symlink_to(DECREE)
+    for member, status in ("zz", 128), ("1234", 1):
+        done = ask(f"{line} {member}", program=tmp_path / "etcdctl")
+        assert done.returncode == status and re.search(rb"^Error: ", done.stderr, re.MULTILINE)
+    assert ask(f"{line} zz").returncode == 1
 
 
 def test_flags_override_variables(ask):

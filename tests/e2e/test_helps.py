@@ -78,6 +78,11 @@ def test_every_help_teaches_within_80_columns():
             assert re.search(r"^  (?:\$ )?(?:\./|printf .*\| )?(?:decree|etcd) ", text, re.MULTILINE), f"no example: {words}"
 
 
+def test_no_help_names_a_default_twice():
+    for words, text in helps().items():
+        assert not re.search(r"default[^()]*\)\s+\(default", text), words
+
+
 def test_every_command_answers_usage():
     for words in helps():
         assert run(*words, "--usage").startswith("Usage: decree "), words

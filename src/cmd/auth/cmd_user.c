@@ -16,8 +16,8 @@ static bool user_may_send_hash(struct auth_task *task)
     decree__v1__members_report__free_unpacked(report, NULL);
     if (code != GRPC_UNIMPLEMENTED)
         return auth_task_check(task, code);
-    fprintf(stderr, "%s: %s does not support --password-hash, which needs a decree server\n",
-            task->part->command, client_endpoint(task->client));
+    command_error("%s: %s does not support --password-hash, which needs a decree server\n",
+                  task->part->command, client_endpoint(task->client));
     task->status = EXIT_FAILED;
     return false;
 }

@@ -71,31 +71,40 @@ static const Etcdserverpb__Member *find_id(const Etcdserverpb__MemberListRespons
     return NULL;
 }
 
+static bool parse_id(const char *text, uint64_t *ret_id)
+{
+    char *end;
+
+    errno = 0;
+    *ret_id = strtoull(text, &end, 16);
+    return text[0] != '\0' && text[0] != '-' && *end == '\0' && errno == 0;
+}
+
 /* By its name, or else by its id. */
 static const Etcdserverpb__Member *find_member(const Etcdserverpb__MemberListResponse *members,
                                                const char *text)
 {
-    char *end;
     uint64_t id;
 
     for (size_t i = 0; i < members->n_members; i++)
         if (strcmp(members->members[i]->name, text) == 0)
             return members->members[i];
-    errno = 0;
-    id = strtoull(text, &end, 16);
-    return text[0] == '\0' || text[0] == '-' || *end != '\0' || errno != 0 ? NULL
-                                                                           : find_id(members, id);
+    return parse_id(text, &id) ? find_id(members, id) : NULL;
 }
 
+/* For etcdctl, a word that is no id is a wrong argument. */
 static int complain_of_target(const struct move *move, const char *target)
 {
+    uint64_t id;
+
     command_error("decree move-leader: no member has the name or the id '%s'; the members are",
                   target);
     for (size_t i = 0; i < move->members->n_members; i++)
         fprintf(stderr, "%s %s (%" PRIx64 ")", i > 0 ? "," : "", move->members->members[i]->name,
                 move->members->members[i]->id);
     fputc('\n', stderr);
-    return EXIT_FAILED;
+    return parse_id(target, &id) ? EXIT_FAILED
+                                 : etcdctl_status(EXIT_FAILED, ETCDCTL_EXIT_ARGUMENTS);
 }
 
 /* Who the members are, and which of them leads. */

@@ -228,14 +228,14 @@ static int follow_end_stable(const struct follow *follow)
 static int follow_end_early(const struct follow *follow)
 {
     if (follow_signal != 0)
-        fprintf(stderr, "decree member: interrupted\n");
+        command_error("decree member: interrupted\n");
     else if (follow_is_late(follow))
-        fprintf(stderr, "decree member: the change is not complete within --wait-timeout\n");
+        command_error("decree member: the change is not complete within --wait-timeout\n");
     else if (output_reader_has_left())
         return EXIT_OK;
     else
-        fprintf(stderr,
-                "decree member: no known member answers; name the new ones with --endpoints\n");
+        command_error(
+            "decree member: no known member answers; name the new ones with --endpoints\n");
     member_print_pending(stderr, follow->latest);
     if (follow_signal != 0)
         raise(follow_signal); /* so that a shell ends its script too */

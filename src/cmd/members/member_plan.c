@@ -157,7 +157,7 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
         return member_is(successor, "emptied") ? replace_ask(arguments, client, successor)
                                                : plan_show(arguments, client, report);
     if (member_will_leave(old)) {
-        fprintf(stderr, "decree member: another change removes %s already\n", member_label(old));
+        command_error("decree member: another change removes %s already\n", member_label(old));
         member_print_pending(stderr, report);
         return EXIT_FAILED;
     }

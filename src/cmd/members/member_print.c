@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "commands.h"
+#include "etcdctl_name.h"
 #include "member_hints.h"
 #include "roster.h"
 #include "table.h"
@@ -216,10 +217,10 @@ void member_print_pending(FILE *stream, const Decree__V1__MembersReport *report)
 int member_print_choices(const Decree__V1__MembersReport *report, const char *problem,
                          const char *text)
 {
-    fprintf(stderr, "decree member: %s '%s'; the members are", problem, text);
+    command_error("decree member: %s '%s'; the members are", problem, text);
     for (size_t i = 0; i < report->n_members; i++)
         fprintf(stderr, "%s %s (%s, %" PRIx64 ")", i > 0 ? "," : "",
                 member_label(report->members[i]), report->members[i]->role, report->members[i]->id);
     fputc('\n', stderr);
-    return EXIT_FAILED;
+    return etcdctl_status(EXIT_FAILED, ETCDCTL_EXIT_ARGUMENTS);
 }
