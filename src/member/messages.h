@@ -7,6 +7,7 @@
  *     struct            type             slot    last     round      count            other fields
  *     a note            HEARTBEAT_ACK                     0                           its bytes
  *     heartbeat_extra   HEARTBEAT                greets              0, 1 or 2
+ *     the core's flags  HEARTBEAT_ACK                                see paxos/give_way.h
  *     stamp             P2A, P2B, DECISION       lsn                                  age_ns: run
  *     a hand-over       HAND_OVER                                    is_requested     see preference.h; from commit 89cd0750
  *     slots_ask         CATCH_UP         first   2^63-1              is_repeated      decided: first - 1

@@ -7,6 +7,7 @@
 #include "acceptor.h"
 #include "catchup.h"
 #include "election.h"
+#include "give_way.h"
 #include "leader.h"
 #include "numbers.h"
 #include "pages.h"
@@ -46,6 +47,7 @@ struct decree_paxos {
     struct leader leader;
     struct replica replica;
     struct election election;
+    struct give_way give_way;
     struct catchup catchup;
     struct reads reads;
     struct succession succession;

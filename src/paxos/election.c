@@ -125,18 +125,14 @@ static void election_hear(struct election *election, const struct decree_message
     }
 }
 
-void election_on_heartbeat(struct election *election, const struct decree_message *message,
-                           struct decree_ballot promised, struct outbox *outbox)
+static void election_take_heartbeat(struct election *election, const struct decree_message *message,
+                                    struct outbox *outbox)
 {
-    struct decree_message *ack;
     uint32_t member = membership_index(&outbox->members, message->from);
     bool silent = message->age_ns >= outbox->config->suspect_after_ns ||
                   message->age_ns >= outbox->now_ns;
 
     election_note_round(election, message->ballot);
-    ack = outbox_message(outbox, DECREE_HEARTBEAT_ACK, message->from);
-    ack->round = message->round;
-    ack->ballot = promised;
     /* An overtaken heartbeat is ignored. But 0.2.0 could count beyond the rounds of its next start. */
     if (message->round < election->heard_round[member] &&
         outbox->now_ns - election->named_ns[member] < outbox->config->suspect_after_ns)
@@ -155,6 +151,18 @@ void election_on_heartbeat(struct election *election, const struct decree_messag
     if (ballot_compare(message->ballot, election->leader) >= 0 ||
         !election_hears_leader(election, outbox))
         election_hear(election, message, outbox);
+}
+
+struct decree_message *election_on_heartbeat(struct election *election,
+                                             const struct decree_message *message,
+                                             struct decree_ballot promised, struct outbox *outbox)
+{
+    struct decree_message *ack = outbox_message(outbox, DECREE_HEARTBEAT_ACK, message->from);
+
+    ack->round = message->round;
+    ack->ballot = promised;
+    election_take_heartbeat(election, message, outbox);
+    return ack;
 }
 
 void election_on_heartbeat_ack(struct election *election, const struct decree_message *message,

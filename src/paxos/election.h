@@ -52,9 +52,10 @@ void election_start(struct election *election, uint64_t incarnation, struct outb
 /* leading: the ballot that this node leads in, or bottom. */
 void election_send_heartbeats(struct election *election, struct decree_ballot leading,
                               decree_slot decided, struct outbox *outbox);
-/* promised: the ballot to answer with, acceptor.durable. */
-void election_on_heartbeat(struct election *election, const struct decree_message *message,
-                           struct decree_ballot promised, struct outbox *outbox);
+/* promised: the ballot to answer with, acceptor.durable. Returns the answer, which is in the outbox. */
+struct decree_message *election_on_heartbeat(struct election *election,
+                                             const struct decree_message *message,
+                                             struct decree_ballot promised, struct outbox *outbox);
 void election_on_heartbeat_ack(struct election *election, const struct decree_message *message,
                                struct outbox *outbox);
 void election_on_unreachable(struct election *election, decree_node_id node, struct outbox *outbox);

@@ -38,6 +38,7 @@ void leadership_heartbeat(struct decree_paxos *paxos)
 
 void leadership_changed(struct decree_paxos *paxos)
 {
+    give_way_on_change(paxos);
     reads_again(&paxos->reads);
     outbox_timer(&paxos->outbox, TIMER_READ, UINT64_MAX);
     paxos->replica.detour = 0;

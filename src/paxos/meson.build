@@ -1,4 +1,5 @@
-paxos_lib = static_library('paxos', 'acceptor.c', 'catchup.c', 'commander.c', 'configuration.c', 'election.c', 'invariants.c', 'leader.c', 'leadership.c', 'log.c',
+paxos_lib = static_library('paxos', 'acceptor.c', 'catchup.c', 'commander.c', 'configuration.c', 'election.c',
+  'give_way.c', 'invariants.c', 'leader.c', 'leadership.c', 'log.c',
   'message.c', 'numbers.c', 'open.c', 'outbox.c', 'paxos.c', 'peer_settings.c', 'reads.c', 'receive.c', 'reconfigure.c', 'repair.c', 'replica.c', 'requests.c',
   'restore.c', 'save.c', 'scout.c', 'synod.c', 'synod_open.c', 'take.c', 'timers.c',
   dependencies: base_dep, kwargs: library_rules)

@@ -113,6 +113,7 @@ static void receive_propose(struct decree_paxos *paxos, const struct decree_mess
     relayed->decided = paxos->log.decided;
     relayed->pvalues = kept;
     relayed->pvalue_count = message->pvalue_count;
+    give_way_on_relay(paxos, message);
 }
 
 static void receive_read(struct decree_paxos *paxos, const struct decree_message *message)
@@ -128,15 +129,16 @@ static void receive_read(struct decree_paxos *paxos, const struct decree_message
 static void receive_heartbeat(struct decree_paxos *paxos, const struct decree_message *message)
 {
     struct decree_ballot before = paxos->election.leader;
-    struct decree_message heard = *message;
+    struct decree_message heard = *message, *ack;
 
     if (paxos->leader.active && ballot_compare(heard.ballot, paxos->leader.ballot) < 0)
         heard.ballot = (struct decree_ballot){0}; /* a leader does not follow a lower ballot */
-    election_on_heartbeat(&paxos->election, &heard, paxos->acceptor.durable, &paxos->outbox);
+    ack = election_on_heartbeat(&paxos->election, &heard, paxos->acceptor.durable, &paxos->outbox);
     leadership_check_preempted(paxos, message->ballot);
     receive_hint(paxos, message);
     if (!ballot_equal(before, paxos->election.leader))
         leadership_changed(paxos);
+    give_way_on_heartbeat(paxos, message, ack);
 }
 
 static void receive_heartbeat_ack(struct decree_paxos *paxos, const struct decree_message *message)
@@ -145,6 +147,7 @@ static void receive_heartbeat_ack(struct decree_paxos *paxos, const struct decre
 
     election_on_heartbeat_ack(&paxos->election, message, &paxos->outbox);
     leadership_check_preempted(paxos, message->ballot);
+    give_way_on_ack(paxos, message);
     if (paxos->leader.active)
         reads_on_round(&paxos->reads, election_confirmed_round(&paxos->election, outbox));
 }

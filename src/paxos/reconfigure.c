@@ -27,6 +27,7 @@ static void reconfigure(struct decree_paxos *paxos, const struct membership *nex
     requests_move(&paxos->leader.proposed, before);
     catchup_move(&paxos->catchup, before);
     election_move(&paxos->election, before);
+    give_way_move(&paxos->give_way, before);
     outbox->members = *next;
     outbox->epoch = epoch;
     if (next->self != DECREE_MEMBERS_MAX)

@@ -5,15 +5,19 @@
 #include "ballot.h"
 #include "leadership.h"
 
+/* A member that has given way scouts so many election timeouts later, and so after those that should lead last. */
+#define GIVEN_WAY_ELECTIONS 3u
+
 /* The wait begins anew after each leader. A leader that goes on after a change of members does not wait. */
 static bool timers_lets_others_scout(struct decree_paxos *paxos)
 {
-    uint64_t now_ns = paxos->outbox.now_ns;
+    uint64_t now_ns = paxos->outbox.now_ns, wait_ns = paxos->reluctance_ns;
 
+    if (paxos_has_given_way(paxos, paxos->config.self))
+        wait_ns += GIVEN_WAY_ELECTIONS * paxos->config.suspect_after_ns;
     if (paxos->could_scout_ns == 0)
         paxos->could_scout_ns = now_ns;
-    return now_ns - paxos->could_scout_ns < paxos->reluctance_ns &&
-           now_ns >= paxos->succession.until_ns;
+    return now_ns - paxos->could_scout_ns < wait_ns && now_ns >= paxos->succession.until_ns;
 }
 
 static void timers_on_scout(struct decree_paxos *paxos)
@@ -44,6 +48,7 @@ static void timers_on_heartbeat(struct decree_paxos *paxos)
     struct outbox *outbox = &paxos->outbox;
     struct decree_ballot before = paxos->election.leader;
     bool stalled = outbox_is_stalled(outbox) && (paxos->leader.active || paxos->scout.running);
+    decree_node_id successor;
 
     outbox_timer(outbox, TIMER_HEARTBEAT,
                  outbox->now_ns + peer_settings_heartbeat_ns(&paxos->peer_settings, outbox));
@@ -56,6 +61,9 @@ static void timers_on_heartbeat(struct decree_paxos *paxos)
     if (!ballot_equal(before, paxos->election.leader))
         leadership_changed(paxos);
     leadership_heartbeat(paxos);
+    successor = give_way_tick(paxos);
+    if (successor != 0)
+        leadership_hand_over(paxos, successor);
 }
 
 /* How long a scout waits for the next page before it gives up. On a slow link a page may take

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # The simulator: whole nodes in a virtual world, and the checkers that judge what they do.
 sim_sources = files(
-  'sim_choice.c', 'sim_damage_scenario.c', 'sim_lead_scenario.c', 'sim_member_scenario.c', 'sim_options.c', 'sim_register_scenario.c', 'sim_run.c',
+  'sim_choice.c', 'sim_damage_scenario.c', 'sim_give_way_scenario.c', 'sim_lead_scenario.c', 'sim_member_scenario.c', 'sim_options.c', 'sim_register_scenario.c', 'sim_run.c',
   'sim_scenario.c',
   'check/check_broadcast.c', 'check/check_configurations.c',
   'check/check_linearizability.c', 'check/check_log.c',

@@ -39,6 +39,14 @@ void scenario_script_two_sites(struct sim_run *run);
 void scenario_script_flapping_site(struct sim_run *run);
 void scenario_prepare_last_resort(struct sim_options *options);
 void scenario_script_last_resort(struct sim_run *run);
+void scenario_prepare_small_packets(struct sim_options *options);
+void scenario_script_leader_sends_small(struct sim_run *run);
+void scenario_script_leader_gets_small(struct sim_run *run);
+void scenario_script_no_better_leader(struct sim_run *run);
+void scenario_prepare_first_sends_small(struct sim_options *options);
+void scenario_script_first_sends_small(struct sim_run *run);
+void scenario_script_crawling_links(struct sim_run *run);
+void scenario_prepare_crawling_links(struct sim_options *options);
 void scenario_script_damaged_records(struct sim_run *run);
 
 #endif

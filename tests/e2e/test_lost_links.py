@@ -35,16 +35,18 @@ def test_writes_resume_when_all_connections_are_forgotten(make_slow):  # noqa: F
 
 
 def test_no_member_is_ready_while_a_command_cannot_be_decided(make_slow):  # noqa: F811
-    """Heartbeats, reads and probes pass, as on a path that loses only large packets."""
+    """Heartbeats, reads and probes pass, as on a path that loses only large packets. No other member could lead."""
     cluster = make_slow("tcp", FAST)
     leader = cluster.wait_for_leader()
     wait_until(lambda: takes(leader), 60, "the leader takes a write")
+    follower, stopped = (node for node in cluster.nodes if node is not leader)
+    stopped.kill()
     cluster.lines.lose_pieces_above(4000)
     assert not takes(leader, bytes(20_000))
-    for node in cluster.nodes:
+    for node in leader, follower:
         for path in "/readyz", "/health":
             wait_until(lambda: check(node, path)[0] == 503, 60, f"{path} of {node.name} fails", pause=0.2)
         assert check(node, "/livez")[0] == check(node, "/health?serializable=true")[0] == 200
     cluster.lines.lose_pieces_above()
-    for node in cluster.nodes:
+    for node in leader, follower:
         wait_until(lambda: check(node, "/readyz")[0] == 200 and takes(node), 60, f"{node.name} serves again", pause=0.2)

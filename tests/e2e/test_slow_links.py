@@ -106,3 +106,21 @@ def test_a_new_member_that_receives_the_store_does_not_complain_of_the_leader(ma
         lines.close()
     meanwhile = new.text_of_log().partition("checkpoint_begun")[2].partition("checkpoint_received")[0]
     assert "knows no leader" not in meanwhile and "have not agreed" not in meanwhile
+
+
+def test_a_leader_that_cannot_send_a_large_command_gives_way(make_slow):
+    """A slow line would get minutes for such a command. These lines lose it, and the transport reports that."""
+    def takes(node, value):
+        try:
+            return node.client.put(b"key", value, timeout=1)
+        except rpc.Failure:
+            return None
+
+    slow = make_slow("tcp", 1 << 40)
+    leader = slow.wait_for_leader()
+    wait_until(lambda: takes(leader, b"small"), 60, "the leader takes a write")
+    slow.lines.lose_pieces_above(4000)
+    assert not takes(leader, bytes(1_000_000))
+    for node in slow.nodes:
+        if node is not leader:
+            wait_until(lambda: takes(node, b"small"), 60, f"{node.name} takes a write", pause=0.2)

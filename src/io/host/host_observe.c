@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "engine_cores.h"
+#include "give_way.h"
 #include "host_inside.h"
 #include "member_event.h"
 
@@ -20,12 +22,16 @@ static void log_leader(struct host *host, const struct decree_trace *trace)
                                                            .number = trace->ballot.round});
 }
 
-static void note_resigned(const struct host *host, uint64_t cause)
+static const char *resignation_reason(uint64_t cause)
 {
-    const char *reason = cause == DECREE_RESIGNED_JOURNAL    ? "the journal is stuck"
-                         : cause == DECREE_RESIGNED_CATCH_UP ? "no member has the missing slots"
-                                                             : "a checkpoint was loaded";
+    if (cause == DECREE_RESIGNED_JOURNAL)
+        return "the journal is stuck";
+    return cause == DECREE_RESIGNED_CATCH_UP ? "no member has the missing slots"
+                                             : "a checkpoint was loaded";
+}
 
+static void note_resigned(const struct host *host, const char *reason)
+{
     log_warn(host->logger, "resigned", "node=%s reason=\"%s\"", host->name, reason);
     member_event_tell(host->logger,
                       &(struct member_event){MEMBER_RESIGNED, .node = host->name, .text = reason});
@@ -51,11 +57,14 @@ void host_on_trace(void *context, const struct decree_trace *trace)
         log_leader(host, trace);
         break;
     case DECREE_TRACE_PREEMPTED:
+        if (paxos_is_giving_way(engine_log_core(host->engine)))
+            note_resigned(host,
+                          "commands were not decided; check whether its links lose large packets");
         log_info(host->logger, "preempted", "node=%s by=%s round=%" PRIu64, self,
                  host_name_of(host, trace->ballot.node), trace->ballot.round);
         break;
     case DECREE_TRACE_RESIGNED:
-        note_resigned(host, trace->count);
+        note_resigned(host, resignation_reason(trace->count));
         break;
     case DECREE_TRACE_LEADERLESS:
         log_warn(host->logger, "leader_lost", "node=%s", self);

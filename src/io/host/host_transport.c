@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "address_list.h"
+#include "engine_cores.h"
+#include "give_way.h"
 #include "host_inside.h"
 #include "late_network.h"
 #include "listen_address.h"
@@ -86,6 +88,14 @@ static void on_unreachable(void *context, decree_node_id peer)
         return;
     engine_set_now(host->engine, uv_hrtime());
     sink->unreachable(sink->context, peer);
+}
+
+static void on_link_failure(void *context, decree_node_id peer)
+{
+    struct host *host = context;
+
+    if (host->common.is_running && !host->has_ended)
+        paxos_on_link_failure(engine_log_core(host->engine), peer);
 }
 
 static struct decree_value *on_roster_request(void *context)
@@ -179,6 +189,7 @@ static int open_network(struct host *host, const struct host_start *start,
         .roster = host->members.can_change ? &host->roster_source : NULL,
         .tls = options->tls,
         .queue_bytes_max = options->memory.link_bytes,
+        .watch = {on_link_failure, host},
     };
     char address[ADDRESS_TEXT_BYTES];
     struct address_list numeric;

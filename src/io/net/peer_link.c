@@ -245,6 +245,14 @@ static void free_when_closed(struct peer_link *link)
     loop_part_let_go(&links->part);
 }
 
+static void report_failure(const struct peer_link *link)
+{
+    const struct link_watch *watch = &link->links->config.watch;
+
+    if (watch->on_failure != NULL && !link->is_urgent && !link->is_renewing && !link->falls_back)
+        watch->on_failure(watch->context, link->peer);
+}
+
 void peer_link_closed(struct peer_link *link, bool is_refused, const char *reason)
 {
     bool was_up = link->was_up || link->state == PEER_LINK_UP;
@@ -257,6 +265,7 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
     }
     log_end(link, was_up, reason);
     link->is_renewing = link->is_renewing && was_up;
+    report_failure(link);
     peer_link_note_dropped(link, send_queue_drop_begun(&link->queue));
     if (is_refused)
         link->silences = 0; /* the peer is gone, or was not there yet */

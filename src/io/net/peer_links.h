@@ -62,6 +62,12 @@ struct peer_address {
     const char *more_urls; /* further addresses: ",http://b:1,https://c:2"; may be NULL */
 };
 
+struct
+    link_watch { /* learns that the ordinary link to a peer has lost its connection, or has failed to connect */
+    void (*on_failure)(void *context, decree_node_id peer); /* may be NULL */
+    void *context;
+};
+
 struct peer_links_config { /* 0 takes the default; strings are copied */
     decree_node_id self;
     uint64_t cluster_id;     /* messages of another cluster are refused */
@@ -86,6 +92,7 @@ struct peer_links_config { /* 0 takes the default; strings are copied */
      * cluster that are not connected peers. */
     const struct value_source *roster;
     struct tls_policy tls;
+    struct link_watch watch;
 };
 
 struct peer_links_counters {

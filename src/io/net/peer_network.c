@@ -59,7 +59,8 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
                                       .value = config->value,
                                       .roster = config->roster,
                                       .queue_bytes_max = config->queue_bytes_max,
-                                      .tls = config->tls};
+                                      .tls = config->tls,
+                                      .watch = config->watch};
 
     _Static_assert(PEER_NETWORK_SENTENCE_BYTES >= PEER_LINKS_ERROR_BYTES, "room for any error");
     if (peer_network_check(config->network, sentence) != 0)

@@ -30,6 +30,7 @@ struct peer_network_config { /* as in peer_links.h; the rest is default */
     const struct value_source *value, *roster;
     struct tls_policy tls;
     uint64_t queue_bytes_max;
+    struct link_watch watch;
 };
 
 #define PEER_NETWORK_SENTENCE_BYTES 512u

@@ -16,6 +16,7 @@
 #include "engine_inside.h"
 
 #include "ballot.h"
+#include "give_way.h"
 #include "numbers.h"
 #include "register_members.h"
 #include "registers_core.h"
@@ -120,6 +121,13 @@ static bool engine_vote_is_late(const struct engine *engine, const struct decree
            vote->slot + vote->count - 1 <= engine->told.decided;
 }
 
+/* The core does not know that this member drops the leader's commands before they reach it. */
+static bool engine_cannot_vote(const struct engine *engine)
+{
+    return engine_refuses_commands(engine, false) || engine_gets_state(engine) ||
+           engine->holder.bytes > HOLDER_BYTES_MAX;
+}
+
 static void engine_send_own(struct engine *engine, struct decree_message own)
 {
     struct peer_message message = {PEER_PAXOS, {.paxos = &own}};
@@ -135,8 +143,11 @@ static void engine_send_own(struct engine *engine, struct decree_message own)
                                                       engine->view.can_load,
                                                       engine->saver.has_checkpoint},
                              &own);
+    else if (own.type == DECREE_HEARTBEAT_ACK && engine_cannot_vote(engine))
+        own.count |= ACK_CANNOT_VOTE;
     else if (own.type == DECREE_HAND_OVER)
-        hand_over_pack(engine->preference.is_requested, &own);
+        hand_over_pack(engine->preference.is_requested && !paxos_is_giving_way(engine->log.paxos),
+                       &own);
     else if (stamp_travels_with(own.type) && engine->marks.gives_marks)
         stamp_pack(marks_stamp(&engine->marks), &own);
     if (!engine_send(engine, &message))

@@ -3,6 +3,7 @@
 #include "preference.h"
 
 #include "arithmetic.h"
+#include "give_way.h"
 #include "repair.h"
 
 /* In election timeouts. */
@@ -63,7 +64,8 @@ static void preference_watch(const struct preference *preference, struct candida
 {
     const struct view *view = preference->view;
 
-    if (!peers_progress(preference->peers, candidate->id).caught_up)
+    if (!peers_progress(preference->peers, candidate->id).caught_up ||
+        paxos_has_given_way(preference->log->paxos, candidate->id))
         candidate->steady_ns = 0;
     else if (candidate->steady_ns == 0)
         candidate->steady_ns = view->now_ns;

@@ -10,7 +10,7 @@
  * Against flapping, that time doubles whenever the voter loses the lead to a lower rank again, or fails to take it.
  * Every member counts this, because each may be the next leader. A leader that has handed over to a lower rank gets the
  * lead back only after a minute, or after its restart. If somebody has requested the hand-over to that member, the same holds
- * for all members of a higher rank.
+ * for all members of a higher rank. A member that has given way because it got nothing decided is not steady (give_way.h).
  */
 #ifndef DECREE_MEMBER_PREFERENCE_H
 #define DECREE_MEMBER_PREFERENCE_H

@@ -13,6 +13,8 @@
 #include <string.h>
 
 #include "bytes.h"
+#include "engine_cores.h"
+#include "give_way.h"
 #include "sim_describe.h"
 
 /* ---- showing messages of the log ---- */
@@ -217,6 +219,16 @@ static void transport_append_ids(struct byte_buffer *packet, const struct peer_m
     byte_buffer_grew(packet, SIM_PACKET_IDS_BYTES);
 }
 
+/* A real transport replaces a connection on which a packet is lost for its size, and reports that. */
+static void transport_report_failure(struct sim_node *node, unsigned to, decree_node_id member)
+{
+    const struct sim_cluster *cluster = node->cluster;
+    uint32_t size_max = cluster->network.links[node->id][to].weather.size_max;
+
+    if (size_max != 0 && cluster->wire.bytes.size > size_max)
+        paxos_on_link_failure(engine_log_core(node->engine), member);
+}
+
 static void transport_send(struct transport *transport, const struct peer_message *message)
 {
     struct sim_node *node = node_of_transport(transport);
@@ -241,6 +253,7 @@ static void transport_send(struct transport *transport, const struct peer_messag
     if (cluster->observer.takes_packet != NULL &&
         cluster->observer.takes_packet(cluster->observer.context, node, to, message))
         return;
+    transport_report_failure(node, to, peer_message_to(message));
     network_send(&cluster->network, node->id, to, peer_message_is_urgent(message),
                  cluster->wire.bytes.data, cluster->wire.bytes.size);
 }

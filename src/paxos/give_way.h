@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: MIT */
+/* give_way.h -- a leader that gets nothing decided asks another member to lead. Safety never depends on this.
+ *
+ * Heartbeats are small, so they can pass where commands are lost. A leader then keeps its quorum and serves nobody. It learns
+ * of that in one of two ways:
+ *
+ *     - It has proposed a slot, and the slot stays undecided.
+ *     - A follower has relayed another member's command to it, and the command is not performed. So two members have tried in
+ *       vain to reach the leader. The complaint of one member would prove nothing, because its own link may be the cause.
+ *
+ * Either must last for five seconds. The time counts only while the other members could decide without the leader: enough of
+ * them answer, keep up, and can vote. So slow disks or a lost majority cause no election.
+ *
+ * A command may also be on its way over a slow line, and an election would only add to what that line must carry. So the wait
+ * grows with the size of the latest commands, unless the transport reports that the connections for it have failed.
+ *
+ * A member that has given way lets the others scout first, and is not offered the lead for its rank. That lasts for 60 election
+ * timeouts, twice as long after each repetition, and for as long as its own oldest command is stuck. If it leads in that time all
+ * the same, it waits longer before it gives way again.
+ *
+ * A node reports its state in the field count of each HEARTBEAT_ACK, as a sum of enum ack_flag. Releases up to 0.3.0 send 0, and
+ * ignore the field.
+ */
+#ifndef DECREE_PAXOS_GIVE_WAY_H
+#define DECREE_PAXOS_GIVE_WAY_H
+
+#include <decree/paxos.h>
+
+enum ack_flag {
+    ACK_CANNOT_VOTE = 1,    /* its journal is stalled, or its owner takes no commands */
+    ACK_RELAYS_IN_VAIN = 2, /* the field decided then has the last slot that it has performed */
+    ACK_HAS_GIVEN_WAY = 4
+};
+
+struct give_way_peer {
+    uint32_t flags;      /* of its latest answer */
+    decree_slot decided; /* as its latest heartbeat says */
+    /* The leader's first unused slot when the peer began to complain; 0: it does not complain. A command that the leader had
+     * received by then is in an earlier slot. */
+    decree_slot horizon;
+    bool is_witness;      /* it has performed all earlier slots, and still complains */
+    bool has_link_failed; /* during this node's present wait */
+};
+
+/* A command that this node has relayed to the leader, and has not performed yet. */
+struct relayed_command {
+    struct decree_command name; /* It has no value. If its origin is 0, there is no such command. */
+    uint64_t origin_start;      /* changes when the origin restarts, and so forgets the command */
+    uint64_t transit_ns;        /* its message may take so long on a slow line */
+    uint64_t waited_ns;
+};
+
+struct give_way {
+    uint64_t ticked_ns;
+    uint64_t busy_until_ns; /* a slow line may carry this node's earlier commands until then */
+    struct give_way_peer peers[DECREE_MEMBERS_MAX];
+    struct relayed_command relayed;
+
+    /* These describe the present wait of this node as the leader. */
+    decree_slot slot;     /* the first undecided one; 0: none is proposed */
+    uint64_t transit_ns;  /* its message may take so long on a slow line */
+    uint64_t waited_ns;   /* for that slot */
+    decree_node_id asked; /* the member that was last asked to lead; 0: none */
+    uint64_t asked_ns;
+
+    /* These describe the last time that this node has given way. */
+    uint32_t times; /* 0: never, or long ago */
+    uint64_t given_ns;
+    uint64_t stuck_sequence; /* of its oldest open command at that time; 0: it had none */
+};
+
+/* Once in a heartbeat. Returns the member that should be asked to lead now, or 0. */
+decree_node_id give_way_tick(struct decree_paxos *paxos);
+
+/* ack is this node's answer to the heartbeat, and gets its flags. */
+void give_way_on_heartbeat(struct decree_paxos *paxos, const struct decree_message *heartbeat,
+                           struct decree_message *ack);
+void give_way_on_ack(struct decree_paxos *paxos, const struct decree_message *ack);
+void give_way_on_relay(struct decree_paxos *paxos, const struct decree_message *propose);
+
+/* Another node leads now, or this one does. */
+void give_way_on_change(struct decree_paxos *paxos);
+
+/* The members change; see requests_move(). */
+void give_way_move(struct give_way *give_way, const uint32_t before[DECREE_MEMBERS_MAX]);
+
+/* The transport has lost its connection for commands to this peer, or could not make one. This is only a hint, and may come
+ * while the effects are borrowed. */
+void paxos_on_link_failure(struct decree_paxos *paxos, decree_node_id peer);
+
+/* Returns true if this node leads, and has just asked another member to lead because it gets nothing decided. */
+bool paxos_is_giving_way(const struct decree_paxos *paxos);
+
+/* Returns true if this node or a peer has given way lately, and should lead only if no other member can. */
+bool paxos_has_given_way(const struct decree_paxos *paxos, decree_node_id member);
+
+#endif
