@@ -126,10 +126,12 @@ void grpc_count_started(struct grpc_call *call)
         return;
     call->method_index = (size_t)(call->method - call->server->methods.methods);
     assert(call->method_index < call->server->counters.count);
+    call->started_ms = tasks_now_ms(call->server->tasks);
+    if (call->is_own)
+        return; /* the counters describe what clients do */
     counters = counters_of(call);
     counters->started++;
     call->counted = true;
-    call->started_ms = tasks_now_ms(call->server->tasks);
     if (counters->is_stream)
         call->server->counters.versions[call->version].stream++;
     else

@@ -13,6 +13,7 @@ from load import Load
 from nodes import DECREE
 from registers import Registers
 from test_checkpoint import compact
+from test_lost_links import check
 from wait import wait_until
 
 DISK_BYTES = 96 * 1024 * 1024
@@ -64,6 +65,20 @@ def test_a_disk_that_is_nearly_full_is_named_before_a_write_fails(make_cluster, 
     ballast = fill(small_disk)
     os.truncate(ballast, os.path.getsize(ballast) - (1 << 20))
     wait_until(lambda: diagnosis(node)[1].keys() & {"disk_near", "disk_low"}, 60, "the disk is named", pause=0.3)
+
+
+def test_a_member_that_refuses_puts_for_its_disk_is_checked_as_under_the_alarm(make_cluster, small_disk):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    node.data = str(small_disk / "n1")
+    cluster.started()
+    fill(small_disk)
+    with pytest.raises(rpc.Failure, match="space exceeded"):
+        for number in range(2000):
+            node.client.put(b"k%d" % number, bytes(10000), timeout=30)
+    assert check(node, "/health") == (503, '{"health":"false","reason":"NOSPACE: the disk of this member is full"}')
+    for path in "/readyz", "/livez", "/health?exclude=NOSPACE", "/health?serializable=true":
+        assert check(node, path)[0] == 200, path
 
 
 def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, small_disk):
@@ -138,7 +153,10 @@ def test_a_full_disk_on_one_node_stops_no_cluster(make_cluster, small_disk):
         has_no_margin = quorum["survives"] == 0 and "one more failure stops" in quorum["text"]
         return has_no_margin and victim.name in findings.get("disk_full", "")
     wait_until(is_named, 60, "a full disk counts as a failure")
+    assert [check(victim, path)[0] for path in ("/readyz", "/health")] == [503, 503]
+    assert [check(victim, path)[0] for path in ("/livez", "/health?serializable=true")] == [200, 200]
     os.remove(ballast)
+    wait_until(lambda: check(victim, "/readyz")[0] == check(victim, "/health")[0] == 200, 60, "the checks pass again", pause=0.2)
     wait_until(lambda: diagnosis(cluster.nodes[1])[0]["survives"] == 1, 60, "the member counts again")
     wait_until(cluster.leader, 60, "there is one leader")
     load.check()

@@ -249,6 +249,10 @@ def test_a_backend_that_does_nothing(start):
     assert web.get("/livez") == (200, b"ok\n")
 
 
+def test_a_check_does_not_wait_as_long_as_a_client(start):
+    assert Web(start("held=1", "timeout=3600000")).get("/readyz")[0] == 503
+
+
 def test_clients_that_do_not_wait(start):
     """Gone before the answer, and at the end of the server too."""
     put = b'POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 14\r\n\r\n{"key":"YQ=="}'
@@ -267,6 +271,8 @@ def test_clients_that_do_not_wait(start):
 def test_no_leader(start):
     web = Web(start("leaderless=1"))
     assert web.get("/health") == (503, b'{"health":"false","reason":"RAFT NO LEADER"}')
+    assert web.get("/readyz/linearizable_read") == (503, b"[-]linearizable_read failed: etcdserver: no leader\n")
+    assert web.get("/livez")[0] == 200
     assert web.post("/v3/kv/range", {"key": "YQ=="}, Grpc_Metadata_hasleader="true") == (
         503, failure(14, "etcdserver: no leader"))
     assert web.post("/v3/kv/range", {"key": "YQ=="})[0] == 200

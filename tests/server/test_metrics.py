@@ -162,6 +162,15 @@ def test_failed_proposals(start):
     assert families["etcd_server_read_indexes_failed_total"].value() == 1
 
 
+def test_the_reads_of_health_checks_are_no_calls(start):
+    """`decree diagnose` finds failing calls in these counters."""
+    server = start("held=1", "timeout=100")
+    assert [Web(server).get(path)[0] for path in ("/health", "/readyz", "/livez")] == [503, 503, 200]
+    lines = Web(server).get("/metrics")[1].decode().splitlines()
+    counts = [line for line in lines if line.startswith(("grpc_server_started_total", "grpc_server_handled_total"))]
+    assert counts and all(line.endswith(" 0") for line in counts)
+
+
 def test_health_is_counted(start):
     server = start()
     web = Web(server)

@@ -8,7 +8,8 @@
  *     non_learner         this member has a vote
  *
  * /health, before its one check, fails while an alarm rings, unless it has exclude=NOSPACE or
- * exclude=CORRUPT.
+ * exclude=CORRUPT. A member that refuses writes for lack of disk or memory fails it as under the alarm NOSPACE. But not with
+ * serializable=true: liveness probes use that, and a restart frees no room.
  */
 #include "health.h"
 
@@ -17,11 +18,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "etcd_errors.h"
+#include "memory_budget.h"
 #include "metrics_text.h"
 #include "protobuf_json.h"
 #include "web.h"
 
 #define TEXT "text/plain; charset=utf-8"
+
+/* A member knows of most troubles after six seconds. A read that has begun just before that must end by the tenth. */
+#define READ_TIMEOUT_MS 4000u
 
 enum check { SERIALIZABLE_READ = 1, LINEARIZABLE_READ, DATA_CORRUPTION, NON_LEARNER };
 
@@ -217,6 +223,7 @@ static bool read_as_client(struct examination *examination, bool serializable)
         .path = "/etcdserverpb.KV/Range",
         .message = MESSAGE,
         .size = serializable ? sizeof(MESSAGE) : sizeof(MESSAGE) - 2,
+        .timeout_ms = READ_TIMEOUT_MS,
         .is_own = true,
         .done = on_read,
         .context = examination,
@@ -246,14 +253,19 @@ static bool is_corrupt(const struct examination *examination)
     return false;
 }
 
-/* A member that receives a checkpoint could not read for as long as that takes. A stalled one could read, but not write. */
+/* Without a leader, or while a checkpoint arrives, a read would only wait. A stalled member could read, but not write.
+ * /health treats a full disk as an alarm, which a liveness probe can exclude. */
 static const char *known_failure(const struct examination *examination)
 {
     struct backend *backend = examination->web->backend;
     struct backend_status status;
 
     backend->ops->status(backend, &status);
-    return status.catching_up != NULL ? status.catching_up : status.stall;
+    if (status.catching_up != NULL)
+        return status.catching_up;
+    if (status.is_disk_full && !examination->as_json)
+        return "the disk of this member is full, so it votes for nothing";
+    return status.expects_leader ? status.stall : etcd_error_text(ETCD_NO_LEADER);
 }
 
 /* Returns true if the answer will come later. */
@@ -321,6 +333,19 @@ static const char *alarm_reason(const struct examination *examination, const cha
     return NULL;
 }
 
+/* Such a member refuses writes as under the alarm NOSPACE. NULL: it has room, or the query excludes that alarm. */
+static const char *no_room_reason(const struct examination *examination,
+                                  const struct backend_status *status, const char *query)
+{
+    if (query_has(query, "exclude", "NOSPACE"))
+        return NULL;
+    if (status->is_disk_full || status->is_disk_low)
+        return "NOSPACE: the disk of this member is full";
+    return member_memory_is_full(examination->web->backend->memory)
+               ? "NOSPACE: the memory of this member is full"
+               : NULL;
+}
+
 static void finish_failed(struct examination *examination, const char *reason)
 {
     examination->failed = true;
@@ -344,6 +369,8 @@ void health(struct http_call *call)
     examination->web->backend->ops->status(examination->web->backend, &status);
     if (reason == NULL && !serializable && !status.expects_leader)
         reason = "RAFT NO LEADER";
+    if (reason == NULL && !serializable)
+        reason = no_room_reason(examination, &status, http_call_request(call)->query);
     if (reason != NULL)
         finish_failed(examination, reason);
     else

@@ -8,7 +8,7 @@
  *                      both take ?verbose and ?exclude=NAME, and have their checks as sub-paths:
  *                      /readyz/linearizable_read
  *
- * A check that reads does so as a client would, by the method that clients call.
+ * A check that reads does so as a client would, by the method that clients call. No counter of calls includes it.
  */
 #ifndef DECREE_SERVER_HEALTH_H
 #define DECREE_SERVER_HEALTH_H
