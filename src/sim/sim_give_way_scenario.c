@@ -132,19 +132,23 @@ void scenario_script_first_sends_small(struct sim_run *run)
 
 void scenario_script_no_better_leader(struct sim_run *run)
 {
-    unsigned leader = script_start(run), follower = node_after(run, leader, 1);
-    unsigned majority = run->cluster.node_count / 2 + 1;
+    unsigned majority = run->cluster.node_count / 2 + 1, leader, follower;
+    uint64_t value_bytes = run->options.value_bytes;
 
+    run->options.value_bytes = 1; /* the leader would wait longer for large commands */
+    leader = script_start(run);
+    follower = node_after(run, leader, 1);
+    for (unsigned i = 1; i <= majority; i++)
+        sim_journal_stall(&run->cluster.nodes[node_after(run, leader, i)].journal,
+                          run->world.now_ns + 20 * SIM_SECOND);
+    expect_no_election(run, 25 * SIM_SECOND, "when the disks of most members are stuck");
+
+    run->options.value_bytes = value_bytes;
     pin_both(run, follower, leader);
     limit_packets(run, follower, SENT, PACKET_BYTES_MAX);
     expect_no_election(run, 20 * SIM_SECOND, "when only a follower cannot send");
     limit_packets(run, follower, SENT, 0);
     expect_no_election(run, 5 * SIM_SECOND, "when that follower can send again");
-
-    for (unsigned i = 1; i <= majority; i++)
-        sim_journal_stall(&run->cluster.nodes[node_after(run, leader, i)].journal,
-                          run->world.now_ns + 20 * SIM_SECOND);
-    expect_no_election(run, 25 * SIM_SECOND, "when the disks of most members are stuck");
 
     pin_both(run, leader, leader);
     for (unsigned i = 1; i < majority; i++)

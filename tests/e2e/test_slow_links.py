@@ -109,7 +109,7 @@ def test_a_new_member_that_receives_the_store_does_not_complain_of_the_leader(ma
 
 
 def test_a_leader_that_cannot_send_a_large_command_gives_way(make_slow):
-    """A slow line would get minutes for such a command. These lines lose it, and the transport reports that."""
+    """Heartbeats and probes pass, as with a wrong MTU. After a large value, a slow line would get minutes; but these fail."""
     def takes(node, value):
         try:
             return node.client.put(b"key", value, timeout=1)
@@ -118,9 +118,9 @@ def test_a_leader_that_cannot_send_a_large_command_gives_way(make_slow):
 
     slow = make_slow("tcp", 1 << 40)
     leader = slow.wait_for_leader()
-    wait_until(lambda: takes(leader, b"small"), 60, "the leader takes a write")
+    wait_until(lambda: takes(leader, bytes(500_000)), 60, "the leader takes a large write")
     slow.lines.lose_pieces_above(4000)
-    assert not takes(leader, bytes(1_000_000))
+    assert not takes(leader, bytes(20_000))
     for node in slow.nodes:
         if node is not leader:
             wait_until(lambda: takes(node, b"small"), 60, f"{node.name} takes a write", pause=0.2)
