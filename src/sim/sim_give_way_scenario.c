@@ -64,7 +64,7 @@ static void pin_both(struct sim_run *run, unsigned first, unsigned second)
 
 static void expect_no_election(struct sim_run *run, uint64_t ns, const char *when)
 {
-    struct decree_ballot before[SIM_NODES_MAX + 1];
+    struct decree_ballot before[SIM_NODES_MAX + 1] = {{0}};
 
     for (unsigned id = 1; id <= run->cluster.node_count; id++)
         before[id] = sim_node_status(&run->cluster.nodes[id]).promised;

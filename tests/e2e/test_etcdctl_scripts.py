@@ -85,7 +85,7 @@ def test_a_wrong_request_is_named_and_nothing_changes(ask, line, error):
     assert ask("get k").stdout == b"k\nv\n"
 
 
-@pytest.mark.parametrize("line", ["member remove", "member promote", "member update --peer-urls http://127.0.0.1:9", "move-leader"])
+@pytest.mark.parametrize("line", ["member remove", "member promote", "member update --peer-urls http://[::1]:9", "move-leader"])
 def test_an_unknown_member_fails_as_in_etcdctl(ask, tmp_path, line):
     (tmp_path / "etcdctl").symlink_to(DECREE)
     for member, status in ("zz", 128), ("1234", 1):

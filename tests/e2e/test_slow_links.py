@@ -119,6 +119,7 @@ def test_a_leader_that_cannot_send_a_large_command_gives_way(make_slow):
     slow = make_slow("tcp", 1 << 40)
     leader = slow.wait_for_leader()
     wait_until(lambda: takes(leader, bytes(500_000)), 60, "the leader takes a large write")
+    wait_until_all_have(slow, {b"key": bytes(500_000)})  # no line will carry it later
     slow.lines.lose_pieces_above(4000)
     assert not takes(leader, bytes(20_000))
     for node in slow.nodes:
