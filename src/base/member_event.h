@@ -22,6 +22,7 @@
 enum member_event_kind {
     MEMBER_STARTED = 1,         /* NODE has started. */
     MEMBER_LINK_DOWN,           /* The link to the peer with the id NUMBER has ended. */
+    MEMBER_LINK_REPLACED,       /* Commands to the peer with the id NUMBER got no answer. */
     MEMBER_LEADER_CHANGED,      /* PEER leads in round NUMBER. */
     MEMBER_RESIGNED,            /* NODE has given up the lead, and TEXT says why. */
     MEMBER_VOTERS_CHANGING,     /* Configuration NUMBER, with the voters TEXT, is under way. */

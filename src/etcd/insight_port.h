@@ -26,6 +26,7 @@ struct node_figures { /* sums since the start */
 enum certificate_side { CERTIFICATE_FOR_CLIENTS = 0, CERTIFICATE_FOR_PEERS, CERTIFICATE_SIDES };
 enum certificate_file {
     CERTIFICATE_OWN = 0,
+    CERTIFICATE_INTERMEDIATE,
     CERTIFICATE_OF_CA,
     CERTIFICATE_REVOCATIONS,
     CERTIFICATE_FILES
@@ -36,8 +37,12 @@ struct machine_figures {
     /* The size and the free space of the data folder's file system. Both are 0 if they are unknown. */
     uint64_t disk_bytes, disk_free_bytes;
     struct tls_figures {
-        /* The times at which each file ends, and from which it should be renewed, in seconds since 1970. They are 0 without the file. */
-        int64_t ends[CERTIFICATE_FILES], dues[CERTIFICATE_FILES];
+        /* For each role, this is the certificate or list that ends first. */
+        struct certificate_figures {
+            /* It ends at the first time, and should be renewed from the second on. Both are seconds since 1970, and 0 if there is none. */
+            int64_t end, due;
+            const char *name, *path; /* borrowed until the task ends */
+        } files[CERTIFICATE_FILES];
         /* The files have changed, but the member cannot use them and keeps the previous ones. */
         bool has_unusable_files;
     } tls[CERTIFICATE_SIDES];

@@ -72,14 +72,19 @@ static bool read_node(struct backend *backend, struct node_figures *ret_figures)
     return true;
 }
 
+static struct certificate_figures read_ending(struct tls_ending ending)
+{
+    return (struct certificate_figures){ending.end, ending.due, ending.name, ending.path};
+}
+
 static struct tls_figures read_tls(const struct tls_context *context)
 {
     struct tls_status status = {0};
 
     if (context != NULL)
         tls_context_status(context, &status);
-    return (struct tls_figures){{status.certificate_expiry, status.ca_expiry, status.crl_expiry},
-                                {status.certificate_due, status.ca_due, status.crl_due},
+    return (struct tls_figures){{read_ending(status.leaf), read_ending(status.chain),
+                                 read_ending(status.ca), read_ending(status.crl)},
                                 status.is_refusing};
 }
 

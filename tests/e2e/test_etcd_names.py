@@ -61,6 +61,10 @@ def test_every_line_of_the_log_is_json_with_the_keys_of_etcd(run, tmp_path):
         assert re.fullmatch(r"[-\d]{10}T[:\d]{8}\.\d{6}Z", line["ts"])
 
 
+def test_a_wrong_cluster_is_reported_as_json(run):
+    assert "--initial-cluster" in json.loads(run("etcd", "--initial-cluster", "nonsense").stderr)["msg"]
+
+
 def test_all_flags_of_etcdctl_are_known(run):
     """The words are checked from left to right, so the complaint names the first unknown flag."""
     for command, flags in FLAGS.items():

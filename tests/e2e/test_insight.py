@@ -10,7 +10,7 @@ import pytest
 import rpc
 from callers import OK, PASSWORD, Caller
 from certificates import Authority
-from client_commands import SECONDS, Commands, environment
+from client_commands import SECONDS, Commands, Running, environment
 from nodes import DECREE
 from ports import free_ports
 from slow_lines import Lines
@@ -36,8 +36,16 @@ def warnings(node, *options):
     grave = {kind: " ".join(each["text"] for each in found if each["kind"] == kind) for kind in {each["kind"] for each in found}}
     assert done.returncode == (1 if grave else 0)
     grave.pop("stalled", None)
+    grave.pop("no_answer", None)
     print(grave)
     return grave
+
+
+def on_terminal(node, *words):
+    """The lines of a command on a terminal that does not tell its size, and so is taken to have 80 columns."""
+    with Running(["sh", "-c", '"$@"; echo The end.', "sh", DECREE, *words, "--endpoints", node.endpoint]) as running:
+        running.expect("The end.")
+        return running.screen.splitlines()
 
 
 @pytest.fixture
@@ -101,18 +109,34 @@ def test_what_needs_upkeep_is_named_and_the_tools_are_no_load(make_cluster, tmp_
     node.start(cluster.spec, [*CALM, "--peer-cert-file", pair.cert, "--peer-key-file", pair.key])
     cluster.wait_for_leader()
     decree = Commands("--endpoints", node.endpoint)
-    assert "certificate that n1 uses for its peers expires in 30 h" in warnings(node)["certificate"]
+    said = warnings(node)["certificate"]
+    assert "The certificate that n1 uses for its peers expires in 30 h" in said
+    assert 'subject is "peer"' in said and 'its file "/' in said
+    wait_until(lambda: warnings(node) and "decided_at_ms" in post(Caller(node.endpoint), "insight/diagnose")[1]["quorum"],
+               60, "the decision of a probe is known")
     decree("du")
-    assert all(len(line) <= 80 for line in decree("status", "--names").splitlines())
+    assert [line.count("|") for line in decree("status", "--names").splitlines() if line.startswith("|")] == [12, 12]
     load = json.loads(decree("top", "--json", "--window", "1m"))
     assert (load["flows"], load["slowest"]) == ([], [])
     assert "certificate" in decree("events").partition("has one voter")[0]
+
+    node.client.put(b"a-folder-with-a-long-name/and-another-one/k", b"v")
+    for words in (["status"], ["diagnose", "--no-probe"], ["events", "--figures"], ["top", "--once", "--window", "1m"]):
+        lines = on_terminal(node, *words)
+        assert all(len(line) <= 80 or str(tmp_path) in line for line in lines)  # a path stays whole, to be copied
+    assert any("a-folder-with-a-long-name/" in line and line.endswith(" n1") for line in lines)
 
     grant = node.client.channel.unary_unary("/etcdserverpb.Lease/LeaseGrant")
     for _ in range(11):
         for each in [grant.future(rpc.messages.LeaseGrantRequest(TTL=3600).SerializeToString()) for _ in range(100)]:
             each.result()
-    assert "1100 leases, and about 100 % of them hold no key" in warnings(node, "--no-probe")["leases"]
+    assert "1100 leases, and hardly any of them holds a key" in warnings(node, "--no-probe")["leases"]
+
+
+def test_each_endpoint_without_an_answer_is_named():
+    endpoints = [f"127.0.0.1:{port}" for port in free_ports(3)]
+    said = Commands("--endpoints", ",".join(endpoints))("diagnose", expect=69)
+    assert all(each in said for each in endpoints)
 
 
 def test_writes_that_time_out_are_named(troubled, tmp_path):
@@ -170,6 +194,7 @@ def test_events_outlast_a_kill_and_name_what_filled_the_store(make_cluster):
     cluster.started()
     events = json.loads(decree("events", "--json"))["events"]
     assert any(each["kind"] == "alarm" and '"logs/web/"' in each["text"] for each in events)
+    assert any("did not fit into its quota" in each["text"] for each in events)
     assert ["without a stop" in each["text"] for each in events if each["kind"] == "started"] == [False, True]
 
     def is_quiet():

@@ -177,7 +177,7 @@ def test_the_margin_with_a_cut_link_is_what_happens(cluster, network):
     decree = Commands("--endpoints", cluster.endpoints)
     network.cut_both(2, 3)
     wait_until(lambda: "the loss of n1 stops the cluster" in decree("top"), 60, "the margin knows of the cut", pause=0.3)
-    said = wait_until(lambda: "both directions" in (text := decree("top")) and text, 60, "both have noticed", pause=0.3)
+    said = wait_until(lambda: "neither can connect" in (text := decree("top")) and text, 60, "both have noticed", pause=0.3)
     assert said.count("link between n2 and n3 is cut") == 1 and "is down" not in said
     for stopped in (n2, n3):
         stopped.signal(signal.SIGSTOP)

@@ -399,7 +399,9 @@ static void each_kind_of_event_has_a_sentence(void **state)
     for (event.kind = MEMBER_STARTED; event.kind < MEMBER_EVENT_KINDS; event.kind++) {
         memset(&written, 0, sizeof(written));
         chronicle_tell(&written, 1, &event);
-        assert_int_equal(chronicle_list(&written, events) + written.link_breaks[7], 1);
+        assert_int_equal(chronicle_list(&written, events) + written.link_breaks[7] +
+                             written.link_replacements[7],
+                         1);
         if (event.kind == MEMBER_CHECKPOINT_REFUSED)
             assert_string_equal(events[0]->text, "n1 has refused the state from n \"2\": a=$b.");
     }
@@ -500,23 +502,72 @@ static void commands_are_undecided_only_under_a_leader(void **state)
     assert_int_equal(vitals_undecided_ms(&vitals), 0);
 }
 
+static void an_election_gets_its_time_after_the_quorum_is_back(void **state)
+{
+    (void)state;
+    vitals = (struct vitals){.on_change = on_change};
+    vitals_init(&vitals, 100, 1000);
+    reading = (struct vitals_reading){.has_quorum = false};
+    pass(100, true, 1);
+    reading.has_quorum = true;
+    pass(10, true, 1);
+    assert_false(vitals_election_is_overdue(&vitals));
+    pass(10, true, 1);
+    assert_true(vitals_election_is_overdue(&vitals));
+}
+
+static void a_replaced_connection_counts_only_while_heartbeats_pass(void **state)
+{
+    (void)state;
+    vitals = (struct vitals){.on_change = on_change};
+    vitals_init(&vitals, 100, 1000);
+    reading = (struct vitals_reading){.peers[1] = 1, .heard = 2};
+    for (unsigned i = 0; i < 4; i++) {
+        pass(10, i < 2, 1);
+        reading.link_replacements[1]++;
+        pass(1, i < 2, 1);
+    }
+    assert_int_equal(occasions_recent(&vitals.peers[1].replacements, reading.now_ms), 2);
+    assert_int_equal(changes[VITALS_LINK_REPLACED], 2);
+}
+
+static bool all_calls_are_grave(const char *path, uint32_t status)
+{
+    uint64_t handled[GRPC_STATUSES] = {0};
+    struct call_failures failures = {.period = 0};
+
+    handled[status] = 200;
+    call_failures_take(&failures, path, handled, 1000);
+    return call_failures_are_grave(&failures, CALL_FAILED, 5000) ||
+           call_failures_are_grave(&failures, CALL_REFUSED, 5000);
+}
+
+static void no_status_hides_that_all_puts_fail(void **state)
+{
+    (void)state;
+    for (uint32_t status = 0; status < GRPC_STATUSES; status++)
+        assert_int_equal(all_calls_are_grave("/etcdserverpb.KV/Put", status), status != GRPC_OK);
+    assert_false(all_calls_are_grave("/decree.v1.Register/Get", GRPC_NOT_FOUND));
+    assert_false(all_calls_are_grave("/etcdserverpb.Lease/LeaseRevoke", GRPC_NOT_FOUND));
+}
+
 static void failures_are_grave_until_calls_are_served_again(void **state)
 {
     uint64_t handled[GRPC_STATUSES] = {[GRPC_OK] = 100000, [GRPC_PERMISSION_DENIED] = 50};
     struct call_failures failures = {.period = 0};
 
     (void)state;
-    call_failures_take(&failures, handled, 1000);
-    assert_false(call_failures_are_grave(&failures, 1000));
+    call_failures_take(&failures, "/etcdserverpb.KV/Put", handled, 1000);
+    assert_false(call_failures_are_grave(&failures, CALL_FAILED, 1000));
     handled[GRPC_CANCELLED] = 3;
-    call_failures_take(&failures, handled, 9000);
-    assert_true(call_failures_are_grave(&failures, 30000));
+    call_failures_take(&failures, "/etcdserverpb.KV/Put", handled, 9000);
+    assert_true(call_failures_are_grave(&failures, CALL_FAILED, 30000));
     handled[GRPC_OK]++;
-    call_failures_take(&failures, handled, 30000);
-    assert_false(call_failures_are_grave(&failures, 30000));
+    call_failures_take(&failures, "/etcdserverpb.KV/Put", handled, 30000);
+    assert_false(call_failures_are_grave(&failures, CALL_FAILED, 30000));
     assert_int_equal(call_failures_count(&failures, CALL_FAILED), 3);
     assert_int_equal(call_failures_count(&failures, CALL_REFUSED), 50);
-    call_failures_take(&failures, handled, 70000);
+    call_failures_take(&failures, "/etcdserverpb.KV/Put", handled, 70000);
     assert_int_equal(call_failures_count(&failures, CALL_FAILED), 0);
 }
 
@@ -549,6 +600,9 @@ int main(void)
         cmocka_unit_test(a_leader_that_is_found_again_is_news_only_after_a_loss),
         cmocka_unit_test(short_silences_count_as_breaks_but_an_own_stall_does_not),
         cmocka_unit_test(commands_are_undecided_only_under_a_leader),
+        cmocka_unit_test(an_election_gets_its_time_after_the_quorum_is_back),
+        cmocka_unit_test(a_replaced_connection_counts_only_while_heartbeats_pass),
+        cmocka_unit_test(no_status_hides_that_all_puts_fail),
         cmocka_unit_test(failures_are_grave_until_calls_are_served_again),
         cmocka_unit_test(numbers_read_well),
     };

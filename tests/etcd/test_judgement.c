@@ -209,9 +209,10 @@ static void a_cut_link_is_one_finding_with_its_direction(void **state)
     assert_string_equal(
         judgement.text,
         "3 of 3 voters run, but not all reach each other: the loss of n1 stops the cluster.");
-    expect_only("link_cut",
-                "The link between n2 and n3 is cut in both directions, although both run.",
-                "n2,n3");
+    expect_only(
+        "link_cut",
+        "The link between n2 and n3 is cut: neither can connect to the other, although both run.",
+        "n2,n3");
     assert_int_equal(judgement.list[0].age_ms, 3001);
     begin(3, "23");
     judge(7);
@@ -221,7 +222,7 @@ static void a_cut_link_is_one_finding_with_its_direction(void **state)
     begin(3, "13 31 23 32");
     judge(7);
     assert_int_equal(judgement.margin.running, 2);
-    expect_only("link_cut", "n3 is cut off from n1 and n2 in both directions, although all run.",
+    expect_only("link_cut", "n3 cannot connect to n1 and n2, nor they to it, although all run.",
                 "n1,n2,n3");
 }
 
@@ -262,6 +263,7 @@ static void a_voter_that_is_heard_but_does_not_work_counts_as_failed(void **stat
     judge(7);
     assert_string_equal(judgement.text, "2 of 3 voters work: one more failure stops the cluster.");
     tell_finding(2, "undecided", 2, 2000);
+    tell_finding(2, "disk_full", 2, 2000);
     judge(7);
     assert_string_equal(judgement.text, "1 of 3 voters work: the cluster takes no writes.");
     begin(3, "");
@@ -294,7 +296,7 @@ static void the_verdict_has_the_state_of_each_member_and_the_cause_of_a_stop(voi
     expect_states("runs", "runs", "runs", "");
     begin(3, "31");
     judge(7);
-    expect_states("runs", "runs", "cut_off", "");
+    expect_states("indirect", "runs", "indirect", "");
     begin(3, "");
     tell_finding(0, "disk_full", 0, 100);
     tell_finding(1, "disk_stuck", 1, 4000);
@@ -320,10 +322,164 @@ static void a_leader_may_go_on_where_no_election_could_succeed(void **state)
     assert_string_equal(judgement.stop, "");
     assert_string_equal(
         judgement.text,
-        "n1 still leads, but only 2 of 5 voters are known to work, and an election needs 4.");
+        "n1 still decides writes, but no election would find the 4 of 5 voters that it needs: "
+        "the loss of n1 stops the cluster.");
     tell_finding(0, "undecided", 0, 2000);
     judge(3);
     assert_string_equal(judgement.stop, "no_quorum");
+}
+
+static void lead(uint32_t leader)
+{
+    for (uint32_t i = 0; i < world.count; i++) {
+        world.told[i].diagnosis.leader_id = leader + 1;
+        world.told[i].quorum.needed_by_leader = world.count / 2 + 1;
+    }
+}
+
+static void a_follower_whose_own_writes_stall_still_votes(void **state)
+{
+    (void)state;
+    begin(3, "21 23");
+    lead(0);
+    tell_finding(2, "undecided", 2, 50000);
+    judge(5);
+    assert_string_equal(judgement.stop, "");
+    assert_true(judgement.margin.works);
+    begin(3, "");
+    lead(0);
+    tell_finding(2, "undecided", 2, 50000);
+    judge(7);
+    assert_string_equal(judgement.assumption, "This assumes that the votes of n3 still arrive.");
+    tell_finding(1, "undecided", 1, 50000);
+    judge(6);
+    assert_string_equal(judgement.stop, "undecided");
+}
+
+static void a_decision_after_the_trouble_proves_that_writes_work(void **state)
+{
+    static const char *const KINDS[] = {"undecided", "disk_stuck", "disk_full"};
+    Decree__V1__Diagnosis *leader = &world.told[0].diagnosis;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(KINDS) / sizeof(KINDS[0]); i++) {
+        begin(3, "");
+        lead(0);
+        tell_finding(0, KINDS[i], 0, 5000);
+        tell_finding(1, KINDS[i], 1, 4000);
+        leader->quorum->decided_at_ms = leader->now_at_ms - 1000;
+        judge(7);
+        assert_string_equal(judgement.stop, "");
+        assert_null(strstr(judgement.text, "no writes"));
+        leader->quorum->decided_at_ms = leader->now_at_ms - 4000;
+        judge(7);
+        assert_non_null(strstr(judgement.text, "no writes"));
+    }
+}
+
+static void a_leader_behind_a_stuck_link_may_decide_now_and_then(void **state)
+{
+    (void)state;
+    begin(3, "21 23");
+    lead(0);
+    tell_finding(0, "undecided", 0, 3000);
+    tell_finding(0, "link_stalls", 0, 20000);
+    world.told[0].quorum.decided_at_ms = world.told[0].diagnosis.now_at_ms - 13000;
+    judge(5);
+    assert_string_equal(
+        judgement.text,
+        "2 of 3 voters run, but their leader decides writes only now and then, last 13 s ago.");
+    world.told[0].quorum.decided_at_ms -= 10000;
+    judge(5);
+    assert_non_null(strstr(judgement.text, "takes no writes"));
+}
+
+static void tell_no_quorum(void)
+{
+    for (uint32_t i = 0; i < world.count; i++) {
+        struct told *told = &world.told[i];
+
+        if (told->quorum.running >= told->quorum.needed)
+            continue;
+        tell_finding(i, "no_quorum", i, 1000);
+        told->findings[told->diagnosis.n_findings - 1].advice = (char *)"recover";
+    }
+}
+
+static size_t count_findings(const char *kind)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < judgement.count; i++)
+        count += strcmp(judgement.list[i].kind, kind) == 0;
+    return count;
+}
+
+static bool advises_recovery(void)
+{
+    for (size_t i = 0; i < judgement.count; i++)
+        if (strstr(judgement.list[i].advice, "recover") != NULL)
+            return true;
+    return false;
+}
+
+static void a_member_that_serves_through_others_is_not_cut_off(void **state)
+{
+    (void)state;
+    begin(5, "12 21 13 31 14 41 23 32 24 42 34 43");
+    lead(4);
+    tell_no_quorum();
+    judge(31);
+    assert_int_equal(count_findings("no_quorum"), 0);
+    assert_int_equal(judgement.indirect, 15);
+    world.told[0].diagnosis.leader_id = 0;
+    judge(31);
+    assert_int_equal(count_findings("no_quorum"), 1);
+    assert_int_equal(judgement.cut_off, 1);
+    assert_false(advises_recovery());
+    begin(5, "13 31 14 41 24 42 25 52 35 53");
+    lead(0);
+    judge(31);
+    assert_int_equal(judgement.indirect, 31);
+}
+
+static void only_a_lack_of_running_voters_leads_to_a_recovery(void **state)
+{
+    (void)state;
+    begin(3, "12 21 13 31 23 32");
+    tell_no_quorum();
+    judge(7);
+    expect_states("cut_off", "cut_off", "cut_off", "no_quorum");
+    assert_false(advises_recovery());
+    judge(1);
+    assert_true(advises_recovery());
+    begin(3, "31 32");
+    lead(0);
+    world.told[0].quorum.needed = world.told[1].quorum.needed = 3;
+    tell_no_quorum();
+    judge(3);
+    assert_int_equal(count_findings("no_quorum"), 0);
+    world.told[1].diagnosis.leader_id = 0;
+    judge(3);
+    assert_int_equal(count_findings("no_quorum"), 1);
+    assert_false(advises_recovery());
+}
+
+static void a_member_that_only_its_peers_reach_is_a_warning(void **state)
+{
+    (void)state;
+    begin(3, "");
+    judge(3);
+    judgement_add_silence(&judgement, 2); /* it has answered at another address */
+    assert_false(judgement_is_grave(&judgement));
+    judgement_add_silence(&judgement, 3);
+    expect_only("no_answer",
+                "n3 gives no answer at its address for clients, although its peers hear it.", "");
+    assert_true(judgement_is_grave(&judgement));
+    begin(3, "31 32");
+    judge(3);
+    judgement_add_silence(&judgement, 3);
+    expect_only("peer_lost", "peer_lost", "n1,n2");
 }
 
 int main(void)
@@ -338,6 +494,12 @@ int main(void)
         cmocka_unit_test(a_voter_that_is_heard_but_does_not_work_counts_as_failed),
         cmocka_unit_test(the_verdict_has_the_state_of_each_member_and_the_cause_of_a_stop),
         cmocka_unit_test(a_leader_may_go_on_where_no_election_could_succeed),
+        cmocka_unit_test(a_follower_whose_own_writes_stall_still_votes),
+        cmocka_unit_test(a_decision_after_the_trouble_proves_that_writes_work),
+        cmocka_unit_test(a_leader_behind_a_stuck_link_may_decide_now_and_then),
+        cmocka_unit_test(a_member_that_serves_through_others_is_not_cut_off),
+        cmocka_unit_test(only_a_lack_of_running_voters_leads_to_a_recovery),
+        cmocka_unit_test(a_member_that_only_its_peers_reach_is_a_warning),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -83,7 +83,8 @@ static void add_member_row(struct table *table, const struct survey *survey,
         own = survey->members[i].id == view->id ? survey->members[i].diagnosis : NULL;
     table_add(table, "%s", view->name);
     table_add(table, "%s",
-              !view->is_heard               ? judgement_absence(judgement, place)
+              ((judgement->cut_off | ~judgement->alive) >> place & 1) != 0
+                  ? judgement_absence(judgement, place)
               : view->id == best->leader_id ? "leader"
               : view->is_voter              ? "voter"
                                             : "learner");
@@ -109,7 +110,7 @@ static int diagnose_print(const struct survey *survey, const struct judgement *j
         puts(judgement->count == 0
                  ? "The members that answered have found nothing wrong."
                  : "Apart from these notes, the members that answered have found nothing wrong.");
-    survey_print_errors(survey, stdout);
+    survey_print_errors(survey, stdout, screen_size().columns);
     if (strcmp(best->audience, "root") != 0)
         puts(
             strcmp(best->audience, "user") == 0

@@ -222,7 +222,7 @@ static int timeline_print(const struct timeline *timeline)
         else
             table_add(&table, "%s", event->text);
     }
-    return table_print_columns(&table, stdout, "lrlll");
+    return table_print_within(&table, stdout, "lRlll", screen_size().columns);
 }
 
 /* ---- figures ---- */
@@ -289,7 +289,7 @@ static int figures_print(const struct survey_member *member)
         sum = (Decree__V1__Figures){.ms = 0};
     }
     putchar('\n');
-    return table_print_columns(&table, stdout, "llrrrrrrrrr");
+    return table_print_within(&table, stdout, "llrrrrrrrrr", screen_size().columns);
 }
 
 /* ---- the command ---- */
@@ -318,7 +318,7 @@ static int events_print(const struct survey *survey, const struct timeline *time
     judgement_print_margin(judgement, stdout, screen_size().columns);
     judgement_print_findings(judgement, stdout,
                              (struct findings_style){screen_size().columns, .has_notices = true});
-    survey_print_errors(survey, stdout);
+    survey_print_errors(survey, stdout, screen_size().columns);
     warn_of_clocks(survey, judgement->best);
     return status;
 }

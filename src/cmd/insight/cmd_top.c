@@ -39,7 +39,7 @@ static const char doc[] =
     "\n"
     "TIME/S adds up how long the calls of one second took, waiting included, and EACH is the mean of a call. A flow is "
     "all calls of one host and user with one method and prefix. Under load, members count a sample of the small calls, "
-    "so the numbers are estimates.\n"
+    "so the numbers are estimates. A narrow terminal gets fewer figures, and rows of two lines if that is not enough.\n"
     "\n"
     "Exit status: 0 a member answered; 1 the members refused; 64 wrong command line; 69 no member answered.";
 
@@ -118,7 +118,7 @@ static int top_print(const struct top_arguments *arguments, const struct load_vi
                              (struct findings_style){size.columns,
                                                      size.rows > 0 ? FINDINGS_ON_SCREEN : 0,
                                                      .has_notices = true});
-    survey_print_errors(view->survey, stream);
+    survey_print_errors(view->survey, stream, size.columns);
     for (size_t i = 0; i < view->survey->count; i++) {
         const Decree__V1__LoadReport *report = (const void *)view->survey->members[i].answer;
 
@@ -170,6 +170,7 @@ static int top_draw(const struct top_arguments *arguments, struct load_view view
 {
     struct screen_size size = screen_size();
 
+    view.width = size.columns;
     for (view.limit = arguments->limit > 0 ? arguments->limit : size.rows;; view.limit--) {
         char *text = NULL;
         size_t bytes;
@@ -192,9 +193,9 @@ static int top_draw(const struct top_arguments *arguments, struct load_view view
 static int top_run(const struct top_arguments *arguments, struct survey *survey)
 {
     Decree__V1__LoadRequest request = DECREE__V1__LOAD_REQUEST__INIT;
-    struct load_view view = {survey, arguments->order,
-                             arguments->limit > 0 ? arguments->limit : ROWS_DEFAULT};
     struct screen_size size = screen_size();
+    struct load_view view = {survey, arguments->order,
+                             arguments->limit > 0 ? arguments->limit : ROWS_DEFAULT, size.columns};
     int status;
 
     request.seconds = (uint32_t)((arguments->window_ms + 999) / 1000);

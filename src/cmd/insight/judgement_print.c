@@ -82,8 +82,27 @@ void judgement_print_findings(const struct judgement *judgement, FILE *stream,
                            shown_time(entry->age_ms * 1000).text);
         paragraph_print(stream, LABELS[judgement_gravity(entry)],
                         entry->age_ms >= 1000 ? text : entry->text, style.width);
+        if (strcmp(entry->kind, "certificate") == 0 && strchr(entry->seen_by, ',') != NULL) {
+            (void)snprintf(text, sizeof(text), "The members that have it are %s.", entry->seen_by);
+            paragraph_print(stream, "", text, style.width);
+        }
         if (style.has_advice && entry->advice[0] != '\0')
             paragraph_print(stream, "", entry->advice, style.width);
+    }
+}
+
+void survey_print_errors(const struct survey *survey, FILE *stream, size_t width)
+{
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct survey_member *member = &survey->members[i];
+        char text[SENTENCE_BYTES];
+
+        if (survey_error(member) == NULL)
+            continue;
+        (void)snprintf(text, sizeof(text), "No answer from %s at %s: %.600s",
+                       member->id != 0 ? member->name.text : "the endpoint",
+                       shown_text(member->url).text, survey_error(member));
+        paragraph_print(stream, NULL, text, width);
     }
 }
 
@@ -92,7 +111,7 @@ void judgement_print_json(const struct judgement *judgement)
     const Decree__V1__Quorum *quorum = judgement->best->quorum;
     char text[2 * JUDGEMENT_TEXT_BYTES];
 
-    (void)snprintf(text, sizeof(text), "%s%s%.100s", judgement->text,
+    (void)snprintf(text, sizeof(text), "%s%s%s", judgement->text,
                    judgement->assumption[0] != '\0' ? " " : "", judgement->assumption);
     printf("\"quorum\":{\"voters\":%u,\"running\":%u,\"needed\":%u,\"survives\":%u,\"text\":",
            quorum->voters, judgement->margin.running, quorum->needed, judgement->margin.survives);

@@ -15,10 +15,13 @@ void judgement_print_margin(const struct judgement *judgement, FILE *stream, siz
 void judgement_print_findings(const struct judgement *judgement, FILE *stream,
                               struct findings_style style);
 
+/* Prints a paragraph for each member whose answer is missing. */
+void survey_print_errors(const struct survey *survey, FILE *stream, size_t width);
+
 /* Prints the members "quorum" and "findings" of an object. */
 void judgement_print_json(const struct judgement *judgement);
 
-/* Returns the word of a table for a member that the best informed one does not hear. */
+/* Returns the word of a table for a member that is cut off, or that the best informed one does not hear. */
 const char *judgement_absence(const struct judgement *judgement, size_t place);
 
 /* Breaks the sentence at the width, and indents its lines if there is a label. */

@@ -156,7 +156,8 @@ static void add_rates(struct table *table, const struct view_row *row)
     table_add(table, "%6s", shown_time((uint64_t)(row->rates[3] * 1000)).text);
 }
 
-static int print_loads(const struct view_rows *rows, enum load_section section, FILE *stream)
+static int print_loads(const struct view_rows *rows, enum load_section section, FILE *stream,
+                       size_t width)
 {
     const char *const heads[] = {"CALLS/S", "IN/S", "OUT/S",
                                  "TIME/S",  "EACH", SECTION_ROWS[section].head};
@@ -172,10 +173,10 @@ static int print_loads(const struct view_rows *rows, enum load_section section, 
         table_add(&table, "%s%s%s%s%s", section == SECTION_MEMBERS ? row->members : "",
                   load->client, load->user, load->method, load->prefix);
     }
-    return table_print_columns(&table, stream, "rrrrrl");
+    return table_print_within(&table, stream, "rrrrrl", width);
 }
 
-static int print_flows(const struct view_rows *rows, FILE *stream)
+static int print_flows(const struct view_rows *rows, FILE *stream, size_t width)
 {
     static const char *const heads[] = {"CALLS/S", "IN/S",   "OUT/S",  "TIME/S", "CLIENT",
                                         "USER",    "METHOD", "PREFIX", "AT"};
@@ -192,7 +193,7 @@ static int print_flows(const struct view_rows *rows, FILE *stream)
         table_add(&table, "%s", or_dash(load->prefix));
         table_add(&table, "%s", row->members);
     }
-    return table_print_columns(&table, stream, "rrrrlllll");
+    return table_print_within(&table, stream, "rrrRlllll", width);
 }
 
 static void add_range(struct table *table, const char *key, const char *range_end)
@@ -203,7 +204,7 @@ static void add_range(struct table *table, const char *key, const char *range_en
         table_add(table, "%s%s%s", or_dash(key), range_end[0] != '\0' ? " .. " : "", range_end);
 }
 
-static int print_slowest(const struct view_rows *rows, FILE *stream)
+static int print_slowest(const struct view_rows *rows, FILE *stream, size_t width)
 {
     static const char *const heads[] = {"SLOWEST", "IN",     "OUT", "ENDED", "CLIENT",
                                         "USER",    "METHOD", "AT",  "KEYS"};
@@ -225,10 +226,10 @@ static int print_slowest(const struct view_rows *rows, FILE *stream)
         table_add(&table, "%s", row->members);
         add_range(&table, request->key, request->range_end);
     }
-    return table_print_columns(&table, stream, "rrrllllll");
+    return table_print_within(&table, stream, "rRRLlllll", width);
 }
 
-static int print_watchers(const struct view_rows *rows, FILE *stream)
+static int print_watchers(const struct view_rows *rows, FILE *stream, size_t width)
 {
     static const char *const heads[] = {"REVISIONS BEHIND", "WATCHER", "USER", "WHY", "AT", "KEYS"};
     struct table table;
@@ -244,7 +245,7 @@ static int print_watchers(const struct view_rows *rows, FILE *stream)
         table_add(&table, "%s", row->members);
         add_range(&table, watcher->key, watcher->range_end);
     }
-    return table_print_columns(&table, stream, "rlllll");
+    return table_print_within(&table, stream, "rlllll", width);
 }
 
 int load_view_print(const struct load_view *view, enum load_section section, FILE *stream)
@@ -254,10 +255,10 @@ int load_view_print(const struct load_view *view, enum load_section section, FIL
 
     if (rows.count > 0) {
         fputc('\n', stream);
-        status = section == SECTION_FLOWS      ? print_flows(&rows, stream)
-                 : section == SECTION_SLOWEST  ? print_slowest(&rows, stream)
-                 : section == SECTION_WATCHERS ? print_watchers(&rows, stream)
-                                               : print_loads(&rows, section, stream);
+        status = section == SECTION_FLOWS      ? print_flows(&rows, stream, view->width)
+                 : section == SECTION_SLOWEST  ? print_slowest(&rows, stream, view->width)
+                 : section == SECTION_WATCHERS ? print_watchers(&rows, stream, view->width)
+                                               : print_loads(&rows, section, stream, view->width);
     }
     free(rows.list);
     return status;

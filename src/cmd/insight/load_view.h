@@ -24,6 +24,7 @@ struct load_view {
     const struct survey *survey; /* whose answers are LoadReports */
     enum load_order order;
     size_t limit; /* of the rows of a section */
+    size_t width; /* of the terminal; 0: there is none */
 };
 
 /* Prints an empty line and the section, or nothing if it has no rows. Returns the exit status. */

@@ -201,7 +201,7 @@ int survey_ask(struct survey *survey, const ProtobufCMessage *request)
     return status;
 }
 
-/* A member that refuses says more than one that is down. */
+/* A member that refuses says more than one that is down, so it comes last and gives the exit status. */
 int survey_check(const struct survey *survey)
 {
     const struct survey_member *failed = &survey->members[0];
@@ -212,6 +212,11 @@ int survey_check(const struct survey *survey)
         if (client_was_answered(survey->members[i].client))
             failed = &survey->members[i];
     }
+    for (const struct survey_member *other = survey->members;
+         other < survey->members + survey->count; other++)
+        if (other != failed)
+            fprintf(stderr, "decree: %s: %s: %s\n", client_endpoint(other->client),
+                    grpc_status_name(other->code), survey_error(other));
     if (failed->code == GRPC_UNIMPLEMENTED)
         return command_fail(EXIT_FAILED, "decree: %s cannot answer: %s\n", failed->url,
                             survey_error(failed));
@@ -225,21 +230,10 @@ void survey_judge(const struct survey *survey, struct judgement *ret_judgement)
     for (size_t i = 0; i < survey->count; i++)
         diagnoses[i] = survey->members[i].diagnosis;
     judgement_of(ret_judgement, diagnoses, survey->count);
-}
-
-void survey_print_errors(const struct survey *survey, FILE *stream)
-{
-    for (size_t i = 0; i < survey->count; i++) {
-        const struct survey_member *member = &survey->members[i];
-        char error[SENTENCE_BYTES];
-
-        if (survey_error(member) == NULL)
-            continue;
-        shown_copy(error, sizeof(error), survey_error(member));
-        fprintf(stream, "No answer from %s at %s: %s\n",
-                member->id != 0 ? member->name.text : "the endpoint", shown_text(member->url).text,
-                error);
-    }
+    for (size_t i = 0; i < survey->count; i++)
+        if (survey->members[i].code == GRPC_UNAVAILABLE ||
+            survey->members[i].code == GRPC_DEADLINE_EXCEEDED)
+            judgement_add_silence(ret_judgement, survey->members[i].id);
 }
 
 void survey_print_json_open(const struct survey_member *member)

@@ -59,9 +59,6 @@ void survey_judge(const struct survey *survey, struct judgement *ret_judgement);
 /* Why the member's answer is missing; NULL if it is not. */
 const char *survey_error(const struct survey_member *member);
 
-/* Prints a line for each member whose answer is missing. */
-void survey_print_errors(const struct survey *survey, FILE *stream);
-
 /* Prints {"name":...,"endpoint":..., and perhaps "error", without the closing brace. */
 void survey_print_json_open(const struct survey_member *member);
 

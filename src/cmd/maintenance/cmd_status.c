@@ -16,14 +16,15 @@
 #include "short_text.h"
 
 #define ERRORS_BYTES 4096u
-#define COLUMNS_DEFAULT 80u
 
 static const char doc[] =
     "Prints the state of each endpoint: version of its API, size of its store, whether it leads, ballot round, end of "
     "its log, and problems. Endpoints that do not answer are named on standard error.\n"
     "\n"
-    "On a terminal, or with --names, `decree status` prints a narrow table with names, releases, and rows for members that are down. "
-    "Standard error then has what `decree diagnose` would warn of. A pipe gets a wide table, whose columns stay as they are for scripts.\v"
+    "On a terminal, `decree status` prints a narrow table with names, releases, and rows for members that are down. "
+    "Standard error then has what `decree diagnose` would warn of. A pipe gets a wide table, whose columns stay as they are for scripts; "
+    "--names adds those rows and the columns NAME and DECREE to it. STORE is the size that counts for the quota, and DB SIZE is the room "
+    "that the store takes.\v"
     "Examples:\n"
     "  decree status\n"
     "  decree status --cluster\n"
@@ -94,10 +95,10 @@ static const struct each_endpoint_view native_view = {
     .print_json = message_json_print,
 };
 
-/* ---- for people: a table of 80 columns, with the problems below it ---- */
+/* ---- with names ---- */
 
 struct status_row {
-    char endpoint[ENDPOINT_URL_BYTES];
+    char endpoint[ENDPOINT_URL_BYTES], error[SHOWN_BYTES];
     Etcdserverpb__StatusResponse *response; /* NULL: it has not answered */
     Decree__V1__Diagnosis *diagnosis;       /* likewise, or it is etcd or an earlier release */
 };
@@ -116,8 +117,10 @@ static int status_gather(void *context, struct client *client, const char *endpo
     enum grpc_status code = client_status(client, &row->response);
 
     (void)snprintf(row->endpoint, sizeof(row->endpoint), "%s", endpoint);
-    if (code != GRPC_OK)
+    if (code != GRPC_OK) {
+        shown_copy(row->error, sizeof(row->error), client_error_text(client));
         return client_failure(client, code);
+    }
     (void)client_request(client, &request.base, (ProtobufCMessage **)&row->diagnosis);
     return EXIT_OK;
 }
@@ -147,6 +150,70 @@ static const Decree__V1__MemberView *status_view_of(const struct status_row *row
     return NULL;
 }
 
+/* Whether the member is not among the endpoints, and the best informed member does not hear it. */
+static bool status_is_missed(const struct status_rows *rows, const Decree__V1__MemberView *view)
+{
+    for (size_t i = 0; i < rows->count; i++)
+        if (status_row_is(&rows->list[i], view))
+            return false;
+    return !view->is_heard;
+}
+
+/* ---- for a pipe: the wide table, and then the name and the release, as in 0.3.0 ---- */
+
+static void status_add_wide_silent(struct table *table, const char *endpoint,
+                                   const Decree__V1__MemberView *view, const char *error)
+{
+    table_add(table, "%s", shown_text(endpoint).text);
+    if (view != NULL)
+        table_add(table, "%" PRIx64, view->id);
+    else
+        table_add(table, "-");
+    for (size_t i = 0; i < 6; i++)
+        table_add(table, "-");
+    table_add(table, "%s", error);
+    table_add(table, "%s", view != NULL ? shown_text(view->name).text : "-");
+    table_add(table, "-");
+}
+
+/* Rows of servers that have answered come first, where scripts expect them. */
+static int status_print_wide(const struct status_rows *rows)
+{
+    static const char *const heads[] = {"ENDPOINT", "ID",    "VERSION", "DB SIZE",
+                                        "LEADER",   "ROUND", "SLOT",    "REVISION",
+                                        "ERRORS",   "NAME",  "DECREE"};
+    const Decree__V1__Diagnosis *best = rows->judgement.best;
+    const struct status_row *end = rows->list + rows->count;
+    bool has_answer = false;
+    struct table table;
+
+    table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (const struct status_row *row = rows->list; row < end; row++) {
+        const Decree__V1__MemberView *view = status_view_of(row, best);
+
+        if (row->response == NULL)
+            continue;
+        has_answer = true;
+        status_add_row(&table, row->endpoint, &row->response->base);
+        table_add(&table, "%s", view != NULL ? shown_text(view->name).text : "-");
+        table_add(&table, "%s",
+                  row->diagnosis != NULL ? shown_text(row->diagnosis->version).text : "-");
+    }
+    for (const struct status_row *row = rows->list; row < end && has_answer; row++)
+        if (row->response == NULL)
+            status_add_wide_silent(&table, row->endpoint, status_view_of(row, best), row->error);
+    for (size_t i = 0; best != NULL && i < best->n_members; i++) {
+        const Decree__V1__MemberView *view = best->members[i];
+
+        if (status_is_missed(rows, view))
+            status_add_wide_silent(&table, view->n_client_urls > 0 ? view->client_urls[0] : "-",
+                                   view, "down or cut off");
+    }
+    return table_print(&table);
+}
+
+/* ---- for a terminal: a table of 80 columns, with the problems below it ---- */
+
 static void status_add_silent(struct table *table, const char *endpoint,
                               const Decree__V1__MemberView *view, const char *state)
 {
@@ -171,7 +238,7 @@ static void status_add_asked(struct table *table, const struct status_row *row,
     table_add(table, "%s", view != NULL ? shown_text(view->name).text : "-");
     table_add(table, "%s", leads ? "leader" : response->islearner ? "learner" : "voter");
     table_add(table, "%s", row->diagnosis != NULL ? shown_text(row->diagnosis->version).text : "-");
-    table_add(table, "%s", shown_size((uint64_t)response->dbsize).text);
+    table_add(table, "%s", shown_size((uint64_t)response->dbsizeinuse).text);
     table_add(table, "%" PRIu64, response->raftindex);
     table_add(table, "%" PRId64, response->header->revision);
     table_add(table, "%s", shown_text(url_address(row->endpoint)).text);
@@ -183,11 +250,8 @@ static void status_add_missed(struct table *table, const struct status_rows *row
 
     for (size_t i = 0; best != NULL && i < best->n_members && i < MARGIN_MEMBERS_MAX; i++) {
         const Decree__V1__MemberView *view = best->members[i];
-        bool is_left_out = view->is_heard;
 
-        for (size_t j = 0; j < rows->count; j++)
-            is_left_out = is_left_out || status_row_is(&rows->list[j], view);
-        if (!is_left_out)
+        if (status_is_missed(rows, view))
             status_add_silent(table, view->n_client_urls > 0 ? view->client_urls[0] : "-", view,
                               judgement_absence(&rows->judgement, i));
     }
@@ -208,7 +272,7 @@ static void status_print_problems(const struct status_row *row, const Decree__V1
 /* Servers that have not answered are already named on standard error, with the reason. */
 static int status_print_rows(const struct status_rows *rows, size_t width)
 {
-    static const char *const heads[] = {"NAME", "STATE",    "DECREE",  "DB SIZE",
+    static const char *const heads[] = {"NAME", "STATE",    "DECREE",  "STORE",
                                         "SLOT", "REVISION", "ENDPOINT"};
     const Decree__V1__Diagnosis *best = rows->judgement.best;
     size_t answered = 0;
@@ -221,7 +285,7 @@ static int status_print_rows(const struct status_rows *rows, size_t width)
     for (size_t i = 0; i < rows->count && answered > 0; i++)
         status_add_asked(&table, &rows->list[i], status_view_of(&rows->list[i], best));
     status_add_missed(&table, rows);
-    status = table_print_columns(&table, stdout, "lllrrrl");
+    status = table_print_within(&table, stdout, "lllrrrl", width);
     for (size_t i = 0; i < rows->count; i++)
         status_print_problems(&rows->list[i], status_view_of(&rows->list[i], best), width);
     return status;
@@ -232,13 +296,13 @@ static int status_show(const struct each_endpoint_settings *settings)
     static struct status_rows rows;
     int worst = each_endpoint_run(settings, status_gather, &rows);
     Decree__V1__Diagnosis *diagnoses[ENDPOINTS_MAX] = {NULL};
-    size_t width = screen_size().columns > 0 ? screen_size().columns : COLUMNS_DEFAULT;
+    size_t width = screen_size().columns;
     int status;
 
     for (size_t i = 0; i < rows.count; i++)
         diagnoses[i] = rows.list[i].diagnosis;
     judgement_of(&rows.judgement, diagnoses, rows.count);
-    status = status_print_rows(&rows, width);
+    status = width > 0 ? status_print_rows(&rows, width) : status_print_wide(&rows);
     status = status == EXIT_OK ? output_finish() : status;
     if (judgement_is_grave(&rows.judgement)) {
         judgement_print_margin(&rows.judgement, stderr, width);
@@ -328,7 +392,7 @@ struct status_arguments {
 
 static const struct argp_option status_options[] = {
     {"names", FIELD_KEY(status_arguments, names), 0, 0,
-     "Print the table for people, also into a pipe", 1},
+     "Add names, releases and members that are down, also in a pipe", 1},
     {0},
 };
 
@@ -345,7 +409,7 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     const struct client_settings *client = &arguments.each.client;
 
     command_line_parse(&argp, command, argc, argv, &arguments);
-    /* Scripts count the rows and columns that 0.2.0 prints, so a pipe gets that wide table unless --names is given. */
+    /* Scripts count the rows and columns that 0.2.0 prints, so a pipe gets more only with --names. */
     if (client->format == OUTPUT_DEFAULT &&
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return status_show(&arguments.each);

@@ -244,32 +244,118 @@ int table_print_simple(struct table *table)
     return print_and_release(table, print_plain);
 }
 
-static void print_column(FILE *stream, const char *cell, size_t width, char side, bool is_last)
-{
-    int room = (int)(width - cell_width(cell));
+/* ---- columns without lines ---- */
 
-    fprintf(stream, "%*s", side == 'r' ? room : 0, "");
-    for (; *cell != '\0'; cell++)
-        fputc((unsigned char)*cell < ' ' || *cell == 0x7f ? '?' : *cell, stream);
-    if (is_last)
-        fputc('\n', stream);
-    else
-        fprintf(stream, "%*s", side == 'r' ? 2 : room + 2, "");
+#define GAP 2u
+#define FOLD_INDENT 4u
+#define WRAPPED_WIDTH_MIN 24u /* a last column with less room begins a further line */
+
+struct layout {
+    size_t width;                     /* of the terminal, or SIZE_MAX */
+    size_t widths[TABLE_COLUMNS_MAX]; /* 0: the column is left out */
+    size_t columns;
+    const char *sides;
+};
+
+static size_t layout_needs(const struct layout *layout, size_t column)
+{
+    size_t width = layout->widths[column];
+
+    return column + 1 == layout->columns && width > WRAPPED_WIDTH_MIN ? WRAPPED_WIDTH_MIN : width;
 }
 
-int table_print_columns(struct table *table, FILE *stream, const char *sides)
+static bool layout_fits(const struct layout *layout)
 {
-    size_t widths[TABLE_COLUMNS_MAX] = {0}, columns = table->columns;
+    size_t sum = 0;
+
+    for (size_t i = 0; i < layout->columns; i++)
+        sum += layout->widths[i] > 0 ? layout_needs(layout, i) + GAP : 0;
+    return sum <= layout->width || sum - layout->width <= GAP;
+}
+
+static bool column_has_only_dashes(const struct table *table, size_t column)
+{
+    for (size_t i = table->columns + column; i < table->count; i += table->columns)
+        if (strcmp(table->cells[i], "-") != 0)
+            return false;
+    return true;
+}
+
+static struct layout layout_of(const struct table *table, const char *sides, size_t width)
+{
+    struct layout layout = {width > 2 * FOLD_INDENT ? width : SIZE_MAX, {0}, table->columns, sides};
+
+    for (size_t i = 0; i < table->count; i++)
+        if (cell_width(table->cells[i]) > layout.widths[i % layout.columns])
+            layout.widths[i % layout.columns] = cell_width(table->cells[i]);
+    for (size_t i = layout.columns; i-- > 0 && !layout_fits(&layout);)
+        layout.widths[i] = column_has_only_dashes(table, i) ? 0 : layout.widths[i];
+    for (size_t i = layout.columns; i-- > 0 && !layout_fits(&layout);)
+        layout.widths[i] = sides[i] == 'L' || sides[i] == 'R' ? 0 : layout.widths[i];
+    return layout;
+}
+
+/* Prints the text from the column start on, and breaks it at the width: at a blank, or else within a word. */
+static void print_broken(FILE *stream, const char *text, size_t start, size_t width)
+{
+    while (*text != '\0') {
+        size_t size = 0, blank = 0;
+
+        for (size_t at = start; text[size] != '\0'; size++) {
+            blank = text[size] == ' ' ? size : blank;
+            if (((unsigned char)text[size] & 0xc0) != 0x80 && at++ == width)
+                break;
+        }
+        size = text[size] != '\0' && blank > 0 ? blank : size;
+        for (; size > 0; size--, text++)
+            fputc((unsigned char)*text < ' ' || *text == 0x7f ? '?' : *text, stream);
+        text += *text == ' ';
+        if (*text != '\0')
+            fprintf(stream, "\n%*s", (int)start, "");
+    }
+}
+
+static void print_row(FILE *stream, char *const *cells, const struct layout *layout)
+{
+    size_t start = 0, printed = 0;
+
+    for (size_t i = 0; i < layout->columns; i++) {
+        size_t width = layout->widths[i], size = cell_width(cells[i]), at;
+
+        if (width == 0)
+            continue;
+        if (start > 0 && start + layout_needs(layout, i) > layout->width) {
+            fputc('\n', stream);
+            start = FOLD_INDENT;
+            printed = 0;
+        }
+        at = start;
+        if ((layout->sides[i] == 'r' || layout->sides[i] == 'R') && start + width <= layout->width)
+            at += width - size;
+        fprintf(stream, "%*s", (int)(at - printed), "");
+        print_broken(stream, cells[i], at, layout->width);
+        printed = at + size;
+        start += width + GAP;
+    }
+    fputc('\n', stream);
+}
+
+int table_print_within(struct table *table, FILE *stream, const char *sides, size_t width)
+{
+    size_t columns = table->columns;
+    struct layout layout;
 
     if (table->failed)
         return print_and_release(table, print_plain);
     assert(columns > 0 && columns <= TABLE_COLUMNS_MAX && strlen(sides) == columns);
-    for (size_t i = 0; i < table->count; i++)
-        if (cell_width(table->cells[i]) > widths[i % columns])
-            widths[i % columns] = cell_width(table->cells[i]);
-    for (size_t i = 0; i < table->count && table->count > columns; i++)
-        print_column(stream, table->cells[i], widths[i % columns], sides[i % columns],
-                     (i + 1) % columns == 0);
+    layout = layout_of(table, sides, width);
+    for (size_t i = 0; i + columns <= table->count && table->count > columns; i += columns)
+        print_row(stream, &table->cells[i], &layout);
     release(table);
     return EXIT_OK;
+}
+
+int table_print_columns(struct table *table, FILE *stream, const char *sides)
+{
+    return table_print_within(table, stream, sides, 0);
 }

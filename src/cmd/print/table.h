@@ -33,6 +33,10 @@ int table_print_simple(struct table *table); /* a row a line, without the heads 
  * become "?". */
 int table_print_columns(struct table *table, FILE *stream, const char *sides);
 
+/* The same within a width, unless that is 0. While the table is too wide, it loses the columns that have only dashes, and then those
+ * whose side is a capital letter, from the right. Columns that still do not fit continue on a further line. */
+int table_print_within(struct table *table, FILE *stream, const char *sides, size_t width);
+
 /* The same in the format, table or simple. Unless it is native, a table is etcdctl's: heads are centred and always
  * printed, and cells are wrapped and aligned right. */
 int table_print_as(struct table *table, enum output_format format, bool native);

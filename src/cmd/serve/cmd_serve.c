@@ -219,8 +219,8 @@ static int serve_with(const struct serve_flags *flags, const char *command)
     char sentence[SENTENCE_BYTES];
     int error = serve_settings_read(&settings, flags, sentence);
 
-    if (error != 0) { /* wrong settings name no format */
-        print_end(LOG_FORMAT_TEXT, command, sentence);
+    if (error != 0) { /* as with etcd, a flag that cannot be parsed is reported as text */
+        print_end(settings.format, command, sentence);
         return exit_status(error);
     }
     error = serve_check(&settings, sentence);

@@ -774,25 +774,26 @@ static int read_rotation(struct reading *reading)
 }
 
 /* A step may need those before it. */
-static int (*const STEPS[])(struct reading *) = {read_level,
-                                                 read_format,
-                                                 read_rotation,
-                                                 check_name,
-                                                 read_data,
-                                                 read_state,
-                                                 read_any_members,
-                                                 read_clients,
-                                                 read_metrics,
-                                                 read_advertised_peers,
-                                                 check_repeated_names,
-                                                 read_peers,
-                                                 read_advertised_clients,
-                                                 read_hosts,
-                                                 read_gates,
-                                                 read_retention,
-                                                 read_token,
-                                                 read_memory_limit,
-                                                 read_spin};
+static int (*const STEPS[])(struct reading *) = {
+    read_format, /* first, for the errors of the others */
+    read_level,
+    read_rotation,
+    check_name,
+    read_data,
+    read_state,
+    read_any_members,
+    read_clients,
+    read_metrics,
+    read_advertised_peers,
+    check_repeated_names,
+    read_peers,
+    read_advertised_clients,
+    read_hosts,
+    read_gates,
+    read_retention,
+    read_token,
+    read_memory_limit,
+    read_spin};
 
 static int read_settings(struct serve_settings *ret_settings, const struct serve_flags *flags,
                          bool has_taken_over, char *sentence)
@@ -806,7 +807,7 @@ static int read_settings(struct serve_settings *ret_settings, const struct serve
                               .sentence = sentence};
     int error;
 
-    *ret_settings = (struct serve_settings){0};
+    *ret_settings = (struct serve_settings){.format = LOG_FORMAT_TEXT};
     error = serve_flags_read(flags, &options->settings, ret_settings->adjustments, sentence);
     for (size_t i = 0; i < sizeof(STEPS) / sizeof(STEPS[0]) && error == 0; i++)
         error = STEPS[i](&reading);

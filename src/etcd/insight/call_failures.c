@@ -5,12 +5,23 @@
 #include <string.h>
 
 #define FAILURES_MANY 3u
+#define REFUSALS_MANY 20u
 #define RECOVERED_MS 3000u /* without a failure */
 
-/* A client whose time is up cancels its call. That something is absent or exists already is an ordinary answer. */
-static enum call_end call_end_of(enum grpc_status status)
+/* Clients ask whether a register has a version or an election a leader, and revoke leases that may have ended. The other methods need
+ * what they name. */
+static bool is_ordinary_answer(const char *path, enum grpc_status status)
 {
-    if (status == GRPC_OK || status == GRPC_NOT_FOUND || status == GRPC_ALREADY_EXISTS)
+    if (status == GRPC_NOT_FOUND || status == GRPC_ALREADY_EXISTS)
+        return strstr(path, ".Register/") != NULL || strstr(path, "/LeaseRevoke") != NULL;
+    return status == GRPC_OK ||
+           (status == GRPC_UNKNOWN && strstr(path, ".Election/Leader") != NULL);
+}
+
+/* A client whose time is up cancels its call. */
+static enum call_end call_end_of(const char *path, enum grpc_status status)
+{
+    if (is_ordinary_answer(path, status))
         return CALL_SERVED;
     if (status == GRPC_CANCELLED || status == GRPC_DEADLINE_EXCEEDED ||
         status == GRPC_UNAVAILABLE || status == GRPC_RESOURCE_EXHAUSTED ||
@@ -19,8 +30,8 @@ static enum call_end call_end_of(enum grpc_status status)
     return CALL_REFUSED;
 }
 
-void call_failures_take(struct call_failures *failures, const uint64_t handled[GRPC_STATUSES],
-                        uint64_t now_ms)
+void call_failures_take(struct call_failures *failures, const char *path,
+                        const uint64_t handled[GRPC_STATUSES], uint64_t now_ms)
 {
     uint64_t period = now_ms / PERIOD_MS;
 
@@ -31,19 +42,17 @@ void call_failures_take(struct call_failures *failures, const uint64_t handled[G
         return;
     for (uint32_t status = 0; status < GRPC_STATUSES; status++) {
         uint64_t count = handled[status] - failures->handled[status];
-        enum call_end end = call_end_of((enum grpc_status)status);
+        enum call_end end = call_end_of(path, (enum grpc_status)status);
 
         if (count == 0)
             continue;
         failures->handled[status] = handled[status];
         failures->ends[period % PERIODS][end] += (uint32_t)count;
         failures->latest[end] = (enum grpc_status)status;
+        failures->last_ms[end] = now_ms;
+        failures->in_row[end] += count;
         if (end == CALL_SERVED)
-            failures->failed_in_row = 0;
-        if (end == CALL_FAILED) {
-            failures->failed_in_row += count;
-            failures->failed_ms = now_ms;
-        }
+            failures->in_row[CALL_FAILED] = failures->in_row[CALL_REFUSED] = 0;
     }
 }
 
@@ -56,13 +65,15 @@ uint64_t call_failures_count(const struct call_failures *failures, enum call_end
     return count;
 }
 
-bool call_failures_are_grave(const struct call_failures *failures, uint64_t now_ms)
+bool call_failures_are_grave(const struct call_failures *failures, enum call_end end,
+                             uint64_t now_ms)
 {
-    uint64_t failed = call_failures_count(failures, CALL_FAILED);
+    uint64_t count = call_failures_count(failures, end);
+    uint64_t many = end == CALL_FAILED ? FAILURES_MANY : REFUSALS_MANY;
 
-    if (failed < FAILURES_MANY ||
-        (failures->failed_in_row == 0 && now_ms - failures->failed_ms >= RECOVERED_MS))
+    if (count < many ||
+        (failures->in_row[end] == 0 && now_ms - failures->last_ms[end] >= RECOVERED_MS))
         return false;
-    return failures->failed_in_row >= FAILURES_MANY ||
-           9 * failed >= call_failures_count(failures, CALL_SERVED);
+    return failures->in_row[end] >= many ||
+           (end == CALL_FAILED ? 9 : 1) * count >= call_failures_count(failures, CALL_SERVED);
 }

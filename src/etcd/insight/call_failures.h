@@ -23,17 +23,20 @@ struct call_failures {
     uint32_t ends[PERIODS][CALL_REFUSED + 1];
     /* For each way to end, the status of the latest such call. */
     enum grpc_status latest[CALL_REFUSED + 1];
-    uint64_t period;        /* the number of the present period */
-    uint64_t failed_ms;     /* when the last call failed */
-    uint64_t failed_in_row; /* how many calls have failed since one was served */
+    uint64_t period; /* the number of the present period */
+    /* For each way to end, when the last such call ended, and how many have ended so since one was served. */
+    uint64_t last_ms[CALL_REFUSED + 1], in_row[CALL_REFUSED + 1];
 };
 
-void call_failures_take(struct call_failures *failures, const uint64_t handled[GRPC_STATUSES],
-                        uint64_t now_ms);
+/* path names the method, as in "/etcdserverpb.KV/Put". */
+void call_failures_take(struct call_failures *failures, const char *path,
+                        const uint64_t handled[GRPC_STATUSES], uint64_t now_ms);
 
 uint64_t call_failures_count(const struct call_failures *failures, enum call_end end);
 
-/* Whether at least three calls have failed, in a row or as a tenth of all, and the method has not recovered since. */
-bool call_failures_are_grave(const struct call_failures *failures, uint64_t now_ms);
+/* Whether many calls have ended in this way, and the method has not recovered since. Three failures are many, in a row or as a tenth of
+ * all calls. Twenty refusals are many, in a row or as half of all calls. */
+bool call_failures_are_grave(const struct call_failures *failures, enum call_end end,
+                             uint64_t now_ms);
 
 #endif

@@ -127,6 +127,14 @@ const struct chronicle_event *chronicle_latest(const struct chronicle *chronicle
     return latest;
 }
 
+bool chronicle_is_open(const struct chronicle *chronicle, const char *kind, const char *end_kind)
+{
+    const struct chronicle_event *begun = chronicle_latest(chronicle, kind);
+    const struct chronicle_event *ended = chronicle_latest(chronicle, end_kind);
+
+    return begun != NULL && (ended == NULL || ended->number < begun->number);
+}
+
 void chronicle_add_figures(struct chronicle *chronicle, const struct figures *figures)
 {
     chronicle->figures[chronicle->next_figures] = *figures;

@@ -66,6 +66,8 @@ struct chronicle { /* all zero at first */
     bool has_crashed; /* the last run ended without a stop, and the next start has to say so */
     uint32_t next_figures;
     uint32_t link_breaks[ROSTER_SEATS]; /* connections to each peer that have ended; not stored */
+    /* These count the stuck connections for commands to each peer, and are not stored either. */
+    uint32_t link_replacements[ROSTER_SEATS];
     struct chronicle_event events[CHRONICLE_PLACES];
     struct figures figures[CHRONICLE_PLACES];
 };
@@ -84,6 +86,9 @@ size_t chronicle_list(const struct chronicle *chronicle,
 
 /* The latest event of this kind; NULL: there is none. */
 const struct chronicle_event *chronicle_latest(const struct chronicle *chronicle, const char *kind);
+
+/* Whether an event of the first kind has come after the latest one of the second kind, or without one. */
+bool chronicle_is_open(const struct chronicle *chronicle, const char *kind, const char *end_kind);
 
 /* Fills an empty chronicle from the bytes of its file, which may be anything. */
 void chronicle_load(struct chronicle *chronicle, const uint8_t *data, size_t size);

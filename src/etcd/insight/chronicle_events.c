@@ -90,22 +90,14 @@ static void sentence_fill(const char *pattern, const struct member_event *event,
     ret_text[used] = '\0';
 }
 
-static bool chronicle_has_later(const struct chronicle *chronicle, const char *kind,
-                                const struct chronicle_event *event)
-{
-    const struct chronicle_event *latest = chronicle_latest(chronicle, kind);
-
-    return latest != NULL && latest->number > event->number;
-}
-
 /* A member that has stalled or missed some heartbeats finds its leader again. That is news only after a reported loss. */
 static bool chronicle_knows_leader(const struct chronicle *chronicle, const char *text)
 {
     const struct chronicle_event *known = chronicle_latest(chronicle, "leader_changed");
 
     return known != NULL && strcmp(known->text, text) == 0 &&
-           !chronicle_has_later(chronicle, "leader_lost", known) &&
-           !chronicle_has_later(chronicle, "started", known);
+           !chronicle_is_open(chronicle, "leader_lost", "leader_changed") &&
+           !chronicle_is_open(chronicle, "started", "leader_changed");
 }
 
 void chronicle_tell(struct chronicle *chronicle, uint64_t at_ms, const struct member_event *event)
@@ -115,6 +107,10 @@ void chronicle_tell(struct chronicle *chronicle, uint64_t at_ms, const struct me
 
     if (event->kind == MEMBER_LINK_DOWN) {
         chronicle->link_breaks[event->number % ROSTER_SEATS]++;
+        return;
+    }
+    if (event->kind == MEMBER_LINK_REPLACED) {
+        chronicle->link_replacements[event->number % ROSTER_SEATS]++;
         return;
     }
     if (event->kind == MEMBER_STARTED && chronicle->has_crashed) {

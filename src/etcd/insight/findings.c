@@ -8,6 +8,7 @@
 #include "publisher.h"
 
 #define BREAKS_MANY 3u
+#define REPLACEMENTS_MANY 2u
 #define LEADERS_MANY 3u
 #define STARTS_MANY 3u
 #define DISK_NOTABLE_US 10500u /* a shorter time would be printed as 10 ms, which is fine */
@@ -44,19 +45,26 @@ bool insight_is_counted(struct backend *backend, const struct roster_member *mem
            !progress.emptied;
 }
 
-struct quorum_view insight_quorum(struct backend *backend)
+struct quorum_view insight_quorum(struct backend *backend, const struct backend_status *status)
 {
     const struct roster *roster = backend->ops->roster(backend);
     struct quorum_view quorum = {.needed = 1, .needed_by_leader = 1};
+    bool hears_peer = false;
 
     for (uint32_t i = 0; roster != NULL && i < roster->count; i++) {
         quorum.voters += (roster->members[i].flags & ROSTER_VOTER) != 0;
         quorum.running += insight_is_counted(backend, &roster->members[i]);
+        hears_peer = hears_peer || (roster->members[i].public_id != backend->member_id &&
+                                    insight_is_counted(backend, &roster->members[i]));
     }
     if (quorum.voters > 0) {
         quorum.needed = roster_quorums_need(roster->quorums, quorum.voters);
         quorum.needed_by_leader = roster_quorum_sizes(roster->quorums, quorum.voters).vote;
     }
+    quorum.can_serve = quorum.running >= quorum.needed ||
+                       (status->leader_id == backend->member_id
+                            ? quorum.running >= quorum.needed_by_leader
+                            : status->leader_id != 0 && hears_peer);
     return quorum;
 }
 
@@ -64,8 +72,11 @@ void quorum_describe(struct quorum_view quorum, const char *self, char *text, si
 {
     uint32_t spare = quorum.running - quorum.needed;
 
-    if (quorum.running < quorum.needed)
+    if (!quorum.can_serve)
         (void)snprintf(text, size, "%s has no quorum: it reaches %u of %u voters, and needs %u.",
+                       self, quorum.running, quorum.voters, quorum.needed);
+    else if (quorum.running < quorum.needed)
+        (void)snprintf(text, size, "%s reaches only %u of %u voters, and an election needs %u.",
                        self, quorum.running, quorum.voters, quorum.needed);
     else if (quorum.voters == 1)
         (void)snprintf(text, size, "The cluster has one voter, so it survives no failure.");
@@ -82,7 +93,7 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                            const struct backend_status *status)
 {
     const struct vitals *vitals = &findings->insight->vitals;
-    struct quorum_view quorum = insight_quorum(backend);
+    struct quorum_view quorum = insight_quorum(backend, status);
     uint64_t undecided_ms = vitals_undecided_ms(vitals);
     /* A probe shows it sooner than the stall that makes a member unready. */
     bool is_undecided = status->stall != NULL ||
@@ -90,7 +101,7 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
     char text[2 * SHOWN_BYTES];
 
     quorum_describe(quorum, findings->self.text, text, sizeof(text));
-    if (quorum.running < quorum.needed)
+    if (!quorum.can_serve)
         findings_add(
             findings,
             &(struct finding){
@@ -99,14 +110,14 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                 "good, see `decree recover --help`.",
                 SEVERITY_CRITICAL, backend->member_id, .since_ms = vitals->quorumless_ms},
             "%s", text);
-    else if (vitals->leaderless_ms != 0 && status->catching_up == NULL &&
-             vitals->now_ms - vitals->leaderless_ms >= vitals->grace_ms)
+    else if (vitals_election_is_overdue(vitals) && status->catching_up == NULL)
         findings_add(findings,
                      &(struct finding){"no_leader", "`decree events` shows what came before.",
                                        SEVERITY_CRITICAL, backend->member_id,
                                        .since_ms = vitals->leaderless_ms},
                      "%s knows no leader, although it reaches a quorum.", findings->self.text);
-    else if (is_undecided && status->catching_up == NULL && !status->is_disk_full)
+    else if (is_undecided && status->leader_id != 0 && status->catching_up == NULL &&
+             !status->is_disk_full)
         findings_add(
             findings,
             &(struct finding){"undecided",
@@ -114,6 +125,14 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                               "firewalls between them.",
                               SEVERITY_CRITICAL, backend->member_id, .since_ms = undecided_ms},
             "Writes through %s are not decided, although it knows a leader.", findings->self.text);
+    else if (quorum.running < quorum.needed && !findings->insight->has_alarm &&
+             !status->is_disk_full && !status->is_disk_low)
+        findings_add(findings,
+                     &(struct finding){"few_voters",
+                                       "They stop if it loses the leader, and no other member "
+                                       "can be elected.",
+                                       SEVERITY_NOTICE, .subject = backend->member_id},
+                     "%s Writes through it still work.", text);
 }
 
 /* ---- peers ---- */
@@ -123,6 +142,7 @@ static void find_in_link(struct findings *findings, const struct peer_vitals *pe
 {
     uint64_t self_id = findings->insight->services->backend->member_id;
     uint32_t breaks = occasions_recent(&peer->breaks, findings->insight->vitals.now_ms);
+    uint32_t replacements = occasions_recent(&peer->replacements, findings->insight->vitals.now_ms);
     uint64_t low = self_id < peer_id ? self_id : peer_id, high = self_id ^ peer_id ^ low;
 
     if (breaks >= BREAKS_MANY)
@@ -133,6 +153,17 @@ static void find_in_link(struct findings *findings, const struct peer_vitals *pe
                                        SEVERITY_WARNING, low, high, peer->breaks.series_ms, ""},
                      "The link between %s and %s flaps: it broke %s%u times within three minutes.",
                      findings->self.text, name, breaks == OCCASIONS_MAX ? "at least " : "", breaks);
+    if (replacements >= REPLACEMENTS_MANY)
+        findings_add(
+            findings,
+            &(struct finding){"link_stalls",
+                              "Large packets may get lost. Check the MTU, and the proxies and "
+                              "firewalls between the two.",
+                              SEVERITY_WARNING, self_id, peer_id, peer->replacements.series_ms, ""},
+            "The link from %s to %s passes heartbeats, but commands get stuck: its connection was "
+            "replaced %s%u times within three minutes.",
+            findings->self.text, name, replacements == OCCASIONS_MAX ? "at least " : "",
+            replacements);
     if (peer->is_heard && peer->round_trip_us >= LINK_SLOW_US)
         findings_add(findings,
                      &(struct finding){"link_slow",
@@ -228,6 +259,7 @@ static void find_in_process(struct findings *findings, uint64_t self_id)
     const struct insight *insight = findings->insight;
     const struct vitals *vitals = &insight->vitals;
     uint32_t stalls = occasions_recent(&vitals->stalls, vitals->now_ms);
+    char times[24] = "once";
 
     if (insight->recent_starts >= STARTS_MANY &&
         vitals->now_ms - insight->started_ms < VITALS_RECENT_MS)
@@ -236,14 +268,16 @@ static void find_in_process(struct findings *findings, uint64_t self_id)
                                        SEVERITY_WARNING, .subject = self_id},
                      "%s has started %u times within ten minutes.", findings->self.text,
                      insight->recent_starts);
+    if (stalls > 1)
+        (void)snprintf(times, sizeof(times), "%u times", stalls);
     if (stalls > 0)
         findings_add(
             findings,
             &(struct finding){"stalled", "Its host may swap, lack CPU time, or pause the process.",
                               stalls > 1 ? SEVERITY_WARNING : SEVERITY_NOTICE, self_id,
                               .since_ms = vitals->stalls.series_ms},
-            "%s has stalled %u time%s within three minutes, last for %s.", findings->self.text,
-            stalls, stalls > 1 ? "s" : "", shown_time(vitals->stall_length_ms * 1000).text);
+            "%s has stalled %s within three minutes, %sfor %s.", findings->self.text, times,
+            stalls > 1 ? "last " : "", shown_time(vitals->stall_length_ms * 1000).text);
 }
 
 static void find_trouble(struct findings *findings, struct backend *backend,
@@ -284,19 +318,22 @@ static void find_in_store(struct findings *findings, struct backend *backend,
     bool is_full = insight_has_alarm(backend, ALARM_NOSPACE);
     uint64_t quota = status->storage_quota_bytes > 0 ? (uint64_t)status->storage_quota_bytes : 0;
     bool is_near = quota > 0 && status->storage_in_use_bytes >= quota / 5 * 4;
-    char culprit[GROWTH_TEXT_BYTES + 1] = "";
+    char culprit[GROWTH_TEXT_BYTES + 1] = "", cause[SHOWN_BYTES] = "";
 
     if (findings->audience == AUDIENCE_ROOT && (is_full || is_near) &&
         growth_name_culprit(&findings->insight->growth, culprit + 1))
         culprit[0] = ' ';
+    if (is_near)
+        (void)snprintf(cause, sizeof(cause), ", and a write did not fit into its quota of %.16s",
+                       shown_size(quota).text);
     if (is_full)
         findings_add(findings,
                      &(struct finding){"alarm",
                                        "`decree du` shows what fills it. Delete keys or history "
                                        "(`decree compact`), then run `decree alarm disarm`.",
                                        SEVERITY_CRITICAL, .subject = ALARM_NOSPACE},
-                     "Writes fail with the alarm NOSPACE; the store holds %s.%s",
-                     shown_size(status->storage_in_use_bytes).text, culprit);
+                     "Writes fail with the alarm NOSPACE; the store holds %s%s.%s",
+                     shown_size(status->storage_in_use_bytes).text, cause, culprit);
     else if (is_near)
         findings_add(findings,
                      &(struct finding){"quota_near", "`decree du` shows what fills it.",

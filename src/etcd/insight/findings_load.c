@@ -218,8 +218,8 @@ static void find_failing_calls(struct findings *findings, size_t method, enum ca
         "calls_fail",
         has_failed ? "`decree events` shows what came before, and `decree top` who calls."
                    : "Check the client's requests and rights. `decree top` shows who calls.",
-        has_failed && call_failures_are_grave(failures, insight->meter.now_ms) ? SEVERITY_WARNING
-                                                                               : SEVERITY_NOTICE,
+        call_failures_are_grave(failures, end, insight->meter.now_ms) ? SEVERITY_WARNING
+                                                                      : SEVERITY_NOTICE,
         insight->services->backend->member_id, .other = method << 4 | end};
 
     if (count < (has_failed ? 1 : REFUSALS_NOTABLE))
@@ -330,9 +330,10 @@ void findings_of_growth(struct findings *findings, const struct backend_status *
     const struct growth *growth = &findings->insight->growth;
     uint64_t quota = status->storage_quota_bytes > 0 ? (uint64_t)status->storage_quota_bytes
                                                      : UINT64_MAX;
-    const struct growth_search search = {
-        quota > status->storage_in_use_bytes ? quota - status->storage_in_use_bytes : 0,
-        load_meter_covered_ms(&findings->insight->meter, MINUTE), growth_horizon_ms(growth)};
+    bool is_full = quota <= status->storage_in_use_bytes || findings->insight->has_alarm;
+    const struct growth_search search = {is_full ? 0 : quota - status->storage_in_use_bytes,
+                                         load_meter_covered_ms(&findings->insight->meter, MINUTE),
+                                         growth_horizon_ms(growth)};
     uint64_t named_bytes = 0;
     uint32_t named = 0;
 

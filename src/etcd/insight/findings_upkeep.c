@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* findings_upkeep.c -- what needs an operator before it fails, in sentences: certificates, free space and leases. */
 #include <inttypes.h>
+#include <stdio.h>
 
+#include "checksum.h"
 #include "insight_inside.h"
 #include "kv_usage.h"
 
@@ -15,39 +17,68 @@
 
 /* ---- certificates ---- */
 
-/* An expiry is critical only for the member's own certificate, and only if somebody checks it. A file of CAs may have an old one that
- * nobody uses. */
-static void find_in_tls_file(struct findings *findings, const struct tls_figures *tls,
-                             enum certificate_side side, enum certificate_file file)
+/* Members share their authorities, so this number is the same at all that have the certificate or list. */
+static uint64_t certificate_identity(const struct certificate_figures *certificate)
 {
-    static const char *const NAMES[CERTIFICATE_FILES] = {"The certificate", "A CA certificate",
-                                                         "A revocation list"};
+    return certificate->end == 0 ? 0
+                                 : checksum(certificate->name, strlen(certificate->name), 0) ^
+                                       (uint64_t)certificate->end;
+}
+
+/* An expiry is critical only in the member's own chain, and only if somebody checks it. A file of CAs may have an old one that nobody
+ * uses. */
+static void find_in_tls_file(struct findings *findings,
+                             const struct certificate_figures *certificate,
+                             enum certificate_file file, const char *users)
+{
+    static const char *const ROLES[CERTIFICATE_FILES] = {"certificate", "intermediate certificate",
+                                                         "CA certificate", "revocation list"};
     struct backend *backend = findings->insight->services->backend;
     const struct roster *roster = backend->ops->roster(backend);
     int64_t now = (int64_t)(etcd_wall_ms(findings->insight->services->ports) / 1000);
-    int64_t left = tls->ends[file] - now;
-    bool is_checked = side == CERTIFICATE_FOR_CLIENTS || (roster != NULL && roster->count > 1);
-    bool is_fatal = left <= 0 && file == CERTIFICATE_OWN && is_checked;
+    int64_t left = certificate->end - now;
+    bool is_checked = strcmp(users, "peers") != 0 || (roster != NULL && roster->count > 1);
+    bool is_fatal = left <= 0 && file <= CERTIFICATE_INTERMEDIATE && is_checked;
+    char place[3 * SHOWN_BYTES] = "";
 
-    if (tls->ends[file] == 0 || now < tls->dues[file])
+    if (certificate->end == 0 || now < certificate->due)
         return;
+    if (findings->audience != AUDIENCE_STRANGER)
+        (void)snprintf(place, sizeof(place), " Its %s is \"%s\", and its file \"%s\".",
+                       file == CERTIFICATE_REVOCATIONS ? "issuer" : "subject",
+                       shown_text(certificate->name).text, shown_text(certificate->path).text);
     findings_add(
         findings,
         &(struct finding){"certificate",
-                          "Replace the file, which the member's log names. That needs no "
-                          "restart. For decree's own files, see `decree cert --help`.",
-                          is_fatal ? SEVERITY_CRITICAL : SEVERITY_WARNING, backend->member_id,
-                          .other = (left <= 0 ? 0x100u : 0) | side << 4 | file},
-        "%s that %s uses for its %s %s %s%s.", NAMES[file], findings->self.text,
-        side == CERTIFICATE_FOR_CLIENTS ? "clients" : "peers", left > 0 ? "expires in" : "expired",
-        shown_time((uint64_t)(left > 0 ? left : 1 - left) * 1000000).text, left > 0 ? "" : " ago");
+                          "Replace it at each member that has it. That needs no restart. For "
+                          "decree's own files, see `decree cert --help`.",
+                          is_fatal ? SEVERITY_CRITICAL : SEVERITY_WARNING,
+                          certificate_identity(certificate) ^
+                              (file == CERTIFICATE_OWN ? backend->member_id : 0),
+                          .other = (left <= 0 ? 0x100u : 0) | file},
+        "The %s that %s uses for its %s %s %s%s.%s", ROLES[file], findings->self.text, users,
+        left > 0 ? "expires in" : "expired",
+        shown_time((uint64_t)(left > 0 ? left : 1 - left) * 1000000).text, left > 0 ? "" : " ago",
+        place);
+}
+
+static void find_endings(struct findings *findings, const struct machine_figures *machine)
+{
+    for (enum certificate_file file = CERTIFICATE_OWN; file < CERTIFICATE_FILES; file++) {
+        const struct certificate_figures *clients =
+            &machine->tls[CERTIFICATE_FOR_CLIENTS].files[file];
+        const struct certificate_figures *peers = &machine->tls[CERTIFICATE_FOR_PEERS].files[file];
+        bool is_shared = certificate_identity(clients) == certificate_identity(peers);
+
+        find_in_tls_file(findings, clients, file, is_shared ? "clients and peers" : "clients");
+        if (!is_shared)
+            find_in_tls_file(findings, peers, file, "peers");
+    }
 }
 
 static void find_in_tls(struct findings *findings, const struct tls_figures *tls,
                         enum certificate_side side)
 {
-    for (enum certificate_file file = CERTIFICATE_OWN; file < CERTIFICATE_FILES; file++)
-        find_in_tls_file(findings, tls, side, file);
     if (tls->has_unusable_files)
         findings_add(findings,
                      &(struct finding){"certificate",
@@ -86,6 +117,7 @@ static void find_little_space(struct findings *findings, const struct machine_fi
 static void find_leases(struct findings *findings, const struct kv *kv)
 {
     uint64_t sampled = 0, keyless = 0;
+    char share[48] = "hardly any of them holds a key";
     struct kv_lease lease;
     struct kv_stats stats;
 
@@ -94,6 +126,9 @@ static void find_leases(struct findings *findings, const struct kv *kv)
         return;
     for (size_t at = 0; sampled < LEASES_SAMPLED && kv_next_lease(kv, &at, &lease); sampled++)
         keyless += !kv_lease_has_keys(kv, lease.id);
+    if (keyless < sampled)
+        (void)snprintf(share, sizeof(share), "about %" PRIu64 " of them hold no key",
+                       keyless * stats.leases / sampled);
     if (keyless * stats.leases >= KEYLESS_LEASES_MANY * sampled && keyless > 0)
         findings_add(
             findings,
@@ -101,8 +136,7 @@ static void find_leases(struct findings *findings, const struct kv *kv)
                               "A client may grant leases and forget them. `decree top` "
                               "shows who calls LeaseGrant, and `decree lease list` the ids.",
                               .severity = SEVERITY_WARNING},
-            "The store has %" PRIu64 " leases, and about %" PRIu64 " %% of them hold no key.",
-            stats.leases, (100 * keyless + sampled / 2) / sampled);
+            "The store has %" PRIu64 " leases, and %s.", stats.leases, share);
     else if (stats.leases >= LEASES_NOTABLE)
         findings_add(findings,
                      &(struct finding){"leases", "Keys that should end together can share a lease.",
@@ -118,6 +152,7 @@ void findings_of_upkeep(struct findings *findings, const struct backend_status *
 
     if (insight->port.read_machine != NULL)
         insight->port.read_machine(insight->port.machine, &machine);
+    find_endings(findings, &machine);
     find_in_tls(findings, &machine.tls[CERTIFICATE_FOR_CLIENTS], CERTIFICATE_FOR_CLIENTS);
     find_in_tls(findings, &machine.tls[CERTIFICATE_FOR_PEERS], CERTIFICATE_FOR_PEERS);
     find_little_space(findings, &machine, status);

@@ -195,9 +195,8 @@ bool growth_name_culprit(const struct growth *growth, char ret_text[GROWTH_TEXT_
         most = bytes > most ? bytes : most;
     }
     if (best != NULL)
-        (void)snprintf(ret_text, GROWTH_TEXT_BYTES,
-                       "The prefix \"%s\" has grown most: it got %.16s of the latest writes.",
-                       shown_bytes(best->label, best->label_size).text, shown_size(most).text);
+        (void)snprintf(ret_text, GROWTH_TEXT_BYTES, "The prefix \"%s\" has grown most of late.",
+                       shown_bytes(best->label, best->label_size).text);
     return ret_text[0] != '\0';
 }
 

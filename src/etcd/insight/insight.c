@@ -68,6 +68,20 @@ void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint6
 
 /* ---- links, disk and leaders ---- */
 
+/* A disk may be slow for too short a time to be recorded, and then its recovery is no news. Otherwise its next trouble is a new one. */
+static bool insight_end_slow_disk(struct insight *insight)
+{
+    const struct chronicle *chronicle = insight_lock(insight);
+    bool was_recorded = chronicle_is_open(chronicle, "disk_slow", "disk_recovered") ||
+                        chronicle_is_open(chronicle, "disk_stuck", "disk_recovered");
+
+    insight_unlock(insight);
+    for (size_t i = 0; i < FINDINGS_MAX && was_recorded; i++)
+        if (insight->known[i].kind != NULL && strcmp(insight->known[i].kind, "disk_slow") == 0)
+            insight->known[i].kind = NULL;
+    return was_recorded;
+}
+
 static void insight_on_change(void *context, enum vitals_change change, uint32_t seat, uint64_t ms)
 {
     static const struct {
@@ -76,6 +90,9 @@ static void insight_on_change(void *context, enum vitals_change change, uint32_t
     } ROWS[] = {
         [VITALS_PEER_LOST] = {"peer_lost", "does not answer", true, false},
         [VITALS_PEER_BACK] = {"peer_back", "answers again, after ", false, true},
+        [VITALS_LINK_REPLACED] =
+            {"link_replaced", "answers heartbeats but no commands, so the connection is replaced",
+             true, false},
         [VITALS_QUORUM_LOST] = {"quorum_lost", "has no quorum", true, false},
         [VITALS_QUORUM_BACK] = {"quorum_back", "has a quorum again, after ", false, true},
         [VITALS_LEADER_LOST] = {"leader_lost", "has lost its leader", true, false},
@@ -91,6 +108,8 @@ static void insight_on_change(void *context, enum vitals_change change, uint32_t
         backend, peer != NULL ? peer->public_id : backend->member_id, AUDIENCE_ROOT);
     char text[CHRONICLE_TEXT_BYTES];
 
+    if (change == VITALS_DISK_RECOVERED && !insight_end_slow_disk(insight))
+        return;
     (void)snprintf(text, sizeof(text), "%s %s%.16s.", name.text, ROWS[change].words,
                    ROWS[change].has_time ? shown_time(ms * 1000).text : "");
     insight_record(insight,
@@ -102,10 +121,10 @@ static void read_vitals(struct insight *insight, const struct backend_status *st
 {
     struct backend *backend = insight->services->backend;
     const struct roster *roster = backend->ops->roster(backend);
-    struct quorum_view quorum = insight_quorum(backend);
+    const struct chronicle *chronicle;
     struct vitals_reading reading = {.now_ms = tasks_now_ms(insight->services->tasks),
                                      .has_leader = status->leader_id != 0,
-                                     .has_quorum = quorum.running >= quorum.needed};
+                                     .has_quorum = insight_quorum(backend, status).can_serve};
 
     if (roster == NULL || !insight->port.read_node(backend, &reading.node))
         return;
@@ -119,7 +138,10 @@ static void read_vitals(struct insight *insight, const struct backend_status *st
         if (backend->ops->progress(backend, member->id).heard)
             reading.heard |= roster_seat_bit(member->id);
     }
-    memcpy(reading.link_breaks, insight_lock(insight)->link_breaks, sizeof(reading.link_breaks));
+    chronicle = insight_lock(insight);
+    memcpy(reading.link_breaks, chronicle->link_breaks, sizeof(reading.link_breaks));
+    memcpy(reading.link_replacements, chronicle->link_replacements,
+           sizeof(reading.link_replacements));
     insight_unlock(insight);
     vitals_take(&insight->vitals, &reading);
 }
@@ -202,7 +224,8 @@ static void follow_calls(struct insight *insight, uint64_t now_ms)
 
     for (size_t i = 0; (method = grpc_method_counters(insight->calls, i)) != NULL; i++)
         if (method_table[i].stream == NULL && !method_table[i].observes && method->started > 0)
-            call_failures_take(&insight->failures[i], method->handled, now_ms);
+            call_failures_take(&insight->failures[i], method_table[i].path, method->handled,
+                               now_ms);
 }
 
 /* ---- findings that begin ---- */
@@ -213,7 +236,7 @@ static bool is_recorded(const struct insight *insight, const struct finding *fin
     static const char *const KINDS[] = {"heavy_client", "key_grows",  "prefix_grows", "quota_near",
                                         "disk_slow",    "disk_stuck", "link_flaps",   "no_leader",
                                         "certificate",  "disk_near",  "leases",       "calls_fail",
-                                        "undecided"};
+                                        "undecided",    "link_stalls"};
 
     if (strcmp(finding->kind, "alarm") == 0)
         return finding->subject != ALARM_NOSPACE || insight->growth.has_scanned;

@@ -53,6 +53,8 @@ struct known_finding { /* one that was found lately */
 
 struct quorum_view {
     uint32_t voters, running, needed, needed_by_leader;
+    /* It reaches enough voters for an election, or has a leader that it can still use. */
+    bool can_serve;
 };
 
 struct insight {
@@ -109,7 +111,7 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
 
 /* Whether it is among the running voters. */
 bool insight_is_counted(struct backend *backend, const struct roster_member *member);
-struct quorum_view insight_quorum(struct backend *backend);
+struct quorum_view insight_quorum(struct backend *backend, const struct backend_status *status);
 void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size);
 bool insight_has_alarm(struct backend *backend, enum alarm_type type);
 struct shown insight_member_name(struct backend *backend, uint64_t member_id,

@@ -81,18 +81,20 @@ static uint64_t quota_of(const struct backend_status *status)
 
 /* ---- Diagnose ---- */
 
-static void quorum_write(struct byte_buffer *out, struct quorum_view quorum, const char *self)
+static void quorum_write(struct byte_buffer *out, const struct insight *insight,
+                         struct quorum_view quorum)
 {
     size_t begun = message_begin(out, 8);
     char text[2 * SHOWN_BYTES];
 
-    quorum_describe(quorum, self, text, sizeof(text));
+    quorum_describe(quorum, insight->findings.self.text, text, sizeof(text));
     number_write(out, 1, quorum.voters);
     number_write(out, 2, quorum.running);
     number_write(out, 3, quorum.needed);
     number_write(out, 4, quorum.running > quorum.needed ? quorum.running - quorum.needed : 0);
     text_write(out, 5, text);
     number_write(out, 6, quorum.needed_by_leader);
+    number_write(out, 7, insight_wall_ms(insight, insight->vitals.decided_ms));
     message_end(out, begun);
 }
 
@@ -161,7 +163,7 @@ static void diagnosis_reply(struct grpc_call *call)
     text_write(out, 5, DECREE_VERSION_STRING);
     number_write(out, 6, etcd_wall_ms(insight->services->ports));
     number_write(out, 7, insight_wall_ms(insight, insight->started_ms));
-    quorum_write(out, insight_quorum(backend), insight->findings.self.text);
+    quorum_write(out, insight, insight_quorum(backend, &status));
     for (uint32_t i = 0; roster != NULL && i < roster->count; i++)
         if ((roster->members[i].flags & (ROSTER_REMOVED | ROSTER_REPLACED)) == 0)
             member_view_write(out, insight, &roster->members[i], audience);

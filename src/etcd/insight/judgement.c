@@ -12,6 +12,13 @@
 /* A member that has just started answers calls before its peers hear it. */
 #define STARTING_MS 3000u
 
+/* A decision proves that writes work if it is this recent, and if it came clearly after each trouble began. */
+#define DECISION_RECENT_MS 7000u
+#define DECISION_AFTER_MS 500u
+
+/* A stuck connection is replaced within seconds, so a leader that decides between two replacements has done so within this time. */
+#define DECISION_LATELY_MS 30000u
+
 #define BIT(place) (UINT32_C(1) << (place))
 
 /* The views of all members. A member has its index from the best diagnosis, and a set has one bit for each index. */
@@ -47,8 +54,10 @@ bool judgement_is_grave(const struct judgement *judgement)
 
 const char *judgement_state(const struct judgement *judgement, uint32_t place)
 {
+    if ((judgement->cut_off & BIT(place)) != 0)
+        return "cut_off";
     if ((judgement->alive & BIT(place)) != 0)
-        return (judgement->cut_off & BIT(place)) != 0 ? "cut_off" : "runs";
+        return (judgement->indirect & BIT(place)) != 0 ? "indirect" : "runs";
     return judgement->margin.works ? "down" : "unheard";
 }
 
@@ -121,18 +130,59 @@ static uint32_t views_with(const struct views *views, const char *kind, uint64_t
     return set;
 }
 
-static uint32_t views_cut_off(const struct views *views)
+static bool views_is_starting(const struct views *views, uint32_t place)
 {
-    uint32_t missed = 0, starting = 0;
+    const Decree__V1__Diagnosis *own = views->own[place];
 
+    return own != NULL && own->now_at_ms - own->started_at_ms < STARTING_MS;
+}
+
+/* Returns the living members whose link to this one is cut, in either direction. */
+static uint32_t views_cuts_of(const struct views *views, uint32_t place)
+{
+    uint32_t cuts = views->missed[place];
+
+    for (uint32_t i = 0; i < views->count; i++)
+        cuts |= (views->missed[i] >> place & 1) << i;
+    return cuts & views->alive;
+}
+
+/* Returns the living members that this one reaches in both directions, itself included. */
+static uint32_t views_reached_by(const struct views *views, uint32_t place)
+{
+    return views->alive & ~views_cuts_of(views, place);
+}
+
+/* A member needs no quorum of its own while it knows a leader, because any peer that it reaches passes its commands on. */
+static bool views_is_led(const struct views *views, uint32_t place)
+{
+    const Decree__V1__Diagnosis *own = views->own[place];
+    uint32_t reached = views_reached_by(views, place);
+
+    if (own != NULL && own->leader_id == own->member_id)
+        return own->quorum->needed_by_leader != 0 &&
+               margin_count(reached & views->voters) >= own->quorum->needed_by_leader;
+    return (own == NULL || own->leader_id != 0) && (reached & ~BIT(place)) != 0;
+}
+
+static void judgement_set_states(struct judgement *judgement, const struct views *views)
+{
+    uint32_t settled = views->alive;
+
+    for (uint32_t i = 0; i < views->count; i++)
+        settled &= views_is_starting(views, i) ? ~BIT(i) : UINT32_MAX;
     for (uint32_t i = 0; i < views->count; i++) {
-        if (views->own[i] != NULL &&
-            views->own[i]->now_at_ms - views->own[i]->started_at_ms < STARTING_MS)
-            starting |= BIT(i);
+        uint32_t voters = margin_count(views_reached_by(views, i) & views->voters);
+
+        if ((settled & BIT(i)) == 0 || (views_cuts_of(views, i) & settled) == 0)
+            continue;
+        if (voters >= views->best->quorum->needed || views_is_led(views, i))
+            judgement->indirect |= BIT(i);
         else
-            missed |= views->missed[i];
+            judgement->cut_off |= BIT(i);
     }
-    return missed & views->alive & ~starting;
+    judgement->answered = views->answered;
+    judgement->alive = views->alive;
 }
 
 /* "n1", "n1 and n2", "n1, n2 and n3" */
@@ -212,61 +262,156 @@ static bool leader_goes_on(const struct views *views, uint32_t voters)
     const Decree__V1__Diagnosis *own = leader < views->count ? views->own[leader] : NULL;
 
     if (leader == views->count || (voters & BIT(leader)) == 0 ||
-        views_with(views, "undecided", 0) != 0)
+        (views_with(views, "undecided", 0) & (own != NULL ? BIT(leader) : UINT32_MAX)) != 0)
         return false;
     return own == NULL ||
            (own->leader_id == own->member_id && own->quorum->needed_by_leader != 0 &&
             margin_count(views->counted[leader] & voters) >= own->quorum->needed_by_leader);
 }
 
+/* Returns the age of the youngest finding that could stop writes, or UINT64_MAX if there is none. */
+static uint64_t views_youngest_trouble_ms(const struct views *views)
+{
+    static const char *const KINDS[] = {"peer_lost", "no_quorum", "undecided", "disk_full",
+                                        "disk_stuck"};
+    uint64_t youngest = UINT64_MAX;
+
+    for (uint32_t i = 0; i < views->count; i++) {
+        for (size_t j = 0; views->own[i] != NULL && j < views->own[i]->n_findings; j++) {
+            const Decree__V1__Finding *finding = views->own[i]->findings[j];
+            uint64_t age_ms = finding_age_ms(views->own[i], finding);
+
+            for (size_t k = 0; k < sizeof(KINDS) / sizeof(KINDS[0]); k++)
+                if (strcmp(finding->kind, KINDS[k]) == 0 && age_ms < youngest)
+                    youngest = age_ms;
+        }
+    }
+    return youngest;
+}
+
+/* Returns the place of a leader that has decided a command in spite of all troubles, or views->count. A follower is no witness, because
+ * it may only be catching up. */
+static uint32_t views_decider(const struct views *views)
+{
+    uint64_t trouble_ms = views_youngest_trouble_ms(views);
+
+    for (uint32_t i = 0; i < views->count; i++) {
+        const Decree__V1__Diagnosis *own = views->own[i];
+        uint64_t age_ms;
+
+        if (own == NULL || own->leader_id != own->member_id || own->quorum->decided_at_ms == 0)
+            continue;
+        age_ms = own->now_at_ms - own->quorum->decided_at_ms;
+        if (age_ms <= DECISION_RECENT_MS && age_ms + DECISION_AFTER_MS <= trouble_ms)
+            return i;
+    }
+    return views->count;
+}
+
 /* The margin does not work with these voters. voting also has those whose disks have failed. */
 static const char *views_stop(const struct views *views, uint32_t voters, uint32_t voting)
 {
-    if (leader_goes_on(views, voters))
+    if (leader_goes_on(views, voters) || views_decider(views) < views->count)
         return "";
-    if (!views_margin(views, voting, true).works)
-        return "no_quorum";
-    return views_margin(views, voting & ~views_failed_disks(views), true).works ? "undecided"
-                                                                                : "disks";
+    return views_margin(views, voting, true).works ? "disks" : "no_quorum";
 }
 
-/* Commands also wait if there is no quorum. So they count against a member only if nothing else explains them. */
+/* A follower whose own commands wait may still vote. So the followers speak for the leader only if it has not answered. */
+static bool leader_decides_nothing(const struct views *views, uint32_t voters)
+{
+    uint32_t undecided = views_with(views, "undecided", 0);
+    uint32_t leader = views_place(views, views->best->leader_id);
+
+    if (leader == views->count || views_decider(views) < views->count)
+        return false;
+    return views->own[leader] != NULL ? (undecided & BIT(leader)) != 0
+                                      : !views_margin(views, voters & ~undecided, true).works;
+}
+
+/* Each new connection of a link that gets stuck may pass some commands. The cluster then takes writes now and then. */
+static void judgement_describe_stall(struct judgement *judgement, const struct views *views,
+                                     uint32_t voting)
+{
+    uint32_t leader = views_place(views, views->best->leader_id);
+    const Decree__V1__Diagnosis *own = views->own[leader];
+    uint64_t age_ms = own != NULL && own->quorum->decided_at_ms != 0
+                          ? own->now_at_ms - own->quorum->decided_at_ms
+                          : UINT64_MAX;
+
+    if (age_ms <= DECISION_LATELY_MS &&
+        (views_with(views, "link_stalls", age_ms + DECISION_AFTER_MS) & BIT(leader)) != 0)
+        (void)snprintf(
+            judgement->text, sizeof(judgement->text),
+            "%u of %u voters run, but their leader decides writes only now and then, last %s ago.",
+            margin_count(voting), views->best->quorum->voters, shown_time(age_ms * 1000).text);
+    else
+        (void)snprintf(
+            judgement->text, sizeof(judgement->text),
+            "%u of %u voters run, but their leader decides nothing: the cluster takes no writes.",
+            margin_count(voting), views->best->quorum->voters);
+}
+
+static void judgement_set_assumption(struct judgement *judgement, const struct views *views,
+                                     uint32_t voters)
+{
+    uint32_t doubted = views_with(views, "undecided", 0) & voters;
+    uint32_t survives = judgement->margin.survives;
+    bool trusts_links = survives != views_margin(views, voters, false).survives;
+    bool trusts_votes = survives != views_margin(views, voters & ~doubted, true).survives;
+
+    if (trusts_links || trusts_votes)
+        (void)snprintf(
+            judgement->assumption, sizeof(judgement->assumption), "This assumes %s%s%s%.120s%s.",
+            trusts_links ? "that the voters that gave no answer reach each other" : "",
+            trusts_links && trusts_votes ? ", and " : "", trusts_votes ? "that the votes of " : "",
+            trusts_votes ? views_names(views, doubted, " and ").text : "",
+            trusts_votes ? " still arrive" : "");
+}
+
+/* No election could succeed with these voters, but a leader goes on. */
+static void judgement_describe_last_leader(struct judgement *judgement, const struct views *views,
+                                           uint32_t voters)
+{
+    const Decree__V1__Quorum *quorum = views->best->quorum;
+    uint32_t decider = views_decider(views);
+    uint32_t leader = decider < views->count ? decider : views_place(views, views->best->leader_id);
+    const char *name = views->best->members[leader]->name;
+
+    if (views->own[leader] == NULL)
+        (void)snprintf(
+            judgement->text, sizeof(judgement->text),
+            "%.120s still leads, but only %u of %u voters are known to work, and an election needs %u.",
+            name, margin_count(voters), quorum->voters, quorum->needed);
+    else
+        (void)snprintf(
+            judgement->text, sizeof(judgement->text),
+            "%.120s still decides writes, but no election would find the %u of %u voters "
+            "that it needs: the loss of %.120s stops the cluster.",
+            name, quorum->needed, quorum->voters, name);
+}
+
 static void judgement_set_margin(struct judgement *judgement, const struct views *views)
 {
     const Decree__V1__Quorum *quorum = views->best->quorum;
     uint32_t voting = views_voting(views), cut = 0;
     uint32_t with_space = voting & ~views_with(views, "disk_full", 0);
     uint32_t voters = voting & ~views_failed_disks(views);
-    uint32_t undecided = views_with(views, "undecided", 0);
-    uint32_t leader = views_place(views, views->best->leader_id);
     struct margin margin = views_margin(views, voters, true);
 
-    if (margin.works && leader < views->count && (undecided & BIT(leader)) != 0) {
-        (void)snprintf(
-            judgement->text, sizeof(judgement->text),
-            "%u of %u voters run, but their leader decides nothing: the cluster takes no writes.",
-            margin_count(voting), quorum->voters);
+    if (margin.works && leader_decides_nothing(views, voters)) {
+        judgement_describe_stall(judgement, views, voting);
         judgement->stop = "undecided";
         return;
-    }
-    if (margin.works) {
-        voters &= ~undecided;
-        margin = views_margin(views, voters, true);
     }
     for (uint32_t i = 0; i < views->count; i++)
         cut |= (voters & BIT(i)) != 0 ? views->missed[i] & voters : 0;
     judgement->margin = margin;
     judgement->stop = margin.works ? "" : views_stop(views, voters, voting);
-    if (margin.survives != views_margin(views, voters, false).survives)
-        judgement->assumption =
-            "This assumes that the voters that gave no answer reach each other.";
+    judgement_set_assumption(judgement, views, voters);
     if (!margin.works && judgement->stop[0] == '\0')
-        (void)snprintf(
-            judgement->text, sizeof(judgement->text),
-            "%.120s still leads, but only %u of %u voters are known to work, and an election needs %u.",
-            views->best->members[leader]->name, margin_count(voters), quorum->voters,
-            quorum->needed);
-    else if (voters == voting && cut == 0 && margin.running == quorum->running)
+        judgement_describe_last_leader(judgement, views, voters);
+    else if (voters == voting && cut == 0 && margin.running == quorum->running &&
+             (margin.works || views->best->leader_id == 0))
         shown_copy(judgement->text, sizeof(judgement->text), quorum->text);
     else
         (void)snprintf(judgement->text, sizeof(judgement->text), "%u of %u voters %s%s: %s.",
@@ -336,17 +481,69 @@ static const char *diagnosis_own_name(const Decree__V1__Diagnosis *diagnosis)
     return "";
 }
 
-/* A peer that runs is not lost, and the finding about its link says more. */
+/* A recovery gives up writes, so only a cluster that lacks running voters keeps the member's own advice. */
+static const char *advice_without_quorum(const struct judgement *judgement,
+                                         const struct views *views, const char *own_advice)
+{
+    if (judgement->margin.works)
+        return "The other members have a quorum, so mend the links to them.";
+    if (judgement->stop[0] == '\0')
+        return "The cluster still has a leader. Start the missing members, or mend the network.";
+    if (margin_count(views_voting(views)) >= views->best->quorum->needed)
+        return "Enough voters run, so mend the links between them.";
+    return own_advice;
+}
+
+/* Whether the other views show that the finding is wrong, or say it better. A peer that runs is not lost. A member of 0.3.0 reports that
+ * it has no quorum even while it serves through its leader. */
+static bool finding_is_overruled(const struct judgement *judgement, const struct views *views,
+                                 const Decree__V1__Diagnosis *diagnosis,
+                                 const Decree__V1__Finding *finding)
+{
+    uint32_t self = views_place(views, diagnosis->member_id);
+    bool serves = judgement->stop[0] == '\0' && self < views->count && views->own[self] != NULL &&
+                  views_is_led(views, self);
+
+    if (strcmp(finding->kind, "no_quorum") == 0)
+        return serves;
+    if (strcmp(finding->kind, "few_voters") == 0)
+        return !serves;
+    return (views_lost_in(views, finding) & views->alive) != 0;
+}
+
 static void judgement_add_reported(struct judgement *judgement, const struct views *views,
                                    const Decree__V1__Diagnosis *diagnosis)
 {
     for (size_t i = 0; i < diagnosis->n_findings; i++) {
         struct judgement_finding entry = finding_as_reported(diagnosis, diagnosis->findings[i]);
 
-        if (judgement->margin.works && strcmp(entry.kind, "no_quorum") == 0)
-            entry.advice = "The other members have a quorum, so mend the links to them.";
-        if ((views_lost_in(views, diagnosis->findings[i]) & views->alive) == 0)
+        if (strcmp(entry.kind, "no_quorum") == 0)
+            entry.advice = advice_without_quorum(judgement, views, entry.advice);
+        if (!finding_is_overruled(judgement, views, diagnosis, diagnosis->findings[i]))
             judgement_add(judgement, entry, diagnosis_own_name(diagnosis));
+    }
+}
+
+void judgement_add_silence(struct judgement *judgement, uint64_t member_id)
+{
+    uint32_t silent = judgement->alive & ~judgement->answered;
+
+    for (uint32_t i = 0; i < MARGIN_MEMBERS_MAX; i++) {
+        char *key = judgement->silences[i].key, *text = judgement->silences[i].text;
+
+        if ((silent & BIT(i)) == 0 || judgement->best->members[i]->id != member_id)
+            continue;
+        (void)snprintf(key, sizeof(judgement->silences[i].key), "no_answer-%" PRIx64, member_id);
+        (void)snprintf(
+            text, sizeof(judgement->silences[i].text),
+            "%.120s gives no answer at its address for clients, although its peers hear it.",
+            judgement->best->members[i]->name);
+        judgement_add(judgement,
+                      (struct judgement_finding){
+                          "no_answer", key, "warning", text,
+                          .advice = "Check that address, and the firewalls before it. If it is not "
+                                    "meant for this host, add --only-endpoints."},
+                      "");
     }
 }
 
@@ -390,11 +587,12 @@ static void cut_describe(const struct views *views, struct cut cut, char *text, 
     bool is_one = cut_size(cut) == 1;
 
     if (cut.is_mutual && is_one)
-        (void)snprintf(text, size,
-                       "The link between %s and %s is cut in both directions, although both run.",
-                       senders.text, receivers.text);
+        (void)snprintf(
+            text, size,
+            "The link between %s and %s is cut: neither can connect to the other, although both run.",
+            senders.text, receivers.text);
     else if (cut.is_mutual)
-        (void)snprintf(text, size, "%s is cut off from %s in both directions, although all run.",
+        (void)snprintf(text, size, "%s cannot connect to %s, nor they to it, although all run.",
                        senders.text, receivers.text);
     else
         (void)snprintf(text, size, "The %s from %s to %s %s cut, although %s run. %s",
@@ -414,8 +612,9 @@ static void judgement_add_cut(struct judgement *judgement, const struct views *v
         .key = judgement->cuts[judgement->cut_count].key,
         .severity = "warning",
         .text = judgement->cuts[judgement->cut_count].text,
-        .advice = "Check the routes, firewalls and proxies between these members, and look for "
-                  "refused certificates in their logs."};
+        .advice =
+            "Check the routes, firewalls and proxies between these members; a loss of packets "
+            "in one direction is enough. Look for refused certificates in their logs too."};
 
     for (size_t i = 0; i < own->n_findings; i++) {
         struct judgement_finding lost = finding_as_reported(own, own->findings[i]);
@@ -475,7 +674,7 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
     struct views views = {.best = NULL};
 
     memset(ret_judgement, 0, sizeof(*ret_judgement));
-    ret_judgement->assumption = ret_judgement->stop = "";
+    ret_judgement->stop = "";
     for (size_t i = 0; i < count; i++)
         if (diagnosis_is_usable(diagnoses[i]) && diagnosis_is_better(diagnoses[i], views.best))
             views.best = diagnoses[i];
@@ -487,8 +686,7 @@ void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const 
         if (diagnosis_is_usable(diagnoses[i]))
             views_add(&views, diagnoses[i]);
     ret_judgement->best = views.best;
-    ret_judgement->alive = views.alive;
-    ret_judgement->cut_off = views_cut_off(&views);
+    judgement_set_states(ret_judgement, &views);
     ret_judgement->failed_disks = views_failed_disks(&views);
     judgement_set_margin(ret_judgement, &views);
     judgement_add_cuts(ret_judgement, &views);

@@ -25,25 +25,31 @@ struct judgement_finding {
 struct judgement {
     /* The diagnosis of the member that reaches most, and among equals the leader's. NULL: there is none, and all is empty. */
     const Decree__V1__Diagnosis *best;
-    /* These sets have a bit for each of best->members. A member is alive if it has answered, or if another one hears it. It is cut off
-     * if it is alive, and a peer has lost it all the same. */
-    uint32_t alive, cut_off, failed_disks;
+    /* These sets have a bit for each of best->members. A member is alive if it has answered, or if another one hears it. A living member
+     * with a cut link is cut off if that keeps it from serving, and indirect otherwise. */
+    uint32_t answered, alive, indirect, cut_off, failed_disks;
     struct margin margin;
     /* Why the cluster takes no writes, in the words of Verdict.stop; may be empty. */
     const char *stop;
-    char text[JUDGEMENT_TEXT_BYTES]; /* the margin in a sentence */
-    const char *assumption; /* a sentence on what the margin takes for granted; may be empty */
+    char text[JUDGEMENT_TEXT_BYTES];  /* the margin in a sentence */
+    char assumption[2 * SHOWN_BYTES]; /* what the margin takes for granted; may be empty */
     size_t count;
     struct judgement_finding list[JUDGEMENT_FINDINGS_MAX]; /* the gravest first */
     size_t cut_count;
     struct {
         char key[48], text[JUDGEMENT_TEXT_BYTES];
     } cuts[MARGIN_MEMBERS_MAX]; /* the texts of the findings about cut links */
+    struct {
+        char key[48], text[2 * SHOWN_BYTES];
+    } silences[MARGIN_MEMBERS_MAX]; /* the texts about members that gave no answer, by place */
 };
 
 /* Diagnoses that are NULL, or lack their quorum, are left out. */
 void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
                   size_t count);
+
+/* Tells that the member was asked as a client asks it, and gave no answer. That is a finding if its peers hear it. */
+void judgement_add_silence(struct judgement *judgement, uint64_t member_id);
 
 /* Returns the state of the member at this place of best->members, in the words of MemberVerdict.state. */
 const char *judgement_state(const struct judgement *judgement, uint32_t place);

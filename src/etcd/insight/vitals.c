@@ -72,6 +72,7 @@ static void follow_peer(struct vitals *vitals, const struct vitals_reading *read
     const struct link_figures *link = &reading->node.links[seat];
     bool has_received = link->received_bytes != peer->last.received_bytes;
     bool has_ended = reading->link_breaks[seat] != peer->link_breaks;
+    bool was_replaced = reading->link_replacements[seat] != peer->link_replacements;
 
     if (peer->id != reading->peers[seat])
         *peer = (struct peer_vitals){.id = reading->peers[seat],
@@ -83,11 +84,17 @@ static void follow_peer(struct vitals *vitals, const struct vitals_reading *read
         return;
     peer->last = *link;
     peer->link_breaks = reading->link_breaks[seat];
+    peer->link_replacements = reading->link_replacements[seat];
     if (has_received)
         peer->received_ms = vitals->now_ms;
     if (vitals->now_ms < vitals->blind_until_ms)
         return;
     follow_hearing(vitals, seat, (reading->heard >> seat & 1) != 0);
+    if (was_replaced &&
+        !peer->is_broken) { /* a peer that is silent altogether is another trouble */
+        occasions_add(&peer->replacements, vitals->now_ms);
+        vitals->on_change(vitals->context, VITALS_LINK_REPLACED, seat, 0);
+    }
     follow_link(vitals, peer, has_ended, has_received);
 }
 
@@ -168,6 +175,8 @@ static void follow_quorum(struct vitals *vitals, bool has_quorum)
 {
     uint64_t lasted_ms = vitals->now_ms - vitals->quorumless_ms;
 
+    if (!has_quorum)
+        vitals->last_quorumless_ms = vitals->now_ms;
     if (has_quorum && vitals->is_quorum_reported)
         vitals->on_change(vitals->context, VITALS_QUORUM_BACK, 0, lasted_ms);
     if (has_quorum || vitals->quorumless_ms == 0)
@@ -197,12 +206,21 @@ static void follow_leader(struct vitals *vitals, const struct vitals_reading *re
         occasions_add(&vitals->leaders, vitals->now_ms);
 }
 
+bool vitals_election_is_overdue(const struct vitals *vitals)
+{
+    return vitals->leaderless_ms != 0 &&
+           vitals->now_ms - vitals->leaderless_ms >= vitals->grace_ms &&
+           vitals->now_ms - vitals->last_quorumless_ms >= vitals->grace_ms;
+}
+
 /* An election or an own stall explains a wait, so the time begins again after it. */
 static void follow_decisions(struct vitals *vitals, const struct vitals_reading *reading)
 {
     bool is_explained = !reading->has_leader || vitals->now_ms < vitals->blind_until_ms ||
                         reading->node.leader_changes != vitals->last.leader_changes;
 
+    if (!is_explained && reading->node.decided != vitals->last.decided)
+        vitals->decided_ms = vitals->now_ms;
     if (!reading->node.has_proposals) {
         vitals->undecided_ms = vitals->probe_ms = 0;
         return;

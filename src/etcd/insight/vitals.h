@@ -27,8 +27,8 @@ struct peer_vitals {
     uint64_t since_ms;    /* when is_heard last changed */
     uint64_t received_ms; /* when bytes last came */
     uint64_t mended_ms;   /* when the last break ended */
-    uint32_t link_breaks;
-    struct occasions breaks;
+    uint32_t link_breaks, link_replacements;
+    struct occasions breaks, replacements;
     uint64_t round_trip_us; /* the mean of the last period */
     struct link_figures last, period_start;
 };
@@ -42,7 +42,7 @@ struct vitals_reading {
     uint64_t now_ms;
     decree_node_id peers[ROSTER_SEATS]; /* by seat; 0: none, or this member */
     uint32_t heard;                     /* a bit for each seat */
-    uint32_t link_breaks[ROSTER_SEATS];
+    uint32_t link_breaks[ROSTER_SEATS], link_replacements[ROSTER_SEATS];
     bool has_leader, has_quorum;
     struct node_figures node;
 };
@@ -50,6 +50,7 @@ struct vitals_reading {
 enum vitals_change {
     VITALS_PEER_LOST = 1,
     VITALS_PEER_BACK,
+    VITALS_LINK_REPLACED,
     VITALS_QUORUM_LOST,
     VITALS_QUORUM_BACK,
     VITALS_LEADER_LOST,
@@ -64,6 +65,8 @@ struct vitals {
     void *context;
     uint64_t began_ms, now_ms, period_ms, blind_until_ms;
     uint64_t leaderless_ms, quorumless_ms; /* since when; 0: it has one */
+    /* These are the times of the last reading without a quorum, and of the last decision under a leader. */
+    uint64_t last_quorumless_ms, decided_ms;
     bool is_quorum_reported;
     bool was_led; /* it has had a leader, and has not reported its loss yet */
     uint64_t disk_slow_ms, disk_waits_ms; /* likewise */
@@ -85,6 +88,9 @@ void vitals_take(struct vitals *vitals, const struct vitals_reading *reading);
 
 /* Returns since when commands of this member have waited for a leader that it knows; 0: none waits. */
 uint64_t vitals_undecided_ms(const struct vitals *vitals);
+
+/* Whether the member has had a quorum for long enough to elect a leader, and knows none. */
+bool vitals_election_is_overdue(const struct vitals *vitals);
 
 struct disk_verdict vitals_disk(const struct vitals *vitals);
 

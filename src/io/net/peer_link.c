@@ -381,8 +381,11 @@ static void log_replacement(struct peer_link *link)
     const struct peer_link *urgent = peer_link_other(link);
     uint32_t suppressed;
 
-    if (link->is_urgent || link->is_doubted || urgent->state != PEER_LINK_UP ||
-        urgent->is_doubted || !peer_links_may_log(link->links, &suppressed))
+    if (link->is_urgent || urgent->state != PEER_LINK_UP || urgent->is_doubted)
+        return;
+    member_event_tell(link->links->config.logger,
+                      &(struct member_event){MEMBER_LINK_REPLACED, .number = link->peer});
+    if (link->is_doubted || !peer_links_may_log(link->links, &suppressed))
         return;
     log_info(link->links->config.logger, "link_replaced",
              "peer=%u transport=%s suppressed=%u reason=\"no answer in time on the connection for "

@@ -193,15 +193,21 @@ bool tls_context_reload(struct tls_context *context)
     return check.error == 0;
 }
 
+static struct tls_ending ending_of(const struct tls_expiry *expiry)
+{
+    return (struct tls_ending){expiry->end, expiry->due, expiry->name.text, expiry->path};
+}
+
 void tls_context_status(const struct tls_context *context, struct tls_status *ret_status)
 {
     *ret_status = context->shared.status;
     ret_status->certificate_expiry = context->set->certificate_expiry.end;
     ret_status->ca_expiry = context->set->ca_expiry.end;
     ret_status->crl_expiry = context->set->crl_expiry.end;
-    ret_status->certificate_due = context->set->certificate_expiry.due;
-    ret_status->ca_due = context->set->ca_expiry.due;
-    ret_status->crl_due = context->set->crl_expiry.due;
+    ret_status->leaf = ending_of(&context->set->leaf_expiry);
+    ret_status->chain = ending_of(&context->set->chain_expiry);
+    ret_status->ca = ending_of(&context->set->ca_expiry);
+    ret_status->crl = ending_of(&context->set->crl_expiry);
     ret_status->is_refusing = context->is_refusing;
 }
 

@@ -50,11 +50,17 @@ struct tls_policy {
     bool allows_plain;           /* connections without TLS are fine too */
 };
 
+/* The certificate or list that ends first among those of one role. The texts are borrowed until the files are read again. */
+struct tls_ending {
+    int64_t end, due; /* the log warns from the due time on; both are 0 if there is none */
+    const char *name, *path;
+};
+
 struct tls_status {
     /* Seconds since 1970, of the certificate or list that ends first; 0: there is none. */
     int64_t certificate_expiry, ca_expiry, crl_expiry;
-    int64_t certificate_due, ca_due, crl_due; /* from when on the log warns of that end */
-    bool is_refusing;                         /* the present files are unusable */
+    struct tls_ending leaf, chain, ca, crl;
+    bool is_refusing; /* the present files are unusable */
     uint64_t reloads, reloads_refused;
     uint64_t handshakes, resumed, handshakes_refused; /* accepted connections only */
     uint32_t handshakes_open;

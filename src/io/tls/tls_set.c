@@ -62,8 +62,11 @@ static int set_note_times(struct tls_set *set, const struct tls_file *file, cons
         set->start_path = file->path;
     }
     tls_expiry_add_certificate(&set->certificate_expiry, leaf, file->path);
-    for (int i = 0; i < sk_X509_num(chain); i++)
+    tls_expiry_add_certificate(&set->leaf_expiry, leaf, file->path);
+    for (int i = 0; i < sk_X509_num(chain); i++) {
         tls_expiry_add_certificate(&set->certificate_expiry, sk_X509_value(chain, i), file->path);
+        tls_expiry_add_certificate(&set->chain_expiry, sk_X509_value(chain, i), file->path);
+    }
     return 0;
 }
 

@@ -24,7 +24,8 @@ struct tls_set {
     struct tls_items trusted, revoked;
     struct tls_tickets *tickets;
     struct tls_expiry certificate_expiry, ca_expiry, crl_expiry;
-    int64_t start; /* of the own certificate that begins last */
+    struct tls_expiry leaf_expiry, chain_expiry; /* the two parts of certificate_expiry */
+    int64_t start;                               /* of the own certificate that begins last */
     const char *start_path;
     char flaw[SENTENCE_BYTES]; /* of a file in which a block was skipped; mostly empty */
 };

@@ -7,7 +7,7 @@ with_fake_hosts = ['call', 'link_proof', 'peer_links', 'peer_tls']
 foreach name : ['call', 'codec', 'golden_frames', 'http_abuse', 'inbox', 'link_proof', 'memory_threads', 'peer_links', 'peer_proto', 'peer_tls', 'send_queue', 'tcp', 'tcp_abuse', 'user_transport']
   test(name, executable('test_net_' + name, 'test_' + name + '.c', link_with: net_bed, include_directories: '../..',
     c_args: name == 'tcp' ? '-DOS_FORM="@0@"'.format(os_form) : [], dependencies: net_test_deps + (name in with_fake_hosts ? [fake_host_dep] : [])),
-    suite: name in with_threads ? ['net', 'threads'] : 'net', timeout: 60)
+    suite: ['net'] + (name in with_threads ? ['threads'] : []) + (name == 'link_proof' ? ['thorough'] : []), timeout: 60)
 endforeach
 
 conformance = executable('test_net_conformance', 'test_conformance.c', link_with: net_bed, dependencies: net_test_deps)

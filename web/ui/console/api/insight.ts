@@ -28,7 +28,7 @@ export interface Diagnosis {
 
 export interface MemberVerdict {
   id: Int64;
-  state: "runs" | "cut_off" | "down" | "unheard";
+  state: "runs" | "indirect" | "cut_off" | "down" | "unheard";
   has_failed_disk?: boolean;
 }
 

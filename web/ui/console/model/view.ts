@@ -157,7 +157,7 @@ function conditionOf(
 ): Condition {
   if (row.state === "emptied" || row.state === "replaced" || row.state === "unstarted") return row.state;
   const own = currentReading(contact);
-  if (!isHeard(row)) {
+  if (!isHeard(row) && verdict?.state !== "indirect") {
     // Only the members that have met an emptied one report it.
     if (!own && witnesses.some(({ report }) => rowOf(report, hex(row.id))?.state === "emptied")) return "emptied";
     if (verdict?.state === "cut_off") return "cutOff";
@@ -167,7 +167,7 @@ function conditionOf(
   if (own?.metrics.get("etcd_server_snapshot_apply_in_progress_total")) return "receiving";
   if (own?.metrics.get("decree_trouble")) return "troubled";
   if (verdict?.has_failed_disk) return "stalled";
-  return row.state === "ready" ? "ready" : "behind";
+  return row.state === "ready" || !isHeard(row) ? "ready" : "behind";
 }
 
 function quorumOf(report: MembersReport, members: readonly Member[], verdict?: Verdict): ClusterView["quorum"] {

@@ -138,10 +138,15 @@ test("one member's report of a lost folder is enough", () => {
   );
 });
 
+test("a member that serves through others is not cut off", () => {
+  const view = seeJudged([], verdictOf("indirect runs indirect"), answering(1, "ready ready unreachable"));
+  expect(conditions(view)).toBe("ready ready ready");
+});
+
 test("a deposed leader does not speak for the cluster", () => {
   const view = seeJudged(
     [],
-    verdictOf("cut_off cut_off cut_off"),
+    verdictOf("cut_off indirect indirect"),
     answering(1, "ready unreachable unreachable"),
     answering(2, "unreachable ready ready", { round: 2, report: { leader_id: "3" } }),
   );
