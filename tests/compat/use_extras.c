@@ -115,6 +115,7 @@ static void test_a_member_runs_in_the_callers_loop(void **state)
     struct decree_node *node;
     void *result = NULL;
     char *why = NULL;
+    int wait_ms = 0;
 
     (void)state;
     fence(extras);
@@ -128,9 +129,10 @@ static void test_a_member_runs_in_the_callers_loop(void **state)
     decree_node_compare_states(node, digest, 1);
     assert_true((event.fd = decree_member_fd(node)) >= 0);
     assert_int_equal(decree_node_propose(node, "one", 3, done, &result), 0);
-    for (int wait_ms = 0; result == NULL; wait_ms = decree_member_run(node)) {
+    while (result == NULL) {
         assert_in_range(wait_ms, 0, 1000);
         (void)poll(&event, 1, wait_ms);
+        wait_ms = decree_member_run(node);
     }
     assert_ptr_equal(result, &notes);
     assert_string_equal(notes.text, "one ");

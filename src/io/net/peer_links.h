@@ -62,8 +62,8 @@ struct peer_address {
     const char *more_urls; /* further addresses: ",http://b:1,https://c:2"; may be NULL */
 };
 
-struct
-    link_watch { /* learns that the ordinary link to a peer has lost its connection, or has failed to connect */
+/* The owner learns that the ordinary link to a peer has lost its connection, or has failed to connect. */
+struct link_watch {
     void (*on_failure)(void *context, decree_node_id peer); /* may be NULL */
     void *context;
 };
