@@ -18,8 +18,8 @@
  * timeouts, twice as long after each repetition, and for as long as its own oldest command is stuck. If it leads in that time all
  * the same, it waits longer before it gives way again.
  *
- * A node reports its state in the field count of each HEARTBEAT_ACK, as a sum of enum ack_flag. Releases up to 0.3.0 send 0, and
- * ignore the field.
+ * A node reports its state in the field count of each HEARTBEAT_ACK, as a sum of enum ack_flag. Commit dd1dba91 is the first
+ * that sends them. Releases up to 0.3.0 send 0, and ignore the field.
  */
 #ifndef DECREE_PAXOS_GIVE_WAY_H
 #define DECREE_PAXOS_GIVE_WAY_H

@@ -79,6 +79,8 @@ def test_a_member_that_refuses_puts_for_its_disk_is_checked_as_under_the_alarm(m
     assert check(node, "/health") == (503, '{"health":"false","reason":"NOSPACE: the disk of this member is full"}')
     for path in "/readyz", "/livez", "/health?exclude=NOSPACE", "/health?serializable=true":
         assert check(node, path)[0] == 200, path
+    refused = subprocess.run([DECREE, "put", "k", "v", "--endpoints", node.endpoint], capture_output=True, text=True, timeout=60)
+    assert refused.stderr.splitlines()[1].startswith("The disk of this member") and "prefix" not in refused.stderr
 
 
 def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, small_disk):

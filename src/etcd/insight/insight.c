@@ -389,13 +389,28 @@ static void insight_on_tick(struct task *task)
 
 /* ---- opening ---- */
 
-/* Clients compare the text of NOSPACE, so the prefix travels beside it. Not every user may know that. */
+/* Other programs may have filled the disk, so the hint blames no prefix. Returns false if the disk is not the cause. */
+static bool hint_at_disk(struct backend *backend, char ret_hint[GRPC_HINT_BYTES])
+{
+    struct backend_status status;
+
+    backend->ops->status(backend, &status);
+    if ((!status.is_disk_low && !status.is_disk_full) || insight_has_alarm(backend, ALARM_NOSPACE))
+        return false;
+    (void)snprintf(ret_hint, GRPC_HINT_BYTES,
+                   "The disk of this member is nearly full. Its store holds %.16s.",
+                   shown_size(status.storage_in_use_bytes).text);
+    return true;
+}
+
+/* Clients compare the text of NOSPACE, so the cause travels beside it. Not every user may know that. */
 static bool insight_hint(const struct grpc_call *call, const char *text,
                          char ret_hint[GRPC_HINT_BYTES])
 {
     _Static_assert(GROWTH_TEXT_BYTES <= GRPC_HINT_BYTES, "a hint has room for the sentence");
     return strcmp(text, etcd_error_text(ETCD_NO_SPACE)) == 0 && rights_on_root(call) == ETCD_OK &&
-           growth_name_culprit(&call_services(call)->insight->growth, ret_hint);
+           (hint_at_disk(call_services(call)->backend, ret_hint) ||
+            growth_name_culprit(&call_services(call)->insight->growth, ret_hint));
 }
 
 struct insight *insight_new(const struct services *services, struct grpc_server *calls,
