@@ -26,7 +26,7 @@ static void let_first_node_lead(void)
     propose(1);
 }
 
-/* The fourth node proposes a command while all messages of this type are lost. */
+/* The fourth node proposes a command while all messages of this type are lost. A change of the leader must not hide that. */
 static void expect_stall(enum decree_message_type type, unsigned expected)
 {
     struct decree_value *value = decree_value_copy(&(uint8_t){(uint8_t)nodes[0].commands}, 1);

@@ -3,6 +3,7 @@
 #include "stall.h"
 
 #include "ballot.h"
+#include "give_way.h"
 #include "repair.h"
 
 #define STALL_NS (STALL_SECONDS * UINT64_C(1000000000))
@@ -50,6 +51,31 @@ static bool stall_lacks_voters(const struct stall *stall)
     return !membership_is_vote_quorum(members, able);
 }
 
+/* Returns true if the slots are still stuck after the former leader has given way. */
+static bool stall_is_inherited(const struct stall *stall)
+{
+    const struct view *view = stall->view;
+
+    return stall->slots.since_ns != 0 && view->applied == stall->applied_at_change &&
+           view->now_ns - stall->slots.since_ns >= 2 * view->heartbeat_ns &&
+           paxos_has_given_way(stall->log->paxos, stall->former_leader);
+}
+
+static bool stall_has_stuck_slots(const struct stall *stall)
+{
+    return stall_clock_has_run_out(stall->slots, stall->view->applied, stall->view->now_ns) ||
+           stall_is_inherited(stall);
+}
+
+static void stall_note_leader(struct stall *stall, decree_node_id leader)
+{
+    if (leader == 0 || leader == stall->leader)
+        return;
+    stall->former_leader = stall->leader;
+    stall->leader = leader;
+    stall->applied_at_change = stall->view->applied;
+}
+
 void stall_tick(struct stall *stall)
 {
     const struct view *view = stall->view;
@@ -57,14 +83,14 @@ void stall_tick(struct stall *stall)
     struct decree_status status;
 
     decree_paxos_status(stall->log->paxos, &status);
+    stall_note_leader(stall, status.leader);
     stall_clock_tick(&stall->proposals, stall->log->proposals_open > 0, stall_completed(stall),
                      view->now_ns);
     stall_clock_tick(&stall->slots,
                      stall_has_open_vote(stall, &status) ||
                          (status.leading && stall_lacks_voters(stall)),
                      view->applied, view->now_ns);
-    stall->is_announced = status.leading &&
-                          stall_clock_has_run_out(stall->slots, view->applied, view->now_ns);
+    stall->is_announced = status.leading && stall_has_stuck_slots(stall);
     if (stall->is_announced != was_announced)
         stall->out->wants |= WANT_GREETINGS;
 }
@@ -78,7 +104,7 @@ bool stall_is_on(const struct stall *stall)
     decree_paxos_status(stall->log->paxos, &status);
     leader = peers_find(stall->peers, status.leader);
     return stall_clock_has_run_out(stall->proposals, stall_completed(stall), view->now_ns) ||
-           stall_clock_has_run_out(stall->slots, view->applied, view->now_ns) ||
+           stall_has_stuck_slots(stall) ||
            (leader != NULL && leader->greeting.is_stalled &&
             leader->greeting.applied >= view->applied);
 }

@@ -8,6 +8,8 @@
  *     - It has voted for the next slot, and that slot is not decided.
  *     - It leads, and too many voters are so far behind that they could not vote for another slot.
  *
+ * A leader that gives way (give_way.h) may not be the cause. So until its successor has decided a slot, two heartbeats are enough.
+ *
  * A stalled leader says so in its greetings, because its followers may have seen none of the commands that wait.
  */
 #ifndef DECREE_MEMBER_STALL_H
@@ -30,6 +32,8 @@ struct stall {
     const struct log_core *log;
 
     struct stall_clock proposals, slots;
+    decree_node_id leader, former_leader; /* the last two that were known */
+    decree_slot applied_at_change;
     bool is_announced; /* this node leads, and its slots are stalled */
 };
 
