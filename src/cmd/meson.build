@@ -18,7 +18,7 @@ cmd_sources = cmd_sim_sources + files(
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_load.c',
   'folder/base_file.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c', 'folder/etcd_view.c',
   'folder/folder_layout.c', 'folder/snapshot_annex.c', 'folder/recovery_trial.c', 'folder/takeover.c', 'folder/takeover_own.c',
-  'folder/folder_remains.c', 'folder/folder_salvage.c', 'folder/takeover_peers.c', 'folder/takeover_record.c',
+  'folder/folder_remains.c', 'folder/folder_salvage.c', 'folder/lost_commands.c', 'folder/takeover_peers.c', 'folder/takeover_record.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c',
   'insight/cmd_diagnose.c', 'insight/cmd_du.c', 'insight/cmd_events.c', 'insight/cmd_top.c', 'insight/load_view.c',
   'insight/judgement_print.c', 'insight/screen.c', 'insight/survey.c',

@@ -15,6 +15,7 @@
 
 #include "checksum.h"
 #include "fs_direct.h"
+#include "fs_owner.h"
 #include "os.h"
 
 static int result_of(int outcome)
@@ -44,6 +45,8 @@ static int system_open(struct fs *fs, const char *path, enum fs_open_mode mode, 
     while (file < 0 && errno == EINTR);
     if (file < 0)
         return -errno;
+    if (mode == FS_OPEN_CREATE)
+        fs_owner_inherit(path);
     *ret_file = file;
     return 0;
 }
@@ -191,6 +194,7 @@ static int system_lock(struct fs *fs, const char *path, int *ret_file)
     (void)fs;
     if (file < 0)
         return -errno;
+    fs_owner_inherit(path);
     result = os_lock(file);
     if (result != 0) {
         close(file);

@@ -3,7 +3,8 @@
 journal_pure = ['checkpoint_policy.c', 'journal_schedule.c', 'journal_schedule_cuts.c', 'store_error.c']
 journal_lib = static_library('journal', journal_pure, 'appender.c', 'aside.c', 'checkpoint.c',
   'directory.c', 'disk_journal.c', 'disk_journal_cut.c', 'disk_journal_open.c', 'end_mark.c', 'fetch.c',
-  'format.c', 'frame.c', 'fs.c', 'fs_direct.c', 'fs_split.c', 'fs_trial.c', 'fs_util.c', 'identity.c', 'journal_driver.c', 'journal_jobs.c',
+  'format.c', 'frame.c', 'fs.c', 'fs_direct.c', 'fs_owner.c', 'fs_split.c',
+  'fs_trial.c', 'fs_util.c', 'identity.c', 'journal_driver.c', 'journal_jobs.c',
   'journal_thread.c', 'members_file.c', 'record.c', 'recovery.c', 'salvage.c', 'salvage_read.c', 'segment.c',
   'segment_scan.c', 'segment_table.c', 'slot_index.c', 'system_pages.c', 'disk_journal_small.c', 'thread_util.c',
   dependencies: [base_dep, port_dep, paxos_dep, os_dep], kwargs: library_rules)

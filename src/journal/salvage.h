@@ -33,6 +33,12 @@ struct salvage_summary {
 int salvage_read(struct disk_journal *journal, disk_journal_restore *restore, void *context,
                  struct salvage_summary *ret_summary, struct store_error *ret_error);
 
+/* The same, and also hands out the accepts that have a wrong checksum but can still be read. Each of their fields may be wrong, so
+ * they are only for people. Whole records may be among them. */
+int salvage_read_with_damaged(struct disk_journal *journal, disk_journal_restore *restore,
+                              disk_journal_restore *damaged, void *context,
+                              struct salvage_summary *ret_summary, struct store_error *ret_error);
+
 /* Deletes what was set aside, if there is anything. */
 void salvage_delete(struct disk_journal *journal);
 

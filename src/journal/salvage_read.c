@@ -30,8 +30,9 @@
 #define UNPROVEN_MAX 16u /* records in a row with a wrong checksum, before a chain is given up */
 #define PASSES_MAX 64u   /* a backward search sums at most so many times the bytes of its range */
 
-struct salvage_scan { /* the caller sets the first two fields, and zeros the others */
-    int (*found)(void *context, const struct record_image *image); /* not 0 ends the scan */
+struct salvage_scan { /* the caller sets the first three fields, and zeros the others */
+    int (*found)(void *context, const struct record_image *image);         /* not 0 ends the scan */
+    int (*found_damaged)(void *context, const struct record_image *image); /* may be NULL */
     void *context;
     int result;
     struct segment_scan segment;
@@ -164,6 +165,26 @@ static void scan_gap(struct salvage_scan *scan, struct run gap)
     }
 }
 
+/* A damaged size must not hide the beginning of a value, so the value ends with the gap at the latest. */
+static void hand_out_damaged(struct salvage_scan *scan, uint64_t start, uint64_t end)
+{
+    struct record_image image;
+    struct reader reader;
+
+    if (scan->found_damaged == NULL || start >= end)
+        return;
+    reader_init(&reader, scan->segment.data + start, (size_t)(end - start));
+    while (scan->result == 0 && record_read_header(&reader, &image) &&
+           reader_left(&reader) >= RECORD_CHECKSUM_BYTES) {
+        if (image.value_size > reader_left(&reader) - RECORD_CHECKSUM_BYTES)
+            image.value_size = (uint32_t)(reader_left(&reader) - RECORD_CHECKSUM_BYTES);
+        image.value = read_bytes(&reader, image.value_size);
+        read_bytes(&reader, RECORD_CHECKSUM_BYTES);
+        if (image.has_value && image.record.pvalue.slot != 0)
+            scan->result = scan->found_damaged(scan->context, &image);
+    }
+}
+
 /* ---- frames ---- */
 
 static void note_frame_end(struct salvage_scan *scan, uint64_t end, uint32_t record_count)
@@ -193,9 +214,10 @@ static uint64_t scan_with_header(struct salvage_scan *scan, uint64_t at,
     struct run front = run_forward(scan, body, limit, sum_before(scan, body)), back;
 
     run_hand_out(scan, front);
+    back = limit < end ? (struct run){limit, limit, 0} : run_backward(scan, front.end, end, 0);
+    hand_out_damaged(scan, front.end, back.start);
     if (limit < end)
         return limit;
-    back = run_backward(scan, front.end, end, 0);
     scan_gap(scan,
              (struct run){front.end, back.start, header->record_count - front.count - back.count});
     run_hand_out(scan, back);
@@ -344,7 +366,7 @@ struct salvage {
     uint64_t incarnation;
     struct aside_list list;
     struct salvage_scan scan;
-    disk_journal_restore *restore;
+    disk_journal_restore *restore, *damaged;
     void *context;
     struct salvage_summary summary;
 };
@@ -377,6 +399,20 @@ static int salvage_found(void *context, const struct record_image *image)
         salvage_note_slot(salvage, record.pvalue.slot);
     salvage->summary.records++;
     result = salvage->restore(salvage->context, &record);
+    decree_value_unref(record.pvalue.command.value);
+    return result;
+}
+
+static int salvage_found_damaged(void *context, const struct record_image *image)
+{
+    struct salvage *salvage = context;
+    struct decree_record record = image->record;
+    int result;
+
+    record.pvalue.command.value = decree_value_copy(image->value, image->value_size);
+    if (record.pvalue.command.value == NULL)
+        return DECREE_NOMEM;
+    result = salvage->damaged(salvage->context, &record);
     decree_value_unref(record.pvalue.command.value);
     return result;
 }
@@ -468,11 +504,22 @@ static int salvage_read_file(struct salvage *salvage, size_t index)
 int salvage_read(struct disk_journal *journal, disk_journal_restore *restore, void *context,
                  struct salvage_summary *ret_summary, struct store_error *ret_error)
 {
-    struct salvage salvage = {.directory = disk_journal_directory(journal, ret_error),
-                              .incarnation = journal->identity.incarnation,
-                              .scan = {.found = salvage_found, .context = &salvage},
-                              .restore = restore,
-                              .context = context};
+    return salvage_read_with_damaged(journal, restore, NULL, context, ret_summary, ret_error);
+}
+
+int salvage_read_with_damaged(struct disk_journal *journal, disk_journal_restore *restore,
+                              disk_journal_restore *damaged, void *context,
+                              struct salvage_summary *ret_summary, struct store_error *ret_error)
+{
+    struct salvage salvage = {
+        .directory = disk_journal_directory(journal, ret_error),
+        .incarnation = journal->identity.incarnation,
+        .scan = {.found = salvage_found,
+                 .found_damaged = damaged != NULL ? salvage_found_damaged : NULL,
+                 .context = &salvage},
+        .restore = restore,
+        .damaged = damaged,
+        .context = context};
     int result = aside_find(&salvage.directory, &salvage.list);
 
     assert(restore != NULL);

@@ -17,6 +17,7 @@
 #include "random_seed.h"
 #include "shown.h"
 #include "snapshot_file.h"
+#include "start.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define HELD_BYTES_MAX \
@@ -355,28 +356,45 @@ int host_store_use_disks(struct host_store *store, const char *journal_dir, char
                          store->data_dir, kind, strerror(error));
 }
 
-int host_store_explain(const struct host_store *store, int error, char *error_text)
+static bool is_known_to_be_alone(const char *data_dir)
 {
-    const struct unclaimed_file *file = &store->folder.unclaimed;
-    char path[SLAB_FILES_PATH_BYTES];
+    struct store_error ignored;
+    struct standing standing;
 
-    if (file->error <= 0)
-        return error;
-    slab_files_path(store->files, file->number, path);
-    return sentence_fail(error_text, file->error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
-                         "cannot open or map the slab file %.400s: %s; remove the cause, and start "
-                         "again",
-                         path, strerror(file->error));
+    return start_read_standing(fs_system(), data_dir, &standing, &ignored) == 0 &&
+           standing.roster.count == 1 && !start_roster_is_guess(&standing.roster);
 }
 
-int host_store_check(const struct host_store *store, char *error_text)
+/* The journal is still unchanged when the checkpoint is loaded, so this is the moment to refuse. */
+static int load_end_or_refuse(void *context, void *load, bool accept)
+{
+    struct host_store *store = list_owner(context, struct host_store, backend);
+    int error = kv_backend_machine(context).load_end(context, load, accept);
+
+    if (error != 0 || !accept || store->host != NULL || kv_is_complete(store->backend.stores.kv) ||
+        !is_known_to_be_alone(store->data_dir))
+        return error;
+    store->has_refused = true;
+    return DECREE_CORRUPT;
+}
+
+struct decree_machine host_store_machine(struct host_store *store, bool accepts_damage)
+{
+    struct decree_machine machine = kv_backend_machine(&store->backend);
+
+    if (!accepts_damage)
+        machine.load_end = load_end_or_refuse;
+    return machine;
+}
+
+/* Returns `otherwise` if the store has no damage. */
+static int explain_incomplete(const struct host_store *store, int otherwise, char *error_text)
 {
     char path[SLAB_FILES_PATH_BYTES];
     struct kv_damage damage;
 
-    if (kv_is_complete(store->backend.stores.kv) || host_roster(store->host)->count > 1 ||
-        !kv_damage_next(store->backend.stores.kv, 0, &damage))
-        return 0;
+    if (!kv_damage_next(store->backend.stores.kv, 0, &damage))
+        return otherwise;
     slab_files_path(store->files, damage.file, path);
     if (damage.read_error != 0)
         return sentence_fail(
@@ -389,4 +407,25 @@ int host_store_check(const struct host_store *store, char *error_text)
         "put back a copy of this file, or restore a snapshot. To give up the damaged records, and get a "
         "list of them, start once with --accept-damaged-values",
         path);
+}
+
+int host_store_explain(const struct host_store *store, int error, char *error_text)
+{
+    const struct unclaimed_file *file = &store->folder.unclaimed;
+    char path[SLAB_FILES_PATH_BYTES];
+
+    if (file->error <= 0)
+        return store->has_refused ? explain_incomplete(store, error, error_text) : error;
+    slab_files_path(store->files, file->number, path);
+    return sentence_fail(error_text, file->error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
+                         "cannot open or map the slab file %.400s: %s; remove the cause, and start "
+                         "again",
+                         path, strerror(file->error));
+}
+
+int host_store_check(const struct host_store *store, char *error_text)
+{
+    if (kv_is_complete(store->backend.stores.kv) || host_roster(store->host)->count > 1)
+        return 0;
+    return explain_incomplete(store, 0, error_text);
 }

@@ -24,6 +24,7 @@ struct host_store {
     struct disk_watch watch;
     struct slab_files *files; /* NULL: the folder is not open */
     struct slab_folder folder;
+    bool has_refused; /* its checkpoint, because that names damaged records */
     char leaderless_reason[HOST_STORE_REASON_BYTES]; /* printed when asked for */
     char catching_up[HOST_STORE_REASON_BYTES];       /* likewise */
 };
@@ -48,6 +49,10 @@ int host_store_use_disks(struct host_store *store, const char *journal_dir, char
 
 /* After that call, returns the largest segment that suits the journal's disk. */
 uint64_t host_store_segment_bytes_max(const struct host_store *store);
+
+/* As kv_backend_machine(). Without accepts_damage, the start of the only member fails at a checkpoint that leaves the store
+ * incomplete. */
+struct decree_machine host_store_machine(struct host_store *store, bool accepts_damage);
 
 /* After a start that has failed with this error. If a slab file was the cause, explains that in error_text, and returns its
  * error instead. */

@@ -508,7 +508,7 @@ static int init_machines(struct member *member, bool restored, char *error_text)
     if (error != 0)
         return error;
     kv_backend_set_quota(&member->store.backend, options->settings.quota_bytes);
-    store = kv_backend_machine(&member->store.backend);
+    store = host_store_machine(&member->store, options->settings.accepts_damage);
     machines_init(&member->machines);
     machines_add(&member->machines, COMMAND_MACHINE_KV, &store);
     error = log_backend_init(&member->log_backend, &options->cluster, options->self,

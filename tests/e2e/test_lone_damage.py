@@ -5,6 +5,7 @@ A refusal changes no byte, a success leads to a member that serves, and each key
 DECREE_TEST_SEED chooses other places, and DECREE_TEST_FLIPS more of them.
 """
 import dataclasses
+import itertools
 import math
 import os
 import pathlib
@@ -115,9 +116,13 @@ class Losses:
         ranges = re.findall(r"write_lost .*first_revision=(\d+) last_revision=(\w+)", self.text)
         return any(int(first) <= revision <= (math.inf if last == "unknown" else int(last)) for first, last in ranges)
 
+    def covers_as_last(self, revision):
+        """The end of the journal may be lost, so a key may also have an earlier value."""
+        return any(int(first) <= revision for first in re.findall(r"write_lost first_revision=(\d+) .*later commands", self.text))
+
     def unnamed_count(self):
         """So many writes are lost whose keys nobody can know."""
-        lines = "commands_lost count=|whose commands are lost: |write_lost key=.*perhaps in its key"
+        lines = "write_lost count=(?=\\d+ first_slot)|write_lost .*perhaps in its key"
         counts = re.findall(rf"(?:{lines})(\d*)", self.text)
         return sum(int(count or 1) for count in counts)
 
@@ -142,15 +147,19 @@ def run_remedy(folder, *arguments, may_change=True):
 
 
 def start_somehow(cluster):
-    """Follows the manual's page on failures. Returns all that was said."""
+    """Tries only the remedies that the refusals name. Returns all that was said."""
     node = cluster.nodes[0]
     if serves(cluster):
         return ""
-    if "--accept-damaged-values" in node.text_of_log().splitlines()[-1]:
+    advice = node.text_of_log().splitlines()[-1]
+    if "start once with --accept-damaged-values" in advice:
         assert serves(cluster, "--accept-damaged-values"), node.text_of_log()
         return ""
-    result = run_remedy(node.data, "recover", "--data", node.data)
-    if result.returncode != 0:
+    result = run_remedy(node.data, "recover", "--data", node.data) if "decree recover" in advice else None
+    if result and result.returncode == 0:
+        assert ("*.kept" in result.stdout) == any(pathlib.Path(node.data).glob("*.kept"))
+    else:
+        assert f"decree snapshot restore {node.data} --accept-damaged-values" in (result.stderr if result else advice)
         damaged, node.data = node.data, node.data + ".new"
         result = run_remedy(damaged, "snapshot", "restore", damaged, "--accept-damaged-values", "--data", node.data,
                             may_change=False)
@@ -187,10 +196,11 @@ def check(original, make_cluster, harm, pattern):
     losses = Losses(said + node.text_of_log())
     differing = {key for key in found.keys() | history.values.keys() if found.get(key) != history.values.get(key)}
     unlisted = {key for key in differing & history.values.keys()
-                if not losses.names(key) and not (key not in found and losses.covers(history.revisions[key]))}
+                if not losses.names(key) and not losses.covers_as_last(history.revisions[key])
+                and not (key not in found and losses.covers(history.revisions[key]))}
     assert len(unlisted) <= losses.unnamed_count(), (unlisted, losses.text)
     assert len(differing - history.values.keys()) <= losses.text.count("write_in_doubt key=")
-    assert users == ["alice"] or "users_lost" in losses.text
+    assert users == ["alice"] or "users_lost" in losses.text or losses.covers(2)
     for folder in pathlib.Path(node.data).parent.glob("n1*/"):
         shutil.rmtree(folder, ignore_errors=True)
     return losses, differing
@@ -219,6 +229,23 @@ def test_a_damaged_file_costs_only_what_is_listed(original, make_cluster, patter
             {"delete": path.unlink, "cut": lambda: os.truncate(path, at), "flip": lambda: flip(path, at)}[kind]()
 
         check(original, make_cluster, harm, pattern)
+
+
+@pytest.mark.parametrize("original", ["list"], indirect=True)
+@pytest.mark.parametrize("lost", [("*.journal", *more) for count in (1, 2, 3)
+                                  for more in itertools.combinations(["*.checkpoint", "synced", "identity"], count)]
+                         + [("*.checkpoint", "synced"), ("*.checkpoint", "*.slabs"), ("identity", "members"),
+                            ("*.journal", "*.checkpoint", "synced", "members"),
+                            ("*.journal", "*.checkpoint", "synced", "*.slabs"),
+                            ("*.journal", "*.checkpoint", "synced", "identity", "members")], ids="+".join)
+def test_several_lost_files_cost_only_what_is_listed_and_nothing_that_the_slab_files_have(original, make_cluster, lost):
+    def harm(paths):
+        for path in paths:
+            if any(path.match(pattern) for pattern in lost):
+                path.unlink()
+
+    _, differing = check(original, make_cluster, harm, "*")
+    assert "*.slabs" in lost or not differing & {f"large{number}" for number in range(1, 10)}
 
 
 @pytest.mark.parametrize("original", ["list", "image"], indirect=True)

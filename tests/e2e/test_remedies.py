@@ -111,7 +111,7 @@ def test_a_restore_marks_its_folder_first_and_a_refusal_takes_the_mark_back(make
             wait_until(lambda: os.path.exists(os.path.join(node.data, "base.snapshot.part")), 60, "the folder is marked")
         finally:
             process.kill()
-    assert "is incomplete" in refused_start(cluster)
+    assert re.search("is incomplete.*can also be repeated", refused_start(cluster))
     snapshot.write_bytes(b"no snapshot" * 1000)
     refusal(tmp_path, *restore)
     snapshot.write_bytes(bare)
@@ -214,3 +214,101 @@ def test_a_recovery_names_the_writes_that_a_gap_in_the_journal_takes_with_it(mak
     assert re.findall('write_in_doubt key="(.*?)"', report.stderr) == ["account"] and "write_in_doubt" in report.stdout
     cluster.started()
     assert [node.client.range(key).kvs[0].value for key in (b"before", b"account", b"plain")] == [b"1", b"0", b"1"]
+
+
+def run(*arguments):
+    return subprocess.run([DECREE, *arguments], check=True, capture_output=True, text=True, timeout=120)
+
+
+def test_a_recovery_and_a_salvage_describe_each_lost_command(make_cluster, tmp_path):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    node.client.put(b"plain", b"first damage")
+    put_if(node, b"swapped", b"second damage", target="VERSION", version=0)
+    for words in "user add mallory --no-password", "user delete mallory":
+        run(*words.split(), "--endpoints", node.endpoint)
+    revision = node.client.put(b"whole", b"1").header.revision
+    node.client.put(b"unreadable", b"1")
+    node.client.put(b"last", b"third damage")
+    assert node.terminate() == 0
+    segment = pathlib.Path(node.data, "0000000001.journal")
+    data = bytearray(segment.read_bytes().replace(b" damage", b" DAMAGE"))
+    data[data.rindex(b"mallory") + 6] = ord("Y")
+    data[data.index(b"unreadable") - 4] = 0  # This byte names the machine.
+    segment.write_bytes(data)
+    for report in (run("snapshot", "restore", node.data, "--accept-damaged-values", "--data", str(tmp_path / "new")),
+                   run("recover", "--data", node.data)):
+        assert re.findall(r"write_lost (.*?) (?:first_)?slot=\d+ after_revision=(\d+)", report.stderr) == [
+            ('key="plain" command="put"', "1"), ('key="swapped" command="txn"', "1"),
+            ('user="mallorY" command="user delete"', "1"), ("count=1", str(revision - 2)),
+            ('key="last" command="put"', str(revision - 2))]
+
+
+def test_a_recovery_keeps_the_slab_files_that_no_checkpoint_names(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.client.put(b"lost", b"in the gap")
+    node.kill()
+    spare = pathlib.Path(node.data, "5f3a9c0e12b47d68.slabs")  # A member that is killed before its next checkpoint leaves one.
+    spare.write_bytes(b"the last copy")
+    for segment in pathlib.Path(node.data).glob("*.journal"):
+        segment.write_bytes(segment.read_bytes().replace(b"in the gap", b"IN THE GAP"))
+    run("recover", "--data", node.data)
+    cluster.started()
+    assert values(node) == ALL
+    assert [path.read_bytes() for path in spare.parent.glob("*.slabs.*.kept")].count(b"the last copy") == 1
+
+
+@pytest.mark.parametrize("text", [b"k007", b"a small value"])
+def test_a_start_that_a_damaged_slab_file_stops_changes_nothing(make_cluster, text):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    cluster.nodes[0].client.put(b"small", b"a small value")
+    node = fill(cluster)
+    node.client.put(b"later", b"in the journal")
+    node.kill()
+    flip(node.data, text)
+    assert "start once with --accept-damaged-values" in refused_start(cluster)
+
+
+@pytest.mark.parametrize("name, text", [("identity", b"member"), ("base.snapshot", b"saved")])
+def test_the_refusals_of_the_only_member_name_a_remedy_that_works(make_cluster, tmp_path, name, text):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    (tmp_path / "snapshot").write_bytes(database(key=[put(2, b"k", b"saved", 2, 1)]))
+    run("snapshot", "restore", str(tmp_path / "snapshot"), "--data", node.data, "--skip-hash-check")
+    cluster.started()
+    node.client.put(b"later", b"kept")
+    node.kill()
+    path = pathlib.Path(node.data, name)
+    path.write_bytes(path.read_bytes().replace(text, text.capitalize()))
+    remedy = f"snapshot restore {node.data} --accept-damaged-values --data NEW_DIR"
+    assert all(remedy in said for said in (refused_start(cluster), *refused_recoveries(cluster)))
+    node.data = str(tmp_path / "new")
+    report = run(*remedy.split()[:-1], node.data).stderr
+    cluster.started()
+    assert node.client.range(b"later").kvs[0].value == b"kept"
+    assert [pair.value for pair in node.client.range(b"k").kvs] == [b"saved"] or re.search("write_lost|write_in_doubt", report)
+
+
+@pytest.mark.parametrize("flag", ["--data", "--data-dir"])
+def test_what_root_makes_in_the_folder_of_another_user_belongs_to_that_user(make_cluster, tmp_path, flag):
+    cluster = make_cluster(1, SMALL_JOURNAL)
+    node = cluster.nodes[0]
+    os.mkdir(node.data)
+    try:
+        os.chown(node.data, 65534, 65533)
+    except OSError:
+        pytest.skip("only root can give a folder to another user")
+
+    def owners():
+        return {(path.stat().st_uid, path.stat().st_gid) for path in pathlib.Path(node.data).rglob("*")}
+
+    (tmp_path / "snapshot").write_bytes(database(key=[put(2, b"a", b"saved", 2, 1)]))
+    run("snapshot", "restore", str(tmp_path / "snapshot"), flag, node.data, "--skip-hash-check")
+    assert owners() == {(65534, 65533)}
+    cluster.started()
+    if flag == "--data":
+        fill(cluster)
+    assert node.terminate() == 0
+    run("recover", "--data", node.data)
+    assert owners() == {(65534, 65533)}

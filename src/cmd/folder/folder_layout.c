@@ -12,6 +12,7 @@
 #include "directory.h"
 #include "etcd_file.h"
 #include "etcd_position.h"
+#include "fs_owner.h"
 #include "segment.h"
 #include "snapshot_file.h"
 
@@ -53,6 +54,12 @@ static int stop_at_ending(void *context, const char *name)
 bool folder_has_ending(const char *folder, const char *ending)
 {
     return fs_system()->ops->list(fs_system(), folder, stop_at_ending, (void *)&ending) > 0;
+}
+
+bool folder_has_saved_state(const char *folder)
+{
+    return folder_has_ending(folder, CHECKPOINT_ENDING) ||
+           folder_has_ending(folder, FS_SLABS_ENDING) || folder_has(folder, SNAPSHOT_BASE_NAME);
 }
 
 bool folder_is_placeholder(const char *path)
@@ -245,9 +252,9 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
 
 /* ---- making ---- */
 
-static int make_folder(const char *path, char *sentence)
+static int make_folder(const char *top, const char *path, char *sentence)
 {
-    int result = strlen(path) + FS_NAME_MAX < FS_PATH_MAX ? fs_make_directories(fs_system(), path)
+    int result = strlen(path) + FS_NAME_MAX < FS_PATH_MAX ? fs_owner_make_directories(top, path)
                                                           : -ENAMETOOLONG;
 
     return result == 0 ? 0
@@ -255,11 +262,12 @@ static int make_folder(const char *path, char *sentence)
                                        path, strerror(-result));
 }
 
-static int make_file(const char *folder, const char *name, const char *text, char *sentence)
+static int make_file(const char *top, const char *folder, const char *name, const char *text,
+                     char *sentence)
 {
     struct store_error failure = {0};
     const struct directory directory = {fs_system(), folder, &failure};
-    int error = make_folder(folder, sentence);
+    int error = make_folder(top, folder, sentence);
 
     if (error != 0)
         return error;
@@ -276,10 +284,11 @@ int folder_layout_mark(struct folder_layout *layout, char *sentence)
         folder_is_placeholder(path_in(layout->member, "snap/db").text))
         return 0;
     layout->has_made_given = !folder_has(layout->given, ".");
-    error = make_folder(layout->given, sentence);
+    error = make_folder(layout->given, layout->given, sentence);
     if (error == 0)
-        error = make_folder(path_in(layout->member, "wal").text, sentence);
-    return error != 0 ? error : make_file(layout->etcd_state, "db", PLACEHOLDER, sentence);
+        error = make_folder(layout->given, path_in(layout->member, "wal").text, sentence);
+    return error != 0 ? error
+                      : make_file(layout->given, layout->etcd_state, "db", PLACEHOLDER, sentence);
 }
 
 void folder_layout_unmark(const struct folder_layout *layout)
@@ -320,7 +329,7 @@ int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs,
         (void)unlink(path_in(layout->home, JOURNAL_DIR_NAME).text);
     if (layout->wal_dir == NULL || (layout->kind == LAYOUT_FLAT && !folder_layout_is_split(layout)))
         return 0;
-    error = make_folder(layout->journal, sentence);
+    error = make_folder(layout->wal_dir, layout->journal, sentence);
     if (error == 0)
         error = lock_journal(layout, sentence);
     if (error == 0 && !folder_layout_is_split(layout)) {
@@ -331,7 +340,7 @@ int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs,
         if (start_check_place(&refusal, &place) != 0)
             return start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);
         (void)snprintf(line, sizeof(line), "%s\n", layout->journal);
-        error = make_file(layout->home, JOURNAL_DIR_NAME, line, sentence);
+        error = make_file(layout->given, layout->home, JOURNAL_DIR_NAME, line, sentence);
     }
     if (error == 0)
         *ret_fs = fs_split_init(&layout->split, fs_system(), layout->home, layout->journal);

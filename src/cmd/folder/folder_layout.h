@@ -63,6 +63,9 @@ int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs,
 /* Returns true if the journal is not with the other files. */
 bool folder_layout_is_split(const struct folder_layout *layout);
 
+/* Returns true if the folder has a checkpoint, a slab file or a base. */
+bool folder_has_saved_state(const char *folder);
+
 bool folder_is_placeholder(const char *path);
 
 bool folder_has(const char *folder, const char *name);

@@ -10,8 +10,10 @@
 #include "ballot.h"
 #include "checkpoint.h"
 #include "directory.h"
+#include "end_mark.h"
 #include "format.h"
 #include "fs_trial.h"
+#include "fs_util.h"
 #include "identity.h"
 #include "image_format.h"
 #include "salvage.h"
@@ -30,7 +32,7 @@
 /* ---- the journal ---- */
 
 static int find_journal(struct folder_remains *remains, const struct folder_layout *layout,
-                        struct store_error *error)
+                        struct fs **ret_fs, struct store_error *error)
 {
     struct fs *fs = fs_system();
     uint8_t *line;
@@ -47,11 +49,12 @@ static int find_journal(struct folder_remains *remains, const struct folder_layo
         free(line);
         fs = fs_split_init(&remains->split, fs, layout->home, remains->journal_dir);
     }
-    remains->trial = fs_trial_new(fs);
-    return remains->trial != NULL ? 0 : store_error_set(error, DECREE_NOMEM, 0, "out of memory");
+    *ret_fs = fs;
+    return 0;
 }
 
-/* The checksums of the journal depend on the folder's incarnation, which each segment repeats. */
+/* The checksums of the journal depend on the folder's incarnation, which each segment repeats. Without a segment,
+ * any number will do. */
 static int make_up_identity(const struct directory *directory, struct identity *ret_identity)
 {
     struct segment_header header = {.incarnation = 0};
@@ -71,6 +74,11 @@ static int make_up_identity(const struct directory *directory, struct identity *
         header.incarnation = 0;
     if (number != 0)
         free(data);
+    if (header.incarnation == 0 && folder_has_saved_state(directory->path)) {
+        header.incarnation = 1;
+        /* The journal of the trial would refuse them as those of another folder. */
+        fs_remove_numbered(directory->fs, directory->path, CHECKPOINT_ENDING, UINT64_MAX);
+    }
     if (header.incarnation == 0)
         return store_error_set(
             directory->error, DECREE_INVALID, 0,
@@ -113,6 +121,17 @@ static int add_vote(void *context, const struct decree_record *record)
         return DECREE_NOMEM;
     decree_value_ref(record->pvalue.command.value);
     remains->votes[remains->vote_count++] = record->pvalue;
+    return 0;
+}
+
+static int add_damaged(void *context, const struct decree_record *record)
+{
+    struct folder_remains *remains = context;
+
+    if (!ARRAY_RESERVE(remains->damaged, remains->damaged_capacity, remains->damaged_count + 1, 8))
+        return DECREE_NOMEM;
+    decree_value_ref(record->pvalue.command.value);
+    remains->damaged[remains->damaged_count++] = record->pvalue;
     return 0;
 }
 
@@ -175,10 +194,13 @@ static int read_votes(struct folder_remains *remains, struct store_error *error)
     int result = salvage_set_all_aside(remains->journal, error);
 
     if (result == 0)
-        result = salvage_read(remains->journal, add_vote, remains, &summary, error);
+        result = salvage_read_with_damaged(remains->journal, add_vote, add_damaged, remains,
+                                           &summary, error);
     if (result != 0)
         return result;
     remains->last_slot = max_u64(remains->last_slot, summary.last_slot);
+    if (remains->damaged_count > 1)
+        qsort(remains->damaged, remains->damaged_count, sizeof(*remains->damaged), compare_slots);
     if (remains->vote_count == 0)
         return 0;
     qsort(remains->votes, remains->vote_count, sizeof(*remains->votes), compare_slots);
@@ -191,6 +213,23 @@ static int read_votes(struct folder_remains *remains, struct store_error *error)
     remains->vote_count = kept;
     drop_skipped_commands(remains->votes, kept);
     return 0;
+}
+
+static int read_journal(struct folder_remains *remains, struct fs *fs, const char *data_dir,
+                        struct store_error *failure)
+{
+    const struct directory trial = {remains->trial = fs_trial_new(fs), data_dir, failure};
+    struct end_mark mark = {.synced = 0};
+    int error;
+
+    if (trial.fs == NULL)
+        return store_error_set(failure, DECREE_NOMEM, 0, "out of memory");
+    error = open_journal(remains, &trial);
+    if (error == 0)
+        error = end_mark_read(&trial, END_MARK_NAME, disk_journal_folder_id(remains->journal),
+                              &mark);
+    remains->knows_end = mark.synced != 0;
+    return error != 0 ? error : read_votes(remains, failure);
 }
 
 /* ---- the checkpoint ---- */
@@ -317,21 +356,34 @@ int folder_remains_read(struct folder_remains *remains, const struct folder_layo
                         char *sentence)
 {
     struct store_error failure = {0};
+    struct fs *fs = NULL;
     int error = directory_check_path(&(struct directory){fs_system(), layout->home, &failure});
 
     if (error == 0)
-        error = find_journal(remains, layout, &failure);
+        error = find_journal(remains, layout, &fs, &failure);
     if (error == 0)
-        error = open_journal(remains, &(struct directory){remains->trial, layout->home, &failure});
-    if (error == 0)
-        error = read_votes(remains, &failure);
+        error = read_journal(remains, fs, layout->home, &failure);
     if (error == 0)
         error = read_saved(remains, &(struct directory){fs_system(), layout->home, &failure});
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
+int folder_remains_read_votes(struct folder_remains *remains, struct fs *fs, const char *data_dir,
+                              char *sentence)
+{
+    struct store_error failure = {0};
+    int error = read_journal(remains, fs, data_dir, &failure);
+
+    disk_journal_close(remains->journal);
+    remains->journal = NULL;
+    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
+}
+
 void folder_remains_release(struct folder_remains *remains)
 {
+    for (size_t i = 0; i < remains->damaged_count; i++)
+        decree_value_unref(remains->damaged[i].command.value);
+    free(remains->damaged);
     for (size_t i = 0; i < remains->vote_count; i++)
         decree_value_unref(remains->votes[i].command.value);
     free(remains->votes);

@@ -21,6 +21,11 @@ struct folder_remains { /* all zero at first; it must not move */
     struct decree_pvalue *votes;
     size_t vote_count, vote_capacity;
     decree_slot last_slot; /* that is known to have had a vote */
+    bool knows_end;        /* the file "synced" is whole, so no later slot has had one */
+
+    /* Votes as they read in damaged records, by slot. Each has a value. */
+    struct decree_pvalue *damaged;
+    size_t damaged_count, damaged_capacity;
 
     struct fs_split split;
     char journal_dir[LAYOUT_PATH_BYTES];
@@ -32,6 +37,10 @@ struct folder_remains { /* all zero at first; it must not move */
  * after an error too. */
 int folder_remains_read(struct folder_remains *remains, const struct folder_layout *layout,
                         char *sentence);
+
+/* Reads only the votes, and leaves the folder unlocked. Errors: the same. */
+int folder_remains_read_votes(struct folder_remains *remains, struct fs *fs, const char *data_dir,
+                              char *sentence);
 void folder_remains_release(struct folder_remains *remains);
 
 #endif

@@ -10,6 +10,7 @@
 #include "folder_remains.h"
 #include "kv_salvage.h"
 #include "logger_stderr.h"
+#include "lost_commands.h"
 #include "shown.h"
 
 struct folder_salvage {
@@ -105,22 +106,12 @@ static void begin_doubts(struct kv_backend *backend)
         kv_losses_begin_at_gap(&backend->losses, &backend->stores);
 }
 
-static void note_gap(struct kv_backend *backend, decree_slot first, decree_slot last)
-{
-    log_error(backend->stores.logger, "commands_lost",
-              "count=%" PRIu64 " first_slot=%" PRIu64
-              " reason=\"the journal lacks them, so their keys are not known\""
-              " hint=\"compare with a backup\"",
-              last - first + 1, first);
-    begin_doubts(backend);
-}
-
 /* If the slot of the saved store is not known, commands are repeated that it already has. Plain writes then end as they did the first
  * time, because all later ones follow. The keys of all other writes are named. */
 static void repeat_commands(const struct folder_remains *remains, struct kv_backend *backend)
 {
     const struct decree_machine machine = kv_backend_machine(backend);
-    decree_slot last = remains->slot;
+    struct lost_commands lost = {remains, backend->stores.logger, remains->slot + 1};
 
     if (!remains->knows_slot) {
         log_warn(
@@ -129,22 +120,20 @@ static void repeat_commands(const struct folder_remains *remains, struct kv_back
             " hint=\"restart clients that watch or cache keys\"");
         begin_doubts(backend);
     }
-    if (!remains->knows_slot && last == 0)
-        last = remains->vote_count > 0 ? remains->votes[0].slot - 1 : remains->last_slot;
+    if (!remains->knows_slot && remains->slot == 0)
+        lost.next = remains->vote_count > 0 ? remains->votes[0].slot : remains->last_slot + 1;
     for (size_t i = 0; i < remains->vote_count; i++) {
         const struct decree_pvalue *vote = &remains->votes[i];
         const struct decree_value *command = vote->command.value;
 
-        if (vote->slot <= last)
+        if (vote->slot < lost.next)
             continue;
-        if (vote->slot > last + 1)
-            note_gap(backend, last + 1, vote->slot - 1);
-        last = vote->slot;
+        if (lost_commands_log_before(&lost, vote->slot, kv_revision(backend->stores.kv)))
+            begin_doubts(backend);
         if (command != NULL && command->size > 0 && command->data[0] == COMMAND_MACHINE_KV)
-            (void)machine.apply(machine.context, last, command->data, command->size);
+            (void)machine.apply(machine.context, vote->slot, command->data, command->size);
     }
-    if (remains->last_slot > last)
-        note_gap(backend, last + 1, remains->last_slot);
+    lost_commands_log_rest(&lost, kv_revision(backend->stores.kv));
 }
 
 static int salvage_store(struct folder_salvage *work, const struct memory_limit *limit,
@@ -162,9 +151,24 @@ static int salvage_store(struct folder_salvage *work, const struct memory_limit 
     if (!is_exact)
         begin_doubts(backend);
     repeat_commands(&work->remains, backend);
+    if (!work->remains.knows_slot && work->remains.vote_count == 0 && work->remains.knows_end)
+        log_loss(
+            &work->logger.logger,
+            &(struct kv_loss){.first = kv_revision(backend->stores.kv) + 1, .last = INT64_MAX});
     log_warn(&work->logger.logger, "not_salvaged",
              "reason=\"registers and the ordered log are left out, if the member had any\"");
     return 0;
+}
+
+void folder_salvage_advise(const char *folder, char *sentence)
+{
+    size_t used = strlen(sentence);
+
+    (void)snprintf(
+        sentence + used, SENTENCE_BYTES - used,
+        ". If files are damaged or lost, and no better copy exists, save what is whole with "
+        "`decree snapshot restore %.300s --accept-damaged-values --data NEW_DIR`",
+        folder);
 }
 
 int folder_salvage(const char *folder, const struct memory_limit *limit, struct kv **ret_kv,

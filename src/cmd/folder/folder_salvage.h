@@ -15,4 +15,7 @@
 int folder_salvage(const char *folder, const struct memory_limit *limit, struct kv **ret_kv,
                    char *sentence);
 
+/* Appends the command for this to the sentence of a refusal. */
+void folder_salvage_advise(const char *folder, char *sentence);
+
 #endif

@@ -2,21 +2,35 @@
 /* recovery_trial.c -- see recovery_trial.h. */
 #include "recovery_trial.h"
 
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "array.h"
+#include "aside.h"
 #include "base_annex.h"
+#include "checkpoint.h"
 #include "fs_util.h"
 #include "host_store.h"
 #include "identity.h"
 #include "kv_mend.h"
 #include "log_backend.h"
+#include "lost_commands.h"
 #include "machines.h"
 #include "snapshot_file.h"
+
+struct recovery_spares { /* slab files that the checkpoint in force does not name */
+    uint64_t *numbers;
+    size_t count, capacity;
+};
 
 struct recovery_trial {
     const struct recovery_trial_options *options;
     decree_slot first_missing; /* as an earlier trial has found; 0: none */
+    struct lost_commands lost; /* it has remains if an earlier trial has found damage */
+    struct recovery_spares *spares;
     struct host_recovery recovery;
     struct member_memory memory;
     struct host_store store; /* a scratch store reads the slab files, but changes none */
@@ -41,6 +55,29 @@ static void note_damaged_table(struct recovery_trial *trial)
         from = trial->damage.slab + 1;
 }
 
+static int note_slab_file(void *context, const char *name)
+{
+    struct recovery_spares *spares = context;
+
+    if (fs_slabs_number(name) == 0)
+        return 0;
+    if (!ARRAY_RESERVE(spares->numbers, spares->capacity, spares->count + 1, 16))
+        return -ENOMEM;
+    spares->numbers[spares->count++] = fs_slabs_number(name);
+    return 0;
+}
+
+/* The files that the checkpoint names are no spares. */
+static void drop_named_files(struct recovery_spares *spares, const struct slab_folder *folder)
+{
+    const struct slab_file *file = NULL;
+
+    while ((file = slab_folder_next(folder, file)) != NULL)
+        for (size_t i = 0; i < spares->count; i++)
+            if (spares->numbers[i] == file->number)
+                spares->numbers[i] = spares->numbers[--spares->count];
+}
+
 static void *trial_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct recovery_trial *trial = context;
@@ -49,6 +86,8 @@ static void *trial_apply(void *context, decree_slot slot, const uint8_t *data, u
 
     if (trial->damage.file != 0 || trial->load_error != 0)
         return NULL;
+    if (trial->first_missing != 0)
+        (void)lost_commands_log_before(&trial->lost, slot, kv_revision(backend->stores.kv));
     if (trial->first_missing != 0 && slot > trial->first_missing &&
         !kv_losses_cover(&backend->losses, slot))
         kv_losses_begin_at_gap(&backend->losses, &backend->stores);
@@ -81,6 +120,8 @@ static int trial_load_end(void *context, void *load, bool accept)
     if (!accept || trial->load_error == 0)
         trial->load_error = error;
     trial->has_checkpoint = accept;
+    if (accept)
+        drop_named_files(trial->spares, &trial->store.folder);
     note_damaged_table(trial);
     return 0;
 }
@@ -127,6 +168,16 @@ static int open_machines(struct recovery_trial *trial)
     return error;
 }
 
+/* The new cluster would be empty, or a copy of its base, although files of a later state are left. */
+static bool is_without_log(const struct recovery_trial *trial)
+{
+    const struct engine_recovery *log = &trial->recovery.log;
+
+    return log->damaged && log->decided == 0 && log->kept == 0 && !trial->has_checkpoint &&
+           (trial->has_slab_files ||
+            folder_has_ending(trial->options->data_dir, CHECKPOINT_ENDING));
+}
+
 /* A checkpoint replaces the base. One that does not load is that of another program, unless it has slab files beside it. */
 static int judge(const struct recovery_trial *trial, char *error_text)
 {
@@ -135,6 +186,10 @@ static int judge(const struct recovery_trial *trial, char *error_text)
 
     if (trial->base_error != 0 && !trial->has_checkpoint)
         return sentence_fail(error_text, trial->base_error, "%s", trial->base_text);
+    if (is_without_log(trial))
+        return start_refusal_write(
+            &(struct start_refusal){.kind = REFUSAL_TOO_LITTLE, .folder = data_dir},
+            REFUSAL_IN_SERVER, error_text);
     if (trial->load_error != 0 && trial->has_slab_files)
         return host_store_explain(&trial->store,
                                   sentence_fail(error_text, trial->load_error,
@@ -158,10 +213,16 @@ static int judge(const struct recovery_trial *trial, char *error_text)
         path);
 }
 
-static int stop_at_slab_file(void *context, const char *name)
+static int find_slab_files(struct recovery_trial *trial, char *error_text)
 {
-    (void)context;
-    return fs_slabs_number(name) != 0;
+    struct store_error failure = {0};
+    const struct directory directory = {fs_system(), trial->options->data_dir, &failure};
+    int error;
+
+    trial->spares->count = 0;
+    error = directory_list(&directory, note_slab_file, trial->spares);
+    trial->has_slab_files = trial->spares->count > 0;
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
 }
 
 static int try_recovery(struct recovery_trial *trial, struct fs *fs, char *error_text)
@@ -176,18 +237,20 @@ static int try_recovery(struct recovery_trial *trial, struct fs *fs, char *error
     bool has_base;
     int error = snapshot_base_find(data_dir, "", token, &has_base, error_text);
 
+    if (error == 0)
+        error = find_slab_files(trial, error_text);
     if (error != 0)
         return error;
     if (has_base && !snapshot_base_is_shrunk(data_dir))
         trial->base_error = load_base(trial);
-    trial->has_slab_files = fs->ops->list(fs, data_dir, stop_at_slab_file, NULL) > 0;
     error = host_try_recovery(fs, data_dir, &machine, &trial->recovery, error_text);
     return error != 0 ? error : judge(trial, error_text);
 }
 
-/* first_missing is that of an earlier trial, or 0, and gets that of this one. */
+/* *log is that of an earlier trial, and gets that of this one. remains is NULL in the first trial. */
 static int run_once(const struct recovery_trial_options *options, struct fs *fs,
-                    decree_slot *first_missing, char *error_text)
+                    const struct folder_remains *remains, struct engine_recovery *log,
+                    struct recovery_spares *spares, char *error_text)
 {
     struct recovery_trial *trial = calloc(1, sizeof(*trial));
     int error;
@@ -195,11 +258,19 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
     if (trial == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
     trial->options = options;
-    trial->first_missing = *first_missing;
+    trial->first_missing = log->first_missing;
+    trial->spares = spares;
+    trial->lost = (struct lost_commands){remains, options->logger,
+                                         log->first_missing != 0 ? log->first_missing : UINT64_MAX};
     error = sentence_explain(error_text, open_machines(trial));
     if (error == 0)
         error = try_recovery(trial, fs, error_text);
-    *first_missing = trial->recovery.log.first_missing;
+    if (error == 0 && remains != NULL)
+        lost_commands_log_rest(&trial->lost, kv_revision(trial->store.backend.stores.kv));
+    /* Without a whole checkpoint, the recovery itself sets them aside together with the damaged one. */
+    if (!trial->has_checkpoint && folder_has_ending(options->data_dir, CHECKPOINT_ENDING))
+        spares->count = 0;
+    *log = trial->recovery.log;
     host_store_release(&trial->store);
     log_backend_release(&trial->log);
     member_memory_release(&trial->memory);
@@ -208,17 +279,64 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
 }
 
 /* A machine cannot tell a missing slot from an empty one. So the first trial finds the gap, and a second one follows its effects. */
+static int list_losses(const struct recovery_trial_options *options, struct fs *fs,
+                       struct engine_recovery *log, struct recovery_spares *spares,
+                       char *error_text)
+{
+    struct folder_remains *remains = calloc(1, sizeof(*remains));
+    int error;
+
+    if (remains == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    error = folder_remains_read_votes(remains, fs, options->data_dir, error_text);
+    if (error == 0 && (log->first_missing != 0 || !remains->knows_end))
+        error = run_once(options, fs, remains, log, spares, error_text);
+    folder_remains_release(remains);
+    free(remains);
+    return error;
+}
+
+/* The next start would delete them, and they may have the last copy of writes that the journal has lost. The recovery keeps all
+ * that is set aside. */
+static int set_spares_aside(const struct recovery_spares *spares, const char *data_dir,
+                            char *error_text)
+{
+    struct store_error failure = {0};
+    const struct directory directory = {fs_system(), data_dir, &failure};
+    char name[FS_NAME_MAX], path[FS_PATH_MAX];
+    int lock, error;
+
+    fs_path(path, data_dir, LOCK_NAME);
+    error = directory.fs->ops->lock(directory.fs, path, &lock);
+    if (error != 0)
+        return sentence_fail(error_text, error == -EWOULDBLOCK ? DECREE_LOCKED : DECREE_IO,
+                             "cannot lock %.500s: %s", path, strerror(-error));
+    for (size_t i = 0; i < spares->count && error == 0; i++) {
+        (void)snprintf(name, sizeof(name), "%016" PRIx64 FS_SLABS_ENDING, spares->numbers[i]);
+        error = aside_add(&directory, name);
+    }
+    directory.fs->ops->close(directory.fs, lock);
+    return error == 0 ? 0 : sentence_fail(error_text, error, "%s", failure.text);
+}
+
 int recovery_trial_run(const struct recovery_trial_options *options, char *error_text)
 {
     struct fs *fs = options->fs != NULL ? options->fs : fs_system();
-    decree_slot first_missing = 0;
-    struct store_error ignored;
+    struct recovery_spares spares = {.count = 0};
+    struct engine_recovery log = {.decided = 0};
+    struct store_error failure;
     struct identity identity;
-    int error;
+    int error = identity_read(fs, options->data_dir, &identity, &failure);
 
-    if (identity_read(fs, options->data_dir, &identity, &ignored) != 0)
+    if (error == DECREE_IO && folder_has(options->data_dir, IDENTITY_NAME))
+        return sentence_fail(error_text, error, "%s", failure.text);
+    if (error != 0)
         return 0;
-    error = run_once(options, fs, &first_missing, error_text);
-    return error != 0 || first_missing == 0 ? error
-                                            : run_once(options, fs, &first_missing, error_text);
+    error = run_once(options, fs, NULL, &log, &spares, error_text);
+    if (error == 0 && (log.damaged || log.first_missing != 0))
+        error = list_losses(options, fs, &log, &spares, error_text);
+    if (error == 0 && log.damaged && spares.count > 0)
+        error = set_spares_aside(&spares, options->data_dir, error_text);
+    free(spares.numbers);
+    return error;
 }

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* recovery_trial.h -- finds out, without changing a file, whether a server would start after the recovery of its folder.
+/* recovery_trial.h -- finds out whether a server would start after the recovery of its folder.
  *
  * A recovery itself knows no state machine (host_recover()). The trial also loads the base, the checkpoint and the tables of the slab
- * files, and applies the journal to that store. If the journal has gaps, it logs the keys of the later writes that may have other results
- * now (kv_doubts.h).
+ * files, and applies the journal to that store. If the journal has gaps, it logs the lost commands (lost_commands.h), and the keys of
+ * the later writes that may have other results now (kv_doubts.h).
+ *
+ * Only a trial that has passed changes something: in a damaged folder, it sets aside the slab files that no checkpoint names.
  */
 #ifndef DECREE_CMD_RECOVERY_TRIAL_H
 #define DECREE_CMD_RECOVERY_TRIAL_H
@@ -20,7 +22,7 @@ struct recovery_trial_options { /* all borrowed */
     const struct logger *logger;
 };
 
-/* A folder without a readable identity passes, because nothing recovers it. So does the state of a program that is no server.
+/* A folder without a whole identity passes, because nothing recovers it. So does the state of a program that is no server.
  * Errors, with a text of SENTENCE_BYTES: as host_recover(), and as snapshot_base_load(). */
 int recovery_trial_run(const struct recovery_trial_options *options, char *error_text);
 

@@ -11,6 +11,7 @@
 
 #include "base_annex.h"
 #include "directory.h"
+#include "fs_owner.h"
 #include "listen_address.h"
 #include "notify.h"
 #include "start_report.h"
@@ -376,7 +377,7 @@ static int lock_home(struct takeover *takeover)
     int result = -ENAMETOOLONG;
 
     if (strlen(home) + FS_NAME_MAX < FS_PATH_MAX)
-        result = fs_make_directories(fs_system(), home);
+        result = fs_owner_make_directories(takeover->layout->given, home);
     if (result == 0) {
         fs_path(path, home, LOCK_NAME);
         result = fs_system()->ops->lock(fs_system(), path, &takeover->lock);

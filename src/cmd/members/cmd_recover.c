@@ -9,7 +9,9 @@
 #include "cluster_spec.h"
 #include "command_line.h"
 #include "commands.h"
+#include "directory.h"
 #include "folder_layout.h"
+#include "folder_salvage.h"
 #include "host_members.h"
 #include "identity.h"
 #include "log_member.h"
@@ -17,6 +19,7 @@
 #include "message_json.h"
 #include "output_finish.h"
 #include "recovery_trial.h"
+#include "segment.h"
 #include "sentence.h"
 
 #define COMMAND_BYTES 20480u /* for 31 members, or for a path in quotes */
@@ -28,6 +31,8 @@ struct recover {
     const char *data;
     bool json;
     bool is_log; /* the folder is of `decree log` */
+    bool has_kept_files;
+    struct folder_layout layout;
     struct host_recovery result;
     const struct roster_contact *self, *former[DECREE_MEMBERS_MAX];
     uint32_t former_count;
@@ -173,7 +178,8 @@ static void recover_print_json(const struct recover *recover)
         fputs(i > 0 ? "," : "", stdout);
         string_json_print(stdout, recover->former[i]->name);
     }
-    printf("],\"damaged_files\":%s,\"start_command\":", log->damaged ? "\"*.kept\"" : "null");
+    printf("],\"damaged_files\":%s,\"start_command\":",
+           recover->has_kept_files ? "\"*.kept\"" : "null");
     string_json_print(stdout, recover->start_command);
     printf(",\"grow_command\":");
     string_json_print(stdout, recover->grow_command);
@@ -193,12 +199,15 @@ static void recover_print_losses(const struct recover *recover)
         printf("Slots of the log that it lacks, whose commands are lost: %" PRIu64 ".\n",
                log->missing);
     if (log->missing > 0 && !recover->is_log)
-        printf("Later writes may have other results without them. Check each key that a line\n"
-               "write_in_doubt on standard error has named.\n");
+        printf(
+            "The lines write_lost on standard error describe them. Later writes may have other\n"
+            "results without them, so also check each key that a line write_in_doubt has named.\n");
     if (log->damaged)
-        printf("The folder was damaged, so writes that this member had stored may be missing too.\n"
-               "The damaged files are kept as %s/*.kept. They stay until you delete them.\n",
-               recover->data);
+        printf(
+            "The folder was damaged, so writes that this member had stored may be missing too.\n");
+    if (recover->has_kept_files)
+        printf("The damaged files are kept as %s/*.kept. They stay until you delete them.\n",
+               recover->layout.home);
     if (recover->result.before.count != 1 && recover->is_log)
         printf(
             "Items that only the other members had stored are missing, even if they were\n"
@@ -241,27 +250,27 @@ static void recover_print_steps(const struct recover *recover)
 
 static int recover_folder(struct recover *recover, const struct logger *logger, char *error_text)
 {
-    static struct folder_layout layout;
+    struct folder_layout *layout = &recover->layout;
     struct memory_limit limit = memory_limit_find("", 0);
     int error;
 
-    folder_layout_find(&layout, recover->data, NULL, false);
-    if (layout.second != NULL)
-        return folder_layout_check(&layout, error_text);
-    if (layout.awaits_takeover || folder_layout_is_split(&layout))
+    folder_layout_find(layout, recover->data, NULL, false);
+    if (layout->second != NULL)
+        return folder_layout_check(layout, error_text);
+    if (layout->awaits_takeover || folder_layout_is_split(layout))
         return sentence_fail(
             error_text, DECREE_INVALID,
             "%.1000s %s; start the member once with its own flags and --force-new-cluster",
             recover->data,
-            layout.awaits_takeover ? "has data of etcd" : "has its journal in --wal-dir");
+            layout->awaits_takeover ? "has data of etcd" : "has its journal in --wal-dir");
     member_memory_prepare_process(&limit);
-    error = recovery_trial_run(&(struct recovery_trial_options){.data_dir = layout.home,
+    error = recovery_trial_run(&(struct recovery_trial_options){.data_dir = layout->home,
                                                                 .memory_limit = &limit,
                                                                 .logger = logger},
                                error_text);
     if (error != 0)
         return error;
-    return host_recover(layout.home, backend_member_id, logger, &recover->result, error_text);
+    return host_recover(layout->home, backend_member_id, logger, &recover->result, error_text);
 }
 
 int cmd_recover(int argc, char **argv)
@@ -277,17 +286,20 @@ int cmd_recover(int argc, char **argv)
     logger_stderr_init(&logger, DECREE_LOG_ERROR, LOG_FORMAT_TEXT);
     error = recover_folder(&recover, &logger.logger, error_text);
     if (error != 0) {
+        if ((error == DECREE_CORRUPT && !recover_is_of_log(recover.data)) ||
+            (error == DECREE_NOT_FOUND &&
+             (folder_has_saved_state(recover.layout.home) ||
+              folder_has_ending(recover.layout.home, SEGMENT_ENDING))) ||
+            (error == DECREE_IDENTITY && folder_has_saved_state(recover.layout.home)))
+            folder_salvage_advise(recover.data, error_text);
         fprintf(stderr, "decree recover: %s\n", error_text);
         if (error == DECREE_LOCKED)
             fprintf(stderr, "Only a stopped member can be recovered. Nothing has changed.\n");
-        if (error == DECREE_CORRUPT && !recover_is_of_log(recover.data))
-            fprintf(
-                stderr,
-                "Without a better copy, this saves all that is whole in a new folder, and lists the rest:\n"
-                "    decree snapshot restore DIR --accept-damaged-values --data NEW_DIR\n");
         return exit_status(error);
     }
     recover.is_log = recover_is_of_log(recover.data);
+    recover.has_kept_files = recover.result.log.damaged &&
+                             folder_has_ending(recover.layout.home, KEPT_ENDING);
     recover_find_former(&recover);
     recover_make_command(&recover, recover.start_command, recover_write_start);
     recover_make_command(&recover, recover.grow_command, recover_write_grow);

@@ -13,12 +13,14 @@
 #include "etcd_lines.h"
 #include "etcd_version.h"
 #include "failpoint_port.h"
+#include "folder_salvage.h"
 #include "member_memory.h"
 #include "replica_start.h"
 #include "serve_arguments.h"
 #include "serve_folder.h"
 #include "serve_settings.h"
 #include "shared_flags.h"
+#include "snapshot_file.h"
 #include "sudden_end.h"
 #include "system_ports.h"
 #include "tls_system.h"
@@ -149,6 +151,22 @@ static void warn_of_openssl(const struct logger *logger)
                  "reason=\"%.800s\" effect=\"logins and snapshots fail\"", sentence);
 }
 
+/* The refusals are those of the library too, which has no salvage. A base that is lost or has a wrong sum looks like that of
+ * another cluster. */
+static int advise_salvage(const struct folder_layout *layout, int error, char *sentence)
+{
+    bool lacks_files = error == DECREE_IDENTITY &&
+                       (strstr(sentence, "has remains of") != NULL ||
+                        strstr(sentence, "lacks the " SNAPSHOT_BASE_NAME) != NULL ||
+                        (strstr(sentence, SNAPSHOT_BASE_NAME " must be the same") != NULL &&
+                         snapshot_base_is_shrunk(layout->home)));
+
+    if ((error == DECREE_CORRUPT || lacks_files) && !layout->awaits_takeover &&
+        strstr(sentence, "--accept-damaged-values") == NULL)
+        folder_salvage_advise(layout->given, sentence);
+    return error;
+}
+
 static int serve_from_folder(struct serve_settings *settings, const struct serve_flags *flags,
                              const struct logger *logger, char *sentence)
 {
@@ -167,7 +185,7 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     warn_of_openssl(logger);
     error = serve_folder_run(settings, may_wait ? replica_serve : serve_run, sentence);
     options->shared_flags = NULL;
-    return error;
+    return advise_salvage(&settings->layout, error, sentence);
 }
 
 /* Runs the member with its log. */
@@ -209,7 +227,7 @@ static int serve_check(const struct serve_settings *settings, char *sentence)
         !failpoint_host_is_safe(options->failpoints_host, sentence))
         return DECREE_INVALID;
     error = folder_layout_check(&settings->layout, sentence);
-    return error != 0 ? error
+    return error != 0 ? advise_salvage(&settings->layout, error, sentence)
                       : system_ports_check(&options->settings, is_founding(options), sentence);
 }
 

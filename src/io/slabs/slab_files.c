@@ -21,6 +21,7 @@
 
 #include "arithmetic.h"
 #include "directory.h"
+#include "fs_owner.h"
 #include "fs_util.h"
 #include "safe_map.h"
 #include "slab_job.h"
@@ -88,6 +89,8 @@ static int open_numbered(const struct slab_files *files, uint64_t number, int fl
     do
         file = open(path, flags | O_CLOEXEC, 0600);
     while (file < 0 && errno == EINTR);
+    if (file >= 0 && (flags & O_CREAT) != 0)
+        fs_owner_inherit(path);
     return file < 0 ? -errno : file;
 }
 
@@ -459,7 +462,8 @@ static void files_report(void *context, const struct slab_event *event)
         sudden_end(
             EX_IOERR,
             "%s is damaged or missing; start the member again, so that other members repair it. "
-            "If there are none, put back a copy of this file, or restore a snapshot",
+            "If there are none, put back a copy of this file, or restore a snapshot. To give up the "
+            "damaged records, and get a list of them, start once with --accept-damaged-values",
             path);
     case SLAB_VALUE_NEEDED:
         end_if_unreadable(event, path);

@@ -21,7 +21,8 @@
     X(UNSAFE_QUORUMS, DECREE_QUORUM, "prepare quorum {0} and vote quorum {1} are unsafe with {2} members: their " \
       "sum must be larger than the number of members, and neither may be larger alone") \
     /* The place of the folder */ \
-    X(RESTORE_INCOMPLETE, DECREE_IDENTITY, "the restore of {folder} is incomplete: empty the folder, and restore again") \
+    X(RESTORE_INCOMPLETE, DECREE_IDENTITY, "the restore of {folder} is incomplete: empty the folder, and restore again; " \
+      "an interrupted `decree snapshot restore` can also be repeated on the folder as it is") \
     X(REMAINS, DECREE_IDENTITY, "{folder} has remains of a member's data, such as {other}, but no file identity. " \
       "Put back the missing files; or move the remains away, and then restore a backup or replace the member") \
     X(TWO_STATES, DECREE_IDENTITY, "{folder} has two states, one in {detail} and one in {other}; move the files of " \

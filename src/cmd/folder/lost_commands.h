@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* lost_commands.h -- logs write_lost for each command that a damaged journal lacks.
+ *
+ * A line has the keys or the kind of the command, if its damaged bytes can still be read. It always has the revision that the store
+ * had before the command.
+ */
+#ifndef DECREE_CMD_LOST_COMMANDS_H
+#define DECREE_CMD_LOST_COMMANDS_H
+
+#include "folder_remains.h"
+#include "logger.h"
+
+struct lost_commands { /* both pointers are borrowed */
+    const struct folder_remains *remains;
+    const struct logger *logger;
+    decree_slot next; /* the caller sets the first slot that is needed */
+};
+
+/* Logs the slots before `end` that have no whole vote. Returns true if there were any. */
+bool lost_commands_log_before(struct lost_commands *lost, decree_slot end, int64_t revision);
+
+/* Logs all remaining ones, and says so if later commands may be gone without a trace. */
+void lost_commands_log_rest(struct lost_commands *lost, int64_t revision);
+
+#endif

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: MIT */
+/* fs_owner.c -- see fs_owner.h. */
+#include "fs_owner.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "fs_util.h"
+
+/* In a container, root may lack the right to use the files of others. It then takes the file back. */
+static void give_away(int directory, const char *name, const struct stat *owner)
+{
+    int file = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    struct stat status;
+
+    if (file < 0)
+        return;
+    if (fstat(file, &status) == 0 && status.st_uid == 0 &&
+        (S_ISDIR(status.st_mode) || (S_ISREG(status.st_mode) && status.st_nlink == 1)) &&
+        fchown(file, owner->st_uid, owner->st_gid) == 0 &&
+        faccessat(directory, name, R_OK | W_OK, AT_EACCESS) != 0)
+        (void)!fchown(file, status.st_uid, status.st_gid);
+    close(file);
+}
+
+void fs_owner_inherit(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    char parent[FS_PATH_MAX];
+    struct stat owner;
+    int directory;
+
+    if (geteuid() != 0 || slash == NULL)
+        return;
+    (void)snprintf(parent, sizeof(parent), "%.*s", (int)(slash + 1 - path), path);
+    directory = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return;
+    if (fstat(directory, &owner) == 0 && owner.st_uid != 0)
+        give_away(directory, slash + 1, &owner);
+    close(directory);
+}
+
+int fs_owner_make_directories(const char *top, const char *path)
+{
+    size_t end = strnlen(path, strlen(top));
+    char part[FS_PATH_MAX];
+    int result = 0;
+
+    while (result == 0 && path[end] != '\0') {
+        end += 1 + strcspn(path + end + 1, "/");
+        (void)snprintf(part, sizeof(part), "%.*s", (int)end, path);
+        if (access(part, F_OK) != 0 && (result = fs_make_directories(fs_system(), part)) == 0)
+            fs_owner_inherit(part);
+    }
+    return result != 0 ? result : fs_make_directories(fs_system(), path);
+}

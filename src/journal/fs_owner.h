@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: MIT */
+/* fs_owner.h -- what root makes in the data folder of another user belongs to that user.
+ *
+ * Otherwise a member could not start as its own user after `sudo decree recover`. For all users but root, no owner changes.
+ */
+#ifndef DECREE_STORE_FS_OWNER_H
+#define DECREE_STORE_FS_OWNER_H
+
+/* Gives a new file or directory the owner and the group of the directory that it is in. A file system that cannot do so is no
+ * error. Links are left alone, because the other user may have made them. */
+void fs_owner_inherit(const char *path);
+
+/* As fs_make_directories() on the real file system. The path begins with top, and each new directory below top inherits its owner. */
+int fs_owner_make_directories(const char *top, const char *path);
+
+#endif
