@@ -32,6 +32,10 @@ def refusal(folder, *arguments):
     return result.stderr
 
 
+def run(*arguments):
+    return subprocess.run([DECREE, *arguments], check=True, capture_output=True, text=True, timeout=120)
+
+
 def refused_start(cluster, *more):
     node = cluster.nodes[0]
     return refusal(node.data, "serve", "--name", node.name, "--cluster", cluster.spec, "--listen", node.endpoint,
@@ -82,6 +86,16 @@ def test_remains_of_data_are_no_new_member(make_cluster, name):
     path.parent.mkdir(parents=True)
     path.write_bytes(b"data")
     assert f"remains of a member's data, such as {path.name}" in refused_start(cluster)
+
+
+def test_slab_files_beside_the_base_of_a_member_that_has_run_are_remains(make_cluster, tmp_path):
+    cluster = make_cluster(1)
+    folder = pathlib.Path(cluster.nodes[0].data)
+    (tmp_path / "snapshot").write_bytes(database(key=[put(2, b"k", b"saved", 2, 1)]))
+    run("snapshot", "restore", str(tmp_path / "snapshot"), "--data", str(folder), "--skip-hash-check")
+    (folder / "events").touch()
+    (folder / "5f3a9c0e12b47d68.slabs").write_bytes(b"data")
+    assert "remains of a member's data" in refused_start(cluster)
 
 
 @contextlib.contextmanager
@@ -214,10 +228,6 @@ def test_a_recovery_names_the_writes_that_a_gap_in_the_journal_takes_with_it(mak
     assert re.findall('write_in_doubt key="(.*?)"', report.stderr) == ["account"] and "write_in_doubt" in report.stdout
     cluster.started()
     assert [node.client.range(key).kvs[0].value for key in (b"before", b"account", b"plain")] == [b"1", b"0", b"1"]
-
-
-def run(*arguments):
-    return subprocess.run([DECREE, *arguments], check=True, capture_output=True, text=True, timeout=120)
 
 
 def test_a_recovery_and_a_salvage_describe_each_lost_command(make_cluster, tmp_path):

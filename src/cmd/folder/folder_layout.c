@@ -97,11 +97,12 @@ static int stop_at_remains(void *context, const char *name)
 }
 
 /* With any of the other files, the start itself finds what is missing. Slab files beside a base may be those of a first start
- * that was killed. */
+ * that was killed, unless the file "events" shows that a member has run. */
 static bool has_only_remains(const char *folder, char ret_name[static FS_NAME_MAX])
 {
     return !folder_has(folder, IDENTITY_NAME) && !folder_has(folder, MEMBERS_NAME) &&
-           !folder_has(folder, ERASING_NAME) && !folder_has(folder, SNAPSHOT_BASE_NAME) &&
+           !folder_has(folder, ERASING_NAME) &&
+           (!folder_has(folder, SNAPSHOT_BASE_NAME) || folder_has(folder, "events")) &&
            !folder_has_ending(folder, SEGMENT_ENDING) &&
            fs_system()->ops->list(fs_system(), folder, stop_at_remains, ret_name) > 0;
 }

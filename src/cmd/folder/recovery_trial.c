@@ -39,6 +39,7 @@ struct recovery_trial {
     struct decree_machine server; /* all of them */
     bool has_checkpoint, has_slab_files;
     int base_error, load_error;
+    int next_error; /* of the latest portion of a load */
     char base_text[SENTENCE_BYTES];
     struct kv_damage damage; /* the first that would stop a start; file 0: none */
 };
@@ -99,8 +100,9 @@ static void *trial_apply(void *context, decree_slot slot, const uint8_t *data, u
 
 static void *trial_load_begin(void *context)
 {
-    const struct recovery_trial *trial = context;
+    struct recovery_trial *trial = context;
 
+    trial->next_error = 0;
     return trial->server.load_begin(trial->server.context);
 }
 
@@ -108,7 +110,7 @@ static int trial_load_next(void *context, void *load, const uint8_t *data, size_
 {
     struct recovery_trial *trial = context;
 
-    trial->load_error = trial->server.load_next(trial->server.context, load, data, size);
+    trial->next_error = trial->server.load_next(trial->server.context, load, data, size);
     return 0;
 }
 
@@ -117,11 +119,12 @@ static int trial_load_end(void *context, void *load, bool accept)
     struct recovery_trial *trial = context;
     int error = trial->server.load_end(trial->server.context, load, accept);
 
-    if (!accept || trial->load_error == 0)
-        trial->load_error = error;
-    trial->has_checkpoint = accept;
-    if (accept)
-        drop_named_files(trial->spares, &trial->store.folder);
+    /* After damage in the journal, the start reads the checkpoint again, and drops that second load. */
+    if (!accept)
+        return 0;
+    trial->load_error = trial->next_error != 0 ? trial->next_error : error;
+    trial->has_checkpoint = true;
+    drop_named_files(trial->spares, &trial->store.folder);
     note_damaged_table(trial);
     return 0;
 }
