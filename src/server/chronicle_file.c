@@ -13,7 +13,7 @@
 #include <uv.h>
 
 #include "chronicle_events.h"
-#include "fs_owner.h"
+#include "data_files.h"
 
 #define PAUSE_NS UINT64_C(50000000)   /* between two writes */
 #define RETRY_NS UINT64_C(5000000000) /* after a failed one */
@@ -94,7 +94,7 @@ static int page_store(struct chronicle_file *file, uint32_t page, const uint8_t 
         file->descriptor = open(file->path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0600);
         if (file->descriptor < 0)
             return errno;
-        fs_owner_inherit(file->path);
+        data_files_keep_owner(file->path);
     }
     count = pwrite(file->descriptor, bytes, CHRONICLE_PAGE_BYTES,
                    (off_t)page * CHRONICLE_PAGE_BYTES);

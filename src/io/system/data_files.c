@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/statvfs.h>
 
+#include "fs_owner.h"
 #include <decree/error.h>
 
 #include "checkpoint.h"
@@ -54,4 +55,9 @@ int data_files_replace(const char *directory, const char *name, const void *data
                    fs->ops->sync_directory(fs, directory) == 0
                ? 0
                : DECREE_IO;
+}
+
+void data_files_keep_owner(const char *path)
+{
+    fs_owner_inherit(path);
 }

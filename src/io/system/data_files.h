@@ -21,4 +21,7 @@ struct disk_space { /* UINT64_MAX: unknown */
 /* The directory's disk. Its reserve for root does not count as free, because even root gets only a part of that. */
 struct disk_space data_files_space(const char *directory);
 
+/* If root has made this file in the folder of another user, gives it to that user. */
+void data_files_keep_owner(const char *path);
+
 #endif
