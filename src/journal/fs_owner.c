@@ -43,18 +43,3 @@ void fs_owner_inherit(const char *path)
         give_away(directory, slash + 1, &owner);
     close(directory);
 }
-
-int fs_owner_make_directories(const char *top, const char *path)
-{
-    size_t end = strnlen(path, strlen(top));
-    char part[FS_PATH_MAX];
-    int result = 0;
-
-    while (result == 0 && path[end] != '\0') {
-        end += 1 + strcspn(path + end + 1, "/");
-        (void)snprintf(part, sizeof(part), "%.*s", (int)end, path);
-        if (access(part, F_OK) != 0 && (result = fs_make_directories(fs_system(), part)) == 0)
-            fs_owner_inherit(part);
-    }
-    return result != 0 ? result : fs_make_directories(fs_system(), path);
-}

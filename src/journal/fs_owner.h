@@ -10,7 +10,4 @@
  * error. Links are left alone, because the other user may have made them. */
 void fs_owner_inherit(const char *path);
 
-/* As fs_make_directories() on the real file system. The path begins with top, and each new directory below top inherits its owner. */
-int fs_owner_make_directories(const char *top, const char *path);
-
 #endif

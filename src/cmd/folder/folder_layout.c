@@ -253,9 +253,24 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
 
 /* ---- making ---- */
 
+int folder_make_below(const char *top, const char *path)
+{
+    size_t end = strnlen(path, strlen(top));
+    char part[FS_PATH_MAX];
+    int result = 0;
+
+    while (result == 0 && path[end] != '\0') {
+        end += 1 + strcspn(path + end + 1, "/");
+        (void)snprintf(part, sizeof(part), "%.*s", (int)end, path);
+        if (access(part, F_OK) != 0 && (result = fs_make_directories(fs_system(), part)) == 0)
+            fs_owner_inherit(part);
+    }
+    return result != 0 ? result : fs_make_directories(fs_system(), path);
+}
+
 static int make_folder(const char *top, const char *path, char *sentence)
 {
-    int result = strlen(path) + FS_NAME_MAX < FS_PATH_MAX ? fs_owner_make_directories(top, path)
+    int result = strlen(path) + FS_NAME_MAX < FS_PATH_MAX ? folder_make_below(top, path)
                                                           : -ENAMETOOLONG;
 
     return result == 0 ? 0

@@ -66,6 +66,9 @@ bool folder_layout_is_split(const struct folder_layout *layout);
 /* Returns true if the folder has a checkpoint, a slab file or a base. */
 bool folder_has_saved_state(const char *folder);
 
+/* As fs_make_directories(). The path begins with top, and each new directory below top inherits its owner (fs_owner.h). */
+int folder_make_below(const char *top, const char *path);
+
 bool folder_is_placeholder(const char *path);
 
 bool folder_has(const char *folder, const char *name);

@@ -11,7 +11,6 @@
 
 #include "base_annex.h"
 #include "directory.h"
-#include "fs_owner.h"
 #include "listen_address.h"
 #include "notify.h"
 #include "start_report.h"
@@ -377,7 +376,7 @@ static int lock_home(struct takeover *takeover)
     int result = -ENAMETOOLONG;
 
     if (strlen(home) + FS_NAME_MAX < FS_PATH_MAX)
-        result = fs_owner_make_directories(takeover->layout->given, home);
+        result = folder_make_below(takeover->layout->given, home);
     if (result == 0) {
         fs_path(path, home, LOCK_NAME);
         result = fs_system()->ops->lock(fs_system(), path, &takeover->lock);

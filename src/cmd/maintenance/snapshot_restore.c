@@ -25,7 +25,6 @@
 #include "etcdctl_name.h"
 #include "exit_status.h"
 #include "folder_salvage.h"
-#include "fs_owner.h"
 #include "fs_util.h"
 #include "kv_build.h"
 #include "output_finish.h"
@@ -213,8 +212,7 @@ static int make_mark(struct restoring *restoring)
 {
     struct fs *fs = restoring->fs;
     char path[FS_PATH_MAX];
-    int file,
-        result = fs_owner_make_directories(restoring->settings.layout.given, data_dir(restoring));
+    int file, result = folder_make_below(restoring->settings.layout.given, data_dir(restoring));
 
     fs_path(path, data_dir(restoring), BASE_PART_NAME);
     if (result == 0 && (result = fs->ops->open(fs, path, FS_OPEN_CREATE, &file)) == 0)
