@@ -91,8 +91,8 @@ struct decree_pvalue { /* PMMC's triple <ballot, slot, command> */
     struct decree_command command;
 };
 
-/* X(name, text, meaning of the fields). All messages except heartbeat_ack have decided: the sender
- * knows that every slot up to it is decided. All other fields are zero. */
+/* X(name, text, meaning of the fields). All messages have decided: the sender knows that every
+ * slot up to it is decided. A heartbeat_ack mostly leaves it at zero. All other fields are zero. */
 #define DECREE_MESSAGE_TABLE(X)                                                                  \
     X(P1A, "p1a",                                                                                \
       "ballot asks for a promise; slot: first slot wanted; count: 1 if it was asked for before") \
@@ -114,7 +114,7 @@ struct decree_pvalue { /* PMMC's triple <ballot, slot, command> */
       "round; ballot: of the leader that the sender is or hears, with a quorum,"                 \
       " or bottom; age_ns: since it was heard; slot: some settings of the sender, 0: unknown;"   \
       " count, last: for the host alone")                                                        \
-    X(HEARTBEAT_ACK, "heartbeat_ack", "round: the one answered; ballot: promised")               \
+    X(HEARTBEAT_ACK, "heartbeat_ack", "round: the one answered; ballot: promised; count: hints") \
     X(READ, "read", "round: the asker's number")                                                 \
     X(READ_OK, "read_ok",                                                                        \
       "round: the one asked with; slot: apply up to here, then answer; ballot: of the leader, "  \
