@@ -23,6 +23,12 @@
 
 #define RETRY_NS (1000 * MS_NS)
 
+/* A disk that has this much room beyond twice the largest possible tombstones is far from tight, so no keys are sampled. */
+#define AMPLE_BYTES (UINT64_C(1) << 30)
+
+/* The keys are sampled again when this part of the store may have changed. */
+#define SAMPLE_PART 32u
+
 int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir)
 {
     *watch = (struct disk_watch){
@@ -110,7 +116,7 @@ static void log_change(const struct disk_watch *watch, bool is_full, const struc
                  " effect=\"this member refuses writes that add data\""
                  " hint=\"free space on the disk%s\"",
                  path, min_u64(facts->room, facts->journal_room),
-                 is_full ? "" : ", or delete keys and compact");
+                 is_full ? "" : ", or delete keys and compact with `decree compact --all`");
     else
         log_info(logger, "disk_has_room", "path=%s", path);
 }
@@ -136,12 +142,40 @@ static void carry_out_orders(struct disk_watch *watch, struct kv_backend *backen
     }
 }
 
-static void end_look(struct disk_watch *watch, uint64_t now_ns)
+static bool sample_is_stale(const struct disk_watch *watch, const struct kv_stats *stats)
+{
+    uint64_t keys = watch->sample.keys;
+
+    return watch->sample.tombstone_bytes == 0 ||
+           max_u64(keys, stats->keys) - min_u64(keys, stats->keys) > keys / SAMPLE_PART ||
+           watch->look.intake_bytes - watch->sample.intake_bytes >
+               stats->record_bytes / SAMPLE_PART;
+}
+
+/* Returns the bytes that the deletion of all keys would write. */
+static uint64_t tombstone_bytes(struct disk_watch *watch, const struct kv *kv,
+                                const struct kv_stats *stats)
+{
+    uint64_t bytes_max = kv_files_tombstone_bytes_max(stats);
+
+    if (watch->look.facts.room > 2 * bytes_max + AMPLE_BYTES)
+        return bytes_max;
+    if (sample_is_stale(watch, stats)) {
+        watch->sample.tombstone_bytes = kv_files_sample_tombstone_bytes(kv);
+        watch->sample.keys = stats->keys;
+        watch->sample.intake_bytes = watch->look.intake_bytes;
+    }
+    return min_u64(stats->keys * watch->sample.tombstone_bytes, bytes_max);
+}
+
+static void end_look(struct disk_watch *watch, const struct kv *kv, const struct kv_stats *stats,
+                     uint64_t now_ns)
 {
     struct disk_facts *facts = &watch->look.facts;
 
     facts->room = room_of(watch->data_meter);
     facts->journal_room = watch->journal_dir != NULL ? room_of(watch->journal_meter) : facts->room;
+    facts->tombstones = tombstone_bytes(watch, kv, stats);
     watch->orders = disk_guard_judge(&watch->guard, facts, now_ns);
     watch->judged_bytes = watch->look.intake_bytes;
     watch->look.is_open = false;
@@ -154,7 +188,7 @@ uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, s
 
     if (watch->look.is_open && !space_meter_is_busy(watch->data_meter) &&
         !space_meter_is_busy(watch->journal_meter)) {
-        end_look(watch, now_ns);
+        end_look(watch, backend->stores.kv, stats, now_ns);
         carry_out_orders(watch, backend, host, now_ns);
     }
     if (!watch->look.is_open &&

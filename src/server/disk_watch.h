@@ -17,10 +17,14 @@ struct disk_watch {
     const char *journal_dir; /* NULL: the journal is in data_dir */
     struct space_meter *data_meter, *journal_meter;
     struct disk_guard guard;
-    struct disk_orders orders; /* of the last look that has ended */
-    uint64_t judged_bytes;     /* The member had taken in so many when that look began. */
-    uint64_t retried_ns;       /* when the store last looked for files to rewrite */
-    struct {                   /* the last look that has begun */
+    struct disk_orders orders;       /* of the last look that has ended */
+    uint64_t judged_bytes;           /* The member had taken in so many when that look began. */
+    uint64_t retried_ns;             /* when the store last looked for files to rewrite */
+    struct {                         /* the last sample of the store's keys */
+        uint64_t tombstone_bytes;    /* for each key; 0: there is no sample */
+        uint64_t keys, intake_bytes; /* when it was taken */
+    } sample;
+    struct { /* the last look that has begun */
         bool is_open;
         uint64_t began_ns; /* 0: there is none */
         uint64_t intake_bytes;

@@ -158,13 +158,14 @@ static void memory_log_change(const struct member_memory *memory, uint64_t mappe
         member_event_tell(memory->logger, &(struct member_event){.kind = MEMBER_MEMORY_FREE});
         return;
     }
-    log_warn(memory->logger, "memory_full",
-             "state_bytes=%" PRIu64 " state_bytes_max=%" PRIu64 " mapped_bytes=%" PRIu64
-             " limit=%" PRIu64 " source=%s effect=\"%s\""
-             " hint=\"%sdelete keys and compact, or restart the member with a higher limit\"",
-             memory->state_bytes, memory->budget.state, mapped_bytes, memory->limit.bytes,
-             memory->limit.source, effect,
-             memory->is_in_danger ? "if the disk is full, free space on it; else " : "");
+    log_warn(
+        memory->logger, "memory_full",
+        "state_bytes=%" PRIu64 " state_bytes_max=%" PRIu64 " mapped_bytes=%" PRIu64
+        " limit=%" PRIu64 " source=%s effect=\"%s\""
+        " hint=\"%sdelete keys and compact with `decree compact --all`, or restart the member with a higher limit\"",
+        memory->state_bytes, memory->budget.state, mapped_bytes, memory->limit.bytes,
+        memory->limit.source, effect,
+        memory->is_in_danger ? "if the disk is full, free space on it; else " : "");
     member_event_tell(memory->logger, &(struct member_event){MEMBER_MEMORY_FULL, .text = effect});
 }
 

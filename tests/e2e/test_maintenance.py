@@ -57,7 +57,7 @@ def test_compaction(single):
     assert decree("get", "k", "--rev", "5", **at) == b"k\n3\n"
     assert etcdctl(single.endpoints, "compaction", "--physical", "7") == "compacted revision 7\n"
     assert json.loads(decree("compact", "8", "--physical", "--json", **at))["header"]["revision"] == 11
-    for wrong in [[], ["x"], ["-5"], ["5", "6"], ["99999999999999999999"]]:
+    for wrong in [[], ["x"], ["-5"], ["5", "6"], ["5", "--all"], ["99999999999999999999"]]:
         decree("compact", *wrong, expect=64, **at)
 
 

@@ -66,6 +66,8 @@ static const struct hint answer_hints[] = {
      "This user is known by a certificate: leave out --user, and add --certs DIR."},
     {"database space exceeded",
      "`decree diagnose` says whether the quota, a disk or the memory is full. `decree du` shows what fills the store, and `decree alarm disarm --help` how to free it."},
+    {"their part of the memory limit",
+     "`decree du` shows where the keys are. After a deletion, `decree compact --all` frees their memory."},
     {"root user does not exist", "`decree user add root` adds that user."},
     {"authentication is not enabled", "Clients need no token until `decree auth enable`."},
     {"user name not found", "`decree user list` lists the users, and `decree user add` adds one."},

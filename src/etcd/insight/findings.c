@@ -221,9 +221,10 @@ static void find_no_room(struct findings *findings, uint64_t self_id,
                      "The disk of %s is full, so it votes for nothing.", findings->self.text);
     else if (status->is_disk_low)
         findings_add(findings,
-                     &(struct finding){"disk_low",
-                                       "Free space on that disk, or delete keys and compact.",
-                                       SEVERITY_CRITICAL, .subject = self_id},
+                     &(struct finding){
+                         "disk_low",
+                         "Free space on that disk, or delete keys and run `decree compact --all`.",
+                         SEVERITY_CRITICAL, .subject = self_id},
                      "%s refuses writes that add data, because its disk is nearly full.",
                      findings->self.text);
 }
@@ -291,12 +292,14 @@ static void find_trouble(struct findings *findings, struct backend *backend,
                      findings->audience == AUDIENCE_STRANGER ? "a problem, which users may read"
                                                              : status->trouble);
     if (member_memory_is_full(backend->memory))
-        findings_add(findings,
-                     &(struct finding){"memory_full",
-                                       "Delete keys and compact, or raise its limit. `decree du` "
-                                       "shows where the keys are.",
-                                       SEVERITY_CRITICAL, .subject = backend->member_id},
-                     "%s refuses writes, because its memory is full.", findings->self.text);
+        findings_add(
+            findings,
+            &(struct finding){
+                "memory_full",
+                "Delete keys and run `decree compact --all`, or raise its limit. `decree du` "
+                "shows where the keys are.",
+                SEVERITY_CRITICAL, .subject = backend->member_id},
+            "%s refuses writes, because its memory is full.", findings->self.text);
 }
 
 /* ---- the store ---- */
@@ -327,13 +330,14 @@ static void find_in_store(struct findings *findings, struct backend *backend,
         (void)snprintf(cause, sizeof(cause), ", and a write did not fit into its quota of %.16s",
                        shown_size(quota).text);
     if (is_full)
-        findings_add(findings,
-                     &(struct finding){"alarm",
-                                       "`decree du` shows what fills it. Delete keys or history "
-                                       "(`decree compact`), then run `decree alarm disarm`.",
-                                       SEVERITY_CRITICAL, .subject = ALARM_NOSPACE},
-                     "Writes fail with the alarm NOSPACE; the store holds %s%s.%s",
-                     shown_size(status->storage_in_use_bytes).text, cause, culprit);
+        findings_add(
+            findings,
+            &(struct finding){"alarm",
+                              "`decree du` shows what fills it. Delete keys, and run "
+                              "`decree compact --all`, which includes `decree alarm disarm`.",
+                              SEVERITY_CRITICAL, .subject = ALARM_NOSPACE},
+            "Writes fail with the alarm NOSPACE; the store holds %s%s.%s",
+            shown_size(status->storage_in_use_bytes).text, cause, culprit);
     else if (is_near)
         findings_add(findings,
                      &(struct finding){"quota_near", "`decree du` shows what fills it.",

@@ -10,6 +10,9 @@
 #include "rights.h"
 #include "value.h"
 
+/* A put of at most this size may pass all limits; see lets_compaction_go_on(). */
+#define SMALL_PUT_BYTES 256u
+
 /* Value and bytes in one piece of memory. */
 struct decree_value *command_value(const struct command *command)
 {
@@ -43,12 +46,13 @@ static bool takes_room(const struct command *command)
                                           any_takes_room(txn->failure, txn->failure_count));
 }
 
-/* A compaction keeps the deletions of its own revision. So a fully compacted store takes one more write, or no later
- * compaction could free them. */
-static bool is_out_of_memory(struct backend *backend)
+/* A compaction keeps the deletions of its own revision, and only one at a later revision frees them. So a fully compacted
+ * store takes one small put, even if its memory, its quota or its disk is full. */
+static bool lets_compaction_go_on(struct backend *backend, const struct command *command,
+                                  size_t size)
 {
-    return member_memory_is_full(backend->memory) &&
-           kv_compacted(backend->ops->kv(backend)) < kv_revision(backend->ops->kv(backend));
+    return command->op == COMMAND_PUT && size <= SMALL_PUT_BYTES &&
+           kv_compacted(backend->ops->kv(backend)) == kv_revision(backend->ops->kv(backend));
 }
 
 /* In the journal, such a command would stop all members that have this damage, also after each new start. A test for equality
@@ -68,9 +72,10 @@ static int offer_value(struct backend *backend, const struct command *command,
                        struct decree_value *value, decree_done *done, void *argument)
 {
     int error = DECREE_NOMEM;
-    bool grows = value != NULL && takes_room(command);
+    bool grows = value != NULL && takes_room(command) &&
+                 !lets_compaction_go_on(backend, command, value->size);
 
-    if (grows && is_out_of_memory(backend))
+    if (grows && member_memory_is_full(backend->memory))
         error = BACKEND_MEMORY_FULL;
     else if (grows && !backend->ops->room(backend, value->size))
         error = BACKEND_NO_SPACE;

@@ -65,7 +65,7 @@ struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_
     uint64_t journal_room = beyond(facts->journal_room, facts->unwritten);
     uint64_t checkpoint = facts->repeated + facts->unfiled;
     uint64_t journal_reserve = facts->segment + SPARE_BYTES + facts->repeated;
-    uint64_t reserve = journal_reserve + facts->unfiled +
+    uint64_t reserve = journal_reserve + facts->unfiled + facts->tombstones +
                        min_u64(facts->largest_file, REWRITE_BYTES_MAX);
     uint64_t headroom = min_u64(beyond(room, reserve), beyond(journal_room, journal_reserve));
     bool is_tight = headroom < TIGHT_SEGMENTS * facts->segment + facts->unfiled;

@@ -3,7 +3,8 @@
  *
  * To free the space of deleted keys takes space first. The deletion and the compaction need the journal's next segment. Only a
  * checkpoint frees anything, and it writes the slabs that are in memory to files. Small values are freed only by a rewrite of
- * their file. The sum of these is the reserve, and what the disk has beyond it is the headroom. As that shrinks:
+ * their file. Each deleted key is written once more, as a tombstone, before its old records are freed. The sum of these is the
+ * reserve, and what the disk has beyond it is the headroom. As that shrinks:
  *
  *     tight    Checkpoints come early, and files with a little waste are rewritten.
  *              Then the journal gives up what it keeps only for peers and for reuse.
@@ -37,6 +38,7 @@ struct disk_facts {        /* in bytes */
     uint64_t unfiled;      /* It would write so much to the data folder. */
     uint64_t repeated;     /* It would append at most so much to the journal again. */
     uint64_t largest_file; /* The rewrite of one slab file would write at most so much. */
+    uint64_t tombstones;   /* The deletion of all keys would write so much to the data folder. */
 };
 
 struct disk_guard { /* begins as all zero */

@@ -49,6 +49,16 @@ static void on_raised(void *argument, int error, decree_slot slot, void *result)
     quota->raising = false;
 }
 
+/* Returns true if the store is fully compacted, but still has the deletions of its newest revision. Only a further put lets a
+ * compaction free these (kv_propose.c), and the alarm would refuse that put. */
+static bool needs_further_revision(const struct kv *kv)
+{
+    struct kv_stats stats;
+
+    kv_stats(kv, &stats);
+    return kv_compacted(kv) == kv_revision(kv) && stats.changes > stats.keys;
+}
+
 static void raise_alarm(struct kv_quota *quota)
 {
     struct command command = {
@@ -57,7 +67,8 @@ static void raise_alarm(struct kv_quota *quota)
         .u.alarm = {.member = quota->backend->member_id, .type = ALARM_NOSPACE, .activate = true}};
     struct decree_value *value;
 
-    if (quota->raising || rings(quota))
+    if (quota->raising || rings(quota) ||
+        needs_further_revision(quota->backend->ops->kv(quota->backend)))
         return;
     value = command_value(&command);
     if (value == NULL)

@@ -3,10 +3,17 @@
 #include "kv_files.h"
 
 #include "arithmetic.h"
+#include "index_inner.h"
 #include "kv_inside.h"
 
 #define FILED_RECORD_BYTES 24u /* a record takes at most so many more in a file than in memory */
 #define LISTED_LEASE_BYTES 64u
+
+/* In a file, a tombstone takes about so many bytes more than its key. */
+#define FILED_TOMBSTONE_BYTES 32u
+
+/* The average size of a key is estimated from so many. Each may cost a read of the disk. */
+#define SAMPLED_KEYS 64u
 
 uint64_t kv_files_disk_bytes(const struct kv *kv)
 {
@@ -26,6 +33,40 @@ uint64_t kv_files_checkpoint_bytes(const struct kv_stats *stats)
 
     return bytes + bytes / usual_bytes * FILED_RECORD_BYTES + stats->changes / 8 +
            stats->leases * LISTED_LEASE_BYTES;
+}
+
+uint64_t kv_files_tombstone_bytes_max(const struct kv_stats *stats)
+{
+    return stats->record_bytes + stats->keys * FILED_TOMBSTONE_BYTES;
+}
+
+/* Returns the size of the present key that has `rank` present keys before it. */
+static size_t key_size_at(const struct kv *kv, uint64_t rank)
+{
+    void *node = kv->index.root;
+
+    for (unsigned level = 0; level < kv->index.height; level++) {
+        const struct inner *inner = node;
+        unsigned at = 0;
+
+        while (rank >= inner->alive[at])
+            rank -= inner->alive[at++];
+        node = inner->children[at];
+    }
+    for (const struct key_index *key = leaf_key_indexes(node);; key++)
+        if (key_index_alive(*key) && rank-- == 0)
+            return store_key(&kv->store, key_index_last(*key)).size;
+}
+
+uint64_t kv_files_sample_tombstone_bytes(const struct kv *kv)
+{
+    uint64_t keys = kv->index.alive, count = min_u64(keys, SAMPLED_KEYS), bytes = 0;
+
+    if (count == 0 || kv->is_incomplete || kv->shown.end != 0)
+        return 0;
+    for (uint64_t i = 0; i < count; i++)
+        bytes += key_size_at(kv, (2 * i + 1) * keys / (2 * count));
+    return bytes / count + FILED_TOMBSTONE_BYTES;
 }
 
 /* Each list seals a slab, and has the registers appended to the journal again. So retries would fill memory and disk. */

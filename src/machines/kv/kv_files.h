@@ -12,6 +12,13 @@ uint64_t kv_files_disk_bytes(const struct kv *kv);
 /* The bytes that a checkpoint of a store with these figures writes, about: the files of its slabs in memory, and its list. */
 uint64_t kv_files_checkpoint_bytes(const struct kv_stats *stats);
 
+/* Returns an upper bound of the bytes that the tombstones of all present keys would take in files. */
+uint64_t kv_files_tombstone_bytes_max(const struct kv_stats *stats);
+
+/* Estimates the bytes that the tombstone of a present key would take in a file, on average. It reads some keys from all parts of
+ * the index. Returns 0 if there are none, or while the index is being built or switched. */
+uint64_t kv_files_sample_tombstone_bytes(const struct kv *kv);
+
 /* Returns true if a new list would fail as the last one has, for lack of its files. The store then tries these again. */
 bool kv_files_lag(struct kv *kv);
 
