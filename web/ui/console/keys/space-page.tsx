@@ -18,7 +18,7 @@ import { say } from "./say";
 import { type Entry, entryOf, readUsage } from "./usage";
 
 const SCAN_MS = 5000;
-const REMEDIES = ["delete", "compact", "disarm"];
+const REMEDIES = ["delete", "compact"];
 
 export const spaceLink = (prefix: Bytes) => `#/space?${new URLSearchParams({ prefix: toEscaped(prefix) })}`;
 

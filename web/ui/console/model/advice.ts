@@ -33,10 +33,10 @@ export function clusterAdvice(view: ClusterView): Step[] {
     steps.push(step("hash", decreeCommand(view, "hash", "--cluster", "--rev", `${revision}`)));
   if (view.alarms.includes("NOSPACE") || view.members.some((member) => risksOf(member).includes("quota"))) {
     steps.push(step("delete"));
-    const hasHistory = revision > (metrics.get("etcd_debugging_mvcc_compact_revision") ?? 0);
-    if (hasHistory) steps.push(step("compact", decreeCommand(view, "compact", `${revision}`, "--physical")));
+    steps.push(step("compact", decreeCommand(view, "compact", "--all")));
   }
-  if (view.alarms.length > 0) steps.push(step("disarm", decreeCommand(view, "alarm", "disarm")));
+  if (view.alarms.some((alarm) => alarm !== "NOSPACE"))
+    steps.push(step("disarm", decreeCommand(view, "alarm", "disarm")));
   if (awaited.length > 0)
     steps.push(step("settle", decreeCommand(view, "member", "settle"), { names: names(awaited) }));
   else if (report.stage !== "stable") steps.push(step(report.stage, decreeCommand(view, "member", "status", "--wait")));

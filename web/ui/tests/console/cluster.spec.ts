@@ -209,7 +209,7 @@ test("a greedy client, a key that grows and a full store are named", async ({ pa
   await page.getByRole("link", { name: "What fills the store" }).press("Enter");
   const folders = page.getByRole("region", { name: "Largest folders" }).getByRole("link");
   await expect(folders).toHaveText(["logs/", "<b>all/", /^queue\/$/]);
-  await expect(page.getByText("decree alarm disarm")).toBeVisible();
+  await expect(page.getByText("decree compact --all")).toBeVisible();
   await expectNoSidewaysScroll(page);
   await page.getByRole("region", { name: "Largest keys" }).getByRole("link").first().press("Enter");
   await expect(page.getByRole("heading", { name: "logs/big" })).toBeFocused();

@@ -90,7 +90,6 @@ test("a full store, and a new cluster at the same address", async () => {
   }).rejects.toThrow("space exceeded");
   await expectHealth("health.NOSPACE");
   await follow("compact");
-  await follow("disarm");
   await put();
   await member.post("/v3/maintenance/alarm", { action: "ACTIVATE", memberID: "1", alarm: "CORRUPT" });
   await expectHealth("health.CORRUPT");
