@@ -17,7 +17,7 @@ host_lib = static_library('host',
   'members/synod_spec.c',
   with_tls ? 'members/peer_certificates.c' : 'members/peer_certificates_none.c',
   'synod/synod_host.c', 'synod/synod_journal.c',
-  'system/data_files.c', 'system/log_details.c', 'system/logger_stderr.c',
+  'system/data_files.c', 'system/log_details.c', 'system/logger_stderr.c', 'system/spare_file.c',
   'system/machine_threads.c', os_limit_sources, 'system/spill_heap.c', 'system/unnamed_file.c',
   include_directories: host_rooms, dependencies: host_needs, kwargs: cold_rules)
 host_dep = declare_dependency(link_with: host_lib, include_directories: [public_inc, host_rooms], dependencies: host_needs)

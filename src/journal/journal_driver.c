@@ -61,6 +61,9 @@ static void collect_from_writer(struct journal_driver *driver, const struct job 
     driver->jobs.answer = NULL;
 }
 
+#define FULL_DISK_HINT \
+    " hint=\"free space on the disk or enlarge it, or stop the member and move its folder to a larger one\""
+
 /* Only the writer's jobs change the trouble, so the writer reads it without the lock. */
 static void log_trouble(const struct journal_driver *driver)
 {
@@ -68,8 +71,8 @@ static void log_trouble(const struct journal_driver *driver)
     const struct logger *logger = driver->jobs.options.logger;
 
     if (driver->schedule.trouble.is_stuck)
-        log_error(logger, "journal_stuck", "errno=%d reason=\"%s\"", error->system_errno,
-                  error->text);
+        log_error(logger, "journal_stuck", "errno=%d reason=\"%s\"%s", error->system_errno,
+                  error->text, store_errno_is_full(error->system_errno) ? FULL_DISK_HINT : "");
     else
         log_warn(logger, "journal_unstuck", "lsn=%" PRIu64,
                  disk_journal_written_lsn(driver->jobs.disk));

@@ -3,11 +3,13 @@
 #include "disk_watch.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "arithmetic.h"
 #include "kv_files.h"
 #include "memory_budget.h"
 #include "slab_folder.h"
+#include "spare_file.h"
 
 #define MS_NS UINT64_C(1000000)
 
@@ -62,6 +64,11 @@ static uint64_t look_interval_ms(const struct disk_watch *watch)
     return do_writes_wait || watch->orders.refuses_peers ? WAITING_LOOK_MS : LOOK_MS;
 }
 
+static bool spare_file_is_settled(const struct disk_watch *watch)
+{
+    return watch->spare.is_known && watch->spare.exists == watch->orders.wants_spare_file;
+}
+
 static bool look_is_due(const struct disk_watch *watch, uint64_t intake, uint64_t grown,
                         uint64_t now_ns)
 {
@@ -69,8 +76,27 @@ static bool look_is_due(const struct disk_watch *watch, uint64_t intake, uint64_
 
     if (watch->look.began_ns == 0 || unseen > min_u64(LOOK_BYTES, watch->orders.unseen_bytes))
         return true;
+    if (!spare_file_is_settled(watch) && watch->spare.error == 0)
+        return true;
     return now_ns - watch->look.began_ns >= look_interval_ms(watch) * MS_NS &&
            (watch->orders.is_tight || unseen > 0 || grown != watch->look.facts.grown);
+}
+
+/* The thread of the data meter runs this. The first look only finds out what an earlier run has left. */
+static void tend_spare_file(void *context)
+{
+    struct disk_watch *watch = context;
+
+    if (!watch->spare.is_known) {
+        watch->spare.exists = spare_file_exists(watch->data_dir, DISK_GUARD_SPARE_FILE_BYTES);
+        watch->spare.is_known = true;
+        return;
+    }
+    watch->spare.error = watch->spare.exists
+                             ? spare_file_remove(watch->data_dir)
+                             : spare_file_make(watch->data_dir, DISK_GUARD_SPARE_FILE_BYTES);
+    if (watch->spare.error == 0)
+        watch->spare.exists = !watch->spare.exists;
 }
 
 static void begin_look(struct disk_watch *watch, const struct kv_backend *backend,
@@ -90,8 +116,10 @@ static void begin_look(struct disk_watch *watch, const struct kv_backend *backen
         .unfiled = kv_files_checkpoint_bytes(stats) + backend->base.memory->other_bytes -
                    register_bytes,
         .repeated = register_bytes,
-        .largest_file = backend->stores.port.folder->largest_bytes};
-    space_meter_ask(watch->data_meter);
+        .largest_file = backend->stores.port.folder->largest_bytes,
+        .freeable = backend->stores.port.folder->freeable_bytes};
+    space_meter_ask_after(watch->data_meter, spare_file_is_settled(watch) ? NULL : tend_spare_file,
+                          watch);
     space_meter_ask(watch->journal_meter);
 }
 
@@ -130,6 +158,13 @@ static void carry_out_orders(struct disk_watch *watch, struct kv_backend *backen
     if (backend->quota.is_disk_low != watch->guard.is_low)
         log_change(watch, host_disk_is_full(host), backend->stores.logger);
     backend->quota.is_disk_low = watch->guard.is_low;
+    if (watch->spare.error != 0 && watch->spare.error != watch->logged_spare_error)
+        log_warn(backend->stores.logger, "spare_file_failed",
+                 "path=%s/" SPARE_FILE_NAME
+                 " errno=%d reason=\"%s\" effect=\"if another program fills the disk, "
+                 "deletions may free no space\"",
+                 watch->data_dir, watch->spare.error, strerror(watch->spare.error));
+    watch->logged_spare_error = watch->spare.error;
     folder->is_tight = orders->is_tight;
     folder->rewrite_bytes_max = orders->rewrite_bytes;
     folder->wants_list |= orders->wants_checkpoint;
@@ -176,6 +211,7 @@ static void end_look(struct disk_watch *watch, const struct kv *kv, const struct
     facts->room = room_of(watch->data_meter);
     facts->journal_room = watch->journal_dir != NULL ? room_of(watch->journal_meter) : facts->room;
     facts->tombstones = tombstone_bytes(watch, kv, stats);
+    facts->has_spare_file = watch->spare.exists;
     watch->orders = disk_guard_judge(&watch->guard, facts, now_ns);
     watch->judged_bytes = watch->look.intake_bytes;
     watch->look.is_open = false;

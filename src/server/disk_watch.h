@@ -30,6 +30,11 @@ struct disk_watch {
         uint64_t intake_bytes;
         struct disk_facts facts;
     } look;
+    struct { /* belongs to the thread of the data meter while a look is open */
+        bool is_known, exists;
+        int error; /* of the last change */
+    } spare;
+    int logged_spare_error;
 };
 
 /* Borrows the folders until disk_watch_release(), which is needed after an error too. Errors: NOMEM. */

@@ -349,8 +349,13 @@ int host_store_use_disks(struct host_store *store, const char *journal_dir, char
     error = slab_files_try_mapping(folder);
     if (error == 0)
         return 0;
+    if (error == ENOMEM)
+        return sentence_fail(error_text, DECREE_NOMEM,
+                             "cannot map a file in %.400s: %s; free memory, or raise the limit of "
+                             "the address space (`ulimit -v`) or vm.max_map_count",
+                             store->data_dir, strerror(error));
     (void)os_direct_is_durable(folder, kind, sizeof(kind));
-    return sentence_fail(error_text, error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
+    return sentence_fail(error_text, DECREE_IO,
                          "the file system of %.400s (%s) cannot map files into memory: %s; "
                          "choose a folder on another file system with --data",
                          store->data_dir, kind, strerror(error));

@@ -20,7 +20,9 @@ struct space_meter {
     uv_cond_t wake;
     uv_mutex_t mutex; /* guards the rest */
     bool is_stopping;
-    uint64_t asked, answered; /* count the calls of space_meter_ask() */
+    uint64_t asked, answered;     /* count the calls of space_meter_ask() */
+    void (*chore)(void *context); /* comes before the next measurement; NULL: there is none */
+    void *chore_context;
     struct disk_space space;
 };
 
@@ -28,9 +30,14 @@ struct space_meter {
 static uint64_t meter_measure(struct space_meter *meter)
 {
     uint64_t asked = meter->asked;
+    void (*chore)(void *context) = meter->chore;
+    void *context = meter->chore_context;
     struct disk_space space;
 
+    meter->chore = NULL;
     uv_mutex_unlock(&meter->mutex);
+    if (chore != NULL)
+        chore(context);
     space = data_files_space(meter->directory);
     uv_mutex_lock(&meter->mutex);
     meter->space = space;
@@ -85,10 +92,17 @@ struct space_meter *space_meter_start(const char *directory, enum space_meter_pa
 
 void space_meter_ask(struct space_meter *meter)
 {
+    space_meter_ask_after(meter, NULL, NULL);
+}
+
+void space_meter_ask_after(struct space_meter *meter, void (*chore)(void *context), void *context)
+{
     if (meter == NULL)
         return;
     uv_mutex_lock(&meter->mutex);
     meter->asked++;
+    meter->chore = chore;
+    meter->chore_context = context;
     uv_mutex_unlock(&meter->mutex);
     uv_cond_signal(&meter->wake);
 }

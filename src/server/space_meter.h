@@ -25,6 +25,10 @@ struct space_meter *space_meter_start(const char *directory, enum space_meter_pa
 void space_meter_ask(struct space_meter *meter);
 bool space_meter_is_busy(struct space_meter *meter);
 
+/* Asks likewise, and the thread does the chore before it measures. The meter must not be busy. The context belongs to the thread
+ * while the meter is busy. */
+void space_meter_ask_after(struct space_meter *meter, void (*chore)(void *context), void *context);
+
 /* Gives the latest measurement. Returns false if it has failed, or if there is none yet. */
 bool space_meter_read(struct space_meter *meter, uint64_t *ret_bytes, uint64_t *ret_free_bytes);
 

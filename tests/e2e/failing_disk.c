@@ -6,7 +6,7 @@
  *     DISK_FILES      only files whose path ends with this text fail
  *     DISK_SYNCS      a path; each fdatasync() of a segment appends a byte to this file
  *     DISK_DELAY      a path; fdatasync() only waits for the number of milliseconds in this file
- *     DISK_MAPS       "private": mmap() of a file fails with MAP_SHARED; "none": it always fails
+ *     DISK_MAPS       "private": mmap() of a file fails with MAP_SHARED; "none": it always fails; "nomem": likewise, with ENOMEM
  *     DISK_OPENS      the errno with which open() of a slab file fails
  *     DISK_READS      a path; while a file there has an errno, reads of slab files fail with it, and their new mappings raise SIGBUS
  *     DISK_NOCOW      if it is set, files have the flags that they have on btrfs after `chattr +C`
@@ -153,8 +153,8 @@ void *mmap(void *at, size_t size, int protection, int flags, int file, off_t off
     void *(*next)(void *, size_t, int, int, int, off_t);
     const char *maps = file >= 0 ? getenv("DISK_MAPS") : NULL;
 
-    if (maps != NULL && (strcmp(maps, "none") == 0 || (flags & MAP_SHARED) != 0)) {
-        errno = ENODEV;
+    if (maps != NULL && (strcmp(maps, "private") != 0 || (flags & MAP_SHARED) != 0)) {
+        errno = strcmp(maps, "nomem") == 0 ? ENOMEM : ENODEV;
         return MAP_FAILED;
     }
     FIND_NEXT(next, "mmap64");

@@ -42,7 +42,7 @@ e2e_first = ['backup', 'backup_faults', 'etcdctl_habits', 'kill', 'lease', 'lock
 
 foreach name : e2e_usual + e2e_thorough
   test('e2e-' + name, e2e_python, suite: ['e2e', 'processes'] + (name in e2e_thorough ? ['thorough'] : []),
-    timeout: name in ['backup_doubts', 'backup_faults', 'memory'] ? 900 : 180, priority: name in e2e_first ? 1 : 0,
+    timeout: name in ['backup_doubts', 'backup_faults', 'memory', 'small_disks'] ? 900 : 180, priority: name in e2e_first ? 1 : 0,
     depends: [decree_exe, decree_archive, decree_shared, failing_disk, silent_resolver, wrong_clock],
     env: e2e_environment + {'FAILING_DISK': failing_disk.full_path(), 'SILENT_RESOLVER': silent_resolver.full_path(),
       'WRONG_CLOCK': wrong_clock.full_path()},

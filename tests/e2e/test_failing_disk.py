@@ -134,6 +134,12 @@ def test_a_file_system_without_any_mappings_is_refused_by_name(make_cluster):
     assert not os.path.exists(node.data)
 
 
+def test_a_mapping_without_memory_does_not_blame_the_file_system(make_cluster):
+    node = start(make_cluster(1), DISK_MAPS="nomem")
+    expect_row(node)
+    assert os.strerror(errno.ENOMEM) + "; free memory" in node.text_of_log() and "file system" not in node.text_of_log()
+
+
 def test_a_slab_file_that_cannot_be_opened_is_no_damage(make_cluster):
     cluster = make_cluster(1, SMALL_JOURNAL).started()
     node = fill(cluster)

@@ -3,16 +3,19 @@
 import contextlib
 import itertools
 import os
+import re
 import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+
+import pytest
 
 import rpc
 from etcd_members import Member
 from nodes import DECREE, STEADY
 from registers import Registers
 from test_checkpoint import compact
-from test_full_disk import DISK_BYTES, free_half_and_write, try_put
+from test_full_disk import DISK_BYTES, fill, free_half_and_write, try_put
 from wait import wait_until
 
 
@@ -37,7 +40,27 @@ def test_three_members_with_equal_disks_keep_that_room_through_elections(make_cl
     free_half_and_write(cluster.nodes[0])
 
 
-def test_a_member_that_its_peers_have_filled_stops_nobody_and_returns_with_a_larger_disk(make_cluster, make_disk):
+def test_a_member_that_starts_on_a_disk_which_another_program_has_filled_frees_its_dead_data(make_cluster, make_disk):
+    cluster = make_cluster(1)
+    node, disk = cluster.nodes[0], make_disk(64 << 20)
+    node.data = str(disk / "data")
+    cluster.started()
+    node.client.put(b"kept", b"value")
+    numbers = itertools.count()
+    wait_until(lambda: not try_put(node, b"0/%d" % next(numbers)) and "warn disk_low" in node.text_of_log(), 120,
+               "the journal has nothing left to give up")
+    node.kill()
+    fill(disk)
+    cluster.started()
+    compact(node, node.client.delete(b"0/", b"00", timeout=60).header.revision)
+    wait_until(lambda: try_put(node, b"again"), 90, "the member has freed the space")
+    assert node.client.range(b"kept").kvs[0].value == b"value"
+    wait_until(lambda: try_put(node, b"%d" % next(numbers)) and (disk / "data" / "spare").exists(), 60,
+               "the member holds its spare room again")
+
+
+@pytest.mark.parametrize("remedy", ["enlarge", "move"])
+def test_a_member_that_its_peers_have_filled_stops_nobody_and_returns_with_a_larger_disk(make_cluster, make_disk, remedy):
     cluster = make_cluster(3, STEADY)
     small, large = cluster.nodes[:2]
     disk = make_disk(32 << 20)
@@ -45,10 +68,21 @@ def test_a_member_that_its_peers_have_filled_stops_nobody_and_returns_with_a_lar
     cluster.started()
     for number in range(48):
         wait_until(lambda: try_put(large, b"%d/%d" % (number % 2, number)), 120, "the other two members take writes")
-    wait_until(lambda: "journal_stuck" in small.text_of_log(), 60, "the small disk is full")
+    wait_until(lambda: re.search(f"journal_stuck .* hint=.*{remedy}", small.text_of_log()), 60, "the small disk is full")
     small.client.delete(b"0/", b"00", timeout=60)
     assert large.client.range(b"0", b"2", count_only=True, timeout=60).count == 24
-    subprocess.run(["mount", "-o", f"remount,size={DISK_BYTES}", str(disk)], check=True)
+
+    def advice():
+        return subprocess.run([DECREE, "diagnose", "--no-probe", "--endpoints", large.endpoint], capture_output=True, text=True,
+                              timeout=60).stdout
+    wait_until(lambda: remedy in advice(), 60, "diagnose names the remedy", pause=0.3)
+    if remedy == "enlarge":
+        subprocess.run(["mount", "-o", f"remount,size={DISK_BYTES}", str(disk)], check=True)
+    else:
+        small.terminate()
+        small.data = str(shutil.copytree(small.data, make_disk(DISK_BYTES) / "data"))
+        cluster.start(small)
+        wait_until(cluster.leader, 60, "the member is back")
     free_half_and_write(small)
 
 

@@ -118,12 +118,50 @@ static void peers_pause_only_for_a_checkpoint_that_can_help(void **state)
     assert_true(disk_guard_judge(&guard, &facts, 5 + DISK_GUARD_PAUSE_NS).refuses_peers);
 }
 
+static bool wants_spare_file(struct disk_facts facts)
+{
+    struct disk_guard guard = {0};
+    bool wants_at_first;
+
+    facts.journal_room = facts.room;
+    facts.segment = 4 * MIB;
+    wants_at_first = disk_guard_judge(&guard, &facts, 1).wants_spare_file;
+    assert_true(wants_at_first || !facts.has_spare_file);
+    return disk_guard_judge(&guard, &facts, 1 + DISK_GUARD_WAIT_NS).wants_spare_file;
+}
+
+static void the_spare_file_goes_only_for_a_checkpoint_that_fits_and_frees_space(void **state)
+{
+    struct disk_facts facts = {.room = 64 * MIB, .unfiled = 4 * MIB};
+
+    (void)state;
+    assert_false(wants_spare_file(facts)); /* There is nothing to free yet. */
+    facts.largest_file = 4 * MIB;
+    assert_true(wants_spare_file(facts));
+    facts.has_spare_file = true;
+    facts.room = 0;
+    facts.freeable = 8 * MIB;
+    assert_true(wants_spare_file(facts)); /* The checkpoint would not fit. */
+    facts.unfiled = MIB;
+    assert_false(wants_spare_file(facts));
+    facts.freeable = 0;
+    assert_true(wants_spare_file(facts));
+    facts.grown = MIB;
+    assert_true(wants_spare_file(facts));
+    facts.grown = 8 * MIB;
+    assert_false(wants_spare_file(facts));
+    facts.has_spare_file = false;
+    facts.room = DISK_GUARD_SPARE_FILE_BYTES;
+    assert_false(wants_spare_file(facts)); /* The checkpoint gets this room. */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_load_of_any_speed_leaves_the_room_to_free_room),
         cmocka_unit_test(writes_wait_before_they_are_refused),
         cmocka_unit_test(peers_pause_only_for_a_checkpoint_that_can_help),
+        cmocka_unit_test(the_spare_file_goes_only_for_a_checkpoint_that_fits_and_frees_space),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

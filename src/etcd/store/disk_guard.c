@@ -57,6 +57,21 @@ static bool guard_pause(struct disk_guard *guard, bool needs_pause, uint64_t now
     return needs_pause && now_ns - guard->pause_since_ns < DISK_GUARD_PAUSE_NS;
 }
 
+/* The journal grows by a segment in normal use too. That alone is not worth the risk of losing the spare room. A program that
+ * is filling the disk would take that room at once, so it stays until the disk is low. A new file leaves the reserve alone,
+ * and also the headroom of the writes that are under way. */
+static bool wants_spare_file(const struct disk_guard *guard, const struct disk_facts *facts,
+                             uint64_t room, uint64_t checkpoint, uint64_t headroom)
+{
+    bool is_worthwhile = facts->grown > facts->segment || facts->freeable > MIB;
+
+    if (facts->has_spare_file)
+        return !guard->is_low || !is_worthwhile || room >= checkpoint + MIB ||
+               room + DISK_GUARD_SPARE_FILE_BYTES < checkpoint;
+    return (facts->grown > 0 || facts->largest_file > 0) &&
+           headroom >= 2 * DISK_GUARD_SPARE_FILE_BYTES;
+}
+
 /* While the slabs are written to a file, they count twice. So the disk is tight early enough for that too. */
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,
                                     uint64_t now_ns)
@@ -78,6 +93,7 @@ struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_
         .wants_checkpoint = is_tight && facts->grown > 0,
         .trims_journal = is_scarce,
         .refuses_peers = guard_pause(guard, is_scarce && can_free, now_ns),
+        .wants_spare_file = wants_spare_file(guard, facts, room, checkpoint, headroom),
         .undecided_bytes = guard->lacks_headroom ? 0 : headroom / UNDECIDED_PART + 1,
         .unseen_bytes = headroom / UNSEEN_PART,
         .rewrite_bytes = beyond(room, checkpoint + MIB)};

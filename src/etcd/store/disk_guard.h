@@ -15,6 +15,9 @@
  *
  * The commands of peers cannot be refused for good, or one small disk would stop the cluster. But they may arrive more quickly
  * than a checkpoint frees the journal, and take the room that this checkpoint needs. So the member pauses them for it.
+ *
+ * Another program may take the whole reserve. So a member with data also holds some room in a spare file. It gives that up only
+ * for a checkpoint which then fits and frees space, because the other program might take this room too.
  */
 #ifndef DECREE_ETCD_DISK_GUARD_H
 #define DECREE_ETCD_DISK_GUARD_H
@@ -28,6 +31,9 @@
 /* The commands of peers pause at most so long for one checkpoint, which may fail for another reason than room. */
 #define DISK_GUARD_PAUSE_NS UINT64_C(10000000000)
 
+/* The spare file is smaller than any segment, so the journal cannot take its room from the checkpoint. */
+#define DISK_GUARD_SPARE_FILE_BYTES (UINT64_C(3) << 20)
+
 struct disk_facts {        /* in bytes */
     uint64_t room;         /* free on the disk of the data folder */
     uint64_t journal_room; /* free on the disk of the journal, which may be the same */
@@ -39,6 +45,8 @@ struct disk_facts {        /* in bytes */
     uint64_t repeated;     /* It would append at most so much to the journal again. */
     uint64_t largest_file; /* The rewrite of one slab file would write at most so much. */
     uint64_t tombstones;   /* The deletion of all keys would write so much to the data folder. */
+    uint64_t freeable;     /* A checkpoint would free so much in slab files. */
+    bool has_spare_file;
 };
 
 struct disk_guard { /* begins as all zero */
@@ -53,7 +61,7 @@ struct disk_orders {
     uint64_t undecided_bytes; /* of writes that are proposed and not yet applied */
     uint64_t unseen_bytes;    /* of writes that are applied after this measurement */
     uint64_t rewrite_bytes;   /* The disk has room for a rewrite of this size. */
-    bool is_tight, wants_checkpoint, trims_journal, refuses_peers;
+    bool is_tight, wants_checkpoint, trims_journal, refuses_peers, wants_spare_file;
 };
 
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: MIT */
+/* spare_file.h -- the file "spare" of a data folder, which holds room that no other program can take.
+ *
+ * It has only zeros, nothing reads it, and no state depends on it. So it is never synced. All functions may wait for the disk.
+ */
+#ifndef DECREE_SERVER_SPARE_FILE_H
+#define DECREE_SERVER_SPARE_FILE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define SPARE_FILE_NAME "spare"
+
+/* Returns true if the file is there, and has this size. */
+bool spare_file_exists(const char *directory, uint64_t bytes);
+
+/* Both return 0 or an errno. A file that cannot be completed is removed. */
+int spare_file_make(const char *directory, uint64_t bytes);
+int spare_file_remove(const char *directory);
+
+#endif
