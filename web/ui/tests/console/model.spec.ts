@@ -255,7 +255,7 @@ const SYMPTOMS: [Figures, string[], string, string][] = [
   [{ decree_trouble: 1, decree_repairing: 1 }, [], "repairing", "repairing"],
   [{ decree_trouble: 1, etcd_server_snapshot_apply_in_progress_total: 1 }, [], "receiving", "receiving"],
   [{}, ["disk_near"], "disk", "disk"],
-  [{}, ["quota_near"], "quota", "delete"],
+  [{}, ["quota_near"], "quota", "delete compact"],
   [{}, ["certificate"], "certificate", "certificate"],
   [{ decree_tls_certificate_expiry_timestamp_seconds: 86_400 }, [], "ready", ""],
 ];
