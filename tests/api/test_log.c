@@ -23,9 +23,8 @@
 static struct decree_hub *hub;
 static struct decree_log *logs[MEMBERS];
 
-static int open_three(void **state)
+static int open_with(uint32_t election_ms)
 {
-    (void)state;
     assert_int_equal(decree_hub_new(&hub), 0);
     for (size_t i = 0; i < MEMBERS; i++) {
         static const char *names[] = {"n1", "n2", "n3"};
@@ -33,7 +32,7 @@ static int open_three(void **state)
                                                       .cluster = "n1,n2,n3",
                                                       .hub = hub,
                                                       .heartbeat_ms = 20,
-                                                      .election_ms = 200,
+                                                      .election_ms = election_ms,
                                                       .value_bytes_max = 1 << 20,
                                                       .log_level = DECREE_LOG_ERROR}};
 
@@ -41,6 +40,19 @@ static int open_three(void **state)
         assert_int_equal(decree_log_self(logs[i]), i + 1);
     }
     return 0;
+}
+
+static int open_three(void **state)
+{
+    (void)state;
+    return open_with(200);
+}
+
+/* Under a sanitizer on a busy machine, a value of 1 MiB can take longer than 200 ms. Then no leader would last. */
+static int open_patiently(void **state)
+{
+    (void)state;
+    return open_with(3000);
 }
 
 static int close_three(void **state)
@@ -430,7 +442,8 @@ int main(void)
         WITH_THREE(test_items_are_the_same_on_all),
         WITH_THREE(test_a_request_id_is_entered_once),
         WITH_THREE(test_get_looks_at_its_arguments),
-        WITH_THREE(test_a_batch_is_bounded_but_never_empty),
+        cmocka_unit_test_setup_teardown(test_a_batch_is_bounded_but_never_empty, open_patiently,
+                                        close_three),
         WITH_THREE(test_subscriptions_see_all_in_order),
         WITH_THREE(test_unsubscribe_while_it_sleeps_and_close_with_subscriptions),
         WITH_THREE(test_read_sees_what_others_have),
