@@ -32,7 +32,7 @@ enum certificate_file {
     CERTIFICATE_FILES
 };
 
-/* What the member's machine reports about its disk and its certificates. */
+/* The state of the member's disk and certificates, which the server measures. */
 struct machine_figures {
     /* The size and the free space of the data folder's file system. Both are 0 if they are unknown. */
     uint64_t disk_bytes, disk_free_bytes;

@@ -2,7 +2,8 @@
 /* disk_watch.h -- measures the disks of a real member for its guard (disk_guard.h), and carries out the guard's orders.
  *
  * A look at the disks has two steps, because threads measure (space_meter.h). The first notes what the member still has to
- * write, and asks the meters. The second judges when they have answered. What is written in between counts twice, never not at all.
+ * write, and asks the meters. The second judges when they have answered. Bytes that are written between the steps
+ * may count twice. That is safe, because the member then assumes less room than it has.
  */
 #ifndef DECREE_SERVER_DISK_WATCH_H
 #define DECREE_SERVER_DISK_WATCH_H
@@ -39,7 +40,9 @@ struct disk_watch {
 
 /* Borrows the folders until disk_watch_release(), which is needed after an error too. Errors: NOMEM. */
 int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir);
-void disk_watch_release(struct disk_watch *watch); /* all zero is fine */
+
+/* It also accepts a watch that is all zero. */
+void disk_watch_release(struct disk_watch *watch);
 
 /* After each turn. Returns the milliseconds until it needs the next one, or TASKS_NEVER. */
 uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, struct host *host,

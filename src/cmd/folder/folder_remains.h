@@ -20,7 +20,7 @@ struct folder_remains { /* all zero at first; it must not move */
     /* One vote for each slot that has a whole one, in order. A command that the core would skip has no value. */
     struct decree_pvalue *votes;
     size_t vote_count, vote_capacity;
-    decree_slot last_slot; /* that is known to have had a vote */
+    decree_slot last_slot; /* the highest slot that is known to have had a vote */
     bool knows_end;        /* the file "synced" is whole, so no later slot has had one */
 
     /* Votes as they read in damaged records, by slot. Each has a value. */

@@ -13,9 +13,12 @@
 
 struct cluster_match {
     enum grpc_status code; /* the rest counts only with OK; else the client has the error */
-    const char *doubt;     /* NULL: it is that cluster; else words that follow the server's name */
-    bool
-        is_up_to_date; /* it is that cluster, and the backup has reached the revision that it had at the call */
+
+    /* NULL if this is the backup's cluster. Otherwise it has the reason, which a message prints after the server's name. */
+    const char *doubt;
+
+    /* This is the backup's cluster, and the backup has reached the revision that the cluster had at the call. */
+    bool is_up_to_date;
 };
 
 /* Reads the folder, and gives a running follower some seconds to catch up. Errors: INVALID if there is no backup, and those of

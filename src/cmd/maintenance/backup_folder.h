@@ -70,7 +70,7 @@ int backup_snapshot_identify(const char *path, struct backup_full *ret_full);
 bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_t number,
                                      const struct backup_full *full);
 
-/* Whether the folder has a mark with a right checksum now. */
+/* Returns true if the folder now has a mark whose checksum is right. */
 bool backup_folder_has_mark(const struct backup_folder *folder);
 
 /* Returns false if the mark cannot be written. */

@@ -238,7 +238,7 @@ static void undo_add_prefix(struct undo *undo)
     (void)kv_range(undo->store.file.kv, &request, undo_add_pair, undo, &result);
 }
 
-/* The store needs a close after an error too. */
+/* The caller must close undo->store, even after an error. */
 static int undo_collect_pairs(struct undo *undo)
 {
     const struct backup_moment *moment = &undo->moment;

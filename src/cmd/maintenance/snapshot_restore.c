@@ -7,7 +7,9 @@
  *
  * An empty base.snapshot.part is made before the snapshot is read, and gets its name last. So a restore
  * that was cut off at any moment is known as such. A refused snapshot takes that mark back, and
- * leaves the files of an interrupted restore as they are. The options are those of `decree serve`, for the directory is of the cluster that serve is told of.
+ * leaves the files of an interrupted restore as they are.
+ *
+ * The options are those of `decree serve`, because the restored directory must name the same cluster as the member's start.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -32,8 +32,8 @@ static void insight_record(struct insight *insight, const struct chronicle_news 
 
 /* ---- large deletions ---- */
 
-/* If the client has left before the answer, its address and its request are no longer known. The revision is the subject, so that no
- * deletion is folded into another. */
+/* If the client has left before the answer, its address and its request are no longer known. Events with the same subject are
+ * merged, so each deletion has its revision as the subject. */
 void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint64_t keys)
 {
     struct insight *insight = call_services(call)->insight;

@@ -308,7 +308,7 @@ static uint32_t views_decider(const struct views *views)
     return views->count;
 }
 
-/* The margin does not work with these voters. voting also has those whose disks have failed. */
+/* Returns why writes have stopped, or "" if they have not. Unlike `voters`, `voting` includes members whose disks have failed. */
 static const char *views_stop(const struct views *views, uint32_t voters, uint32_t voting)
 {
     if (leader_goes_on(views, voters) || views_decider(views) < views->count)

@@ -28,7 +28,7 @@
 /* Without headroom, writes wait so long before they are refused. */
 #define DISK_GUARD_WAIT_NS UINT64_C(2000000000)
 
-/* The commands of peers pause at most so long for one checkpoint, which may fail for another reason than room. */
+/* The longest time for which the peers' commands wait for a checkpoint. Without a limit, a failing checkpoint would stop the member. */
 #define DISK_GUARD_PAUSE_NS UINT64_C(10000000000)
 
 /* The spare file is smaller than any segment, so the journal cannot take its room from the checkpoint. */

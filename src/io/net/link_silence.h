@@ -28,7 +28,7 @@ struct link_silence {
     uint64_t sent_bytes;
 };
 
-/* What the link knows at a check. */
+/* The state of a link's connection at the time of a check. */
 struct link_facts {
     bool is_urgent;
     bool has_receipts;      /* the peer has promised receipts in its hello */

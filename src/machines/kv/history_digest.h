@@ -27,7 +27,7 @@ void history_search_free(struct history_search *search); /* NULL is fine */
  * wrong if kv_spoiled_reads() has risen meanwhile. */
 bool history_search_step(struct history_search *search, uint64_t *ret_total);
 
-/* What the last change of a walk adds to the total. */
+/* Returns the checksum of the record at which the walk stands. The total is the sum of these checksums. */
 uint64_t history_change_sum(const struct kv_walk *walk);
 
 /* ---- digests; the compaction is at most the revision of the total ---- */

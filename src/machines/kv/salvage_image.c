@@ -58,7 +58,7 @@ static void add_damaged_records(struct salvaged_image *image, struct kv_bytes co
     image->damage_end = image->records.size + 1;
 }
 
-/* The kind in a damaged chunk may be wrong too, so it is judged by its place. The rest has checksums of its own. */
+/* A damaged chunk may also have a wrong kind, so its position decides what it is. The part IMAGE_REST has checksums of its own. */
 void salvage_image_chunks(struct kv_bytes bytes, struct salvaged_image *ret_image)
 {
     unsigned last_kind = IMAGE_REST; /* of a whole chunk */

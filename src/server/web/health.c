@@ -44,7 +44,7 @@ struct examination {
     struct http_call *call;
     enum check checks[HEALTH_CHECKS + 1]; /* ends with 0 */
     unsigned at;                          /* of them */
-    bool as_json;                         /* /health */
+    bool as_json;                         /* /health answers in JSON, the others in text */
     struct health_tally *tallies;         /* of its path; NULL for /health */
     bool verbose, failed;
     char lines[1024];
