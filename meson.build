@@ -132,8 +132,7 @@ subdir('src/member/start')
 subdir('src/proto')
 subdir('src/calls')
 subdir('src/io')
-subdir('src/groups')
-subdir('src/io/groups')
+subdir('src/features')
 subdir('src/api')
 subdir('src/sim')
 
@@ -142,7 +141,7 @@ subdir('src/sim')
 # Each is a member of libdecree.a, which a program carries only if it calls a public function of these layers.
 archive_members = {'base': [base_lib], 'cores': [paxos_lib, register_lib], 'node': [net_lib, host_lib, api_lib], 'sim': [sim_lib]}
 decree_parts = [base_lib, os_lib, paxos_lib, register_lib, broadcast_lib, log_lib, journal_lib, loop_lib, tls_lib, rpc_lib, net_lib,
-  engine_lib, start_lib, host_lib, sharing_lib, groups_lib, api_lib, sim_lib] + (with_calls ? [proto_lib, calls_lib] : [])
+  engine_lib, start_lib, host_lib, api_lib, sim_lib] + features_libraries + (with_calls ? [proto_lib, calls_lib] : [])
 library_kind = is_top ? 'both' : get_option('default_library')
 
 # It is never unloaded, because OpenSSL keeps a callback of tls_session.c after the last node has closed.

@@ -3,7 +3,7 @@ raw_http2 = files('raw_fields.c', 'raw_http2.c', 'raw_tls.c')
 benchmarks = [
   executable('micro_core', 'micro_core.c', dependencies: paxos_dep, build_by_default: false),
   executable('load', 'load.c', dependencies: [uv_dep, nghttp2_dep], build_by_default: false),
-  executable('synod_bench', 'synod_bench.c', dependencies: node_dep, build_by_default: false),
+  executable('synod_bench', 'synod_bench.c', dependencies: [synod_host_dep, node_dep], build_by_default: false),
   executable('log_bench', 'log_bench.c', 'three.c', dependencies: node_dep, build_by_default: false),
   executable('image_load', 'image_load.c', dependencies: server_dep, build_by_default: false),
   executable('groups_bench', 'groups_bench.c', dependencies: node_dep, build_by_default: false),

@@ -1,43 +1,34 @@
 # SPDX-License-Identifier: MIT
 version_header = configure_file(input: 'version.h.in', output: 'version.h',
   configuration: {'DECREE_VERSION': meson.project_version()})
-cmd_rooms = include_directories('.', 'auth', 'cert', 'chat', 'check', 'completions', 'demo', 'folder', 'insight', 'keys', 'lab', 'lease', 'log', 'maintenance', 'members', 'migrate', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'synod', 'text', 'watch')
+cmd_rooms = [include_directories('.', 'auth', 'cert', 'check', 'children', 'completions', 'demo', 'folder', 'keys', 'lab', 'lease',
+  'maintenance', 'members', 'mirror', 'options', 'print', 'registers', 'serve', 'sim', 'text', 'watch'), features_cmd_rooms]
 # The tests and the mutants link these into a program of their own.
 cmd_sim_sources = files('sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c',
   'sim/soak.c', 'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c')
-cmd_sources = cmd_sim_sources + files(
+cmd_sources = cmd_sim_sources + features_cmd + files(
   'command_hints.c', 'commands.c', 'exit_status.c',
   'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
   'cert/cert_arguments.c', 'cert/cert_holder.c', 'cert/cert_init.c', 'cert/cert_issue.c', 'cert/cert_print.c',
   'cert/cert_rotate.c', 'cert/cert_store.c', 'cert/cmd_cert.c',
-  'chat/chat_log.c', 'chat/cmd_master.c', 'chat/cmd_process.c', 'chat/cmd_stopall.c', 'chat/master.c',
-  'chat/master_child.c', 'chat/master_script.c', 'chat/pid_file.c',
-  'chat/process_server.c', 'chat/run_folder.c',
+  'children/pid_file.c', 'children/run_folder.c',
   'check/check_tally.c', 'check/cmd_check.c',
   'completions/cmd_completion.c', 'completions/completion_words.c',
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_load.c',
-  'folder/base_file.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c', 'folder/etcd_view.c',
-  'folder/folder_layout.c', 'folder/snapshot_annex.c', 'folder/recovery_trial.c', 'folder/takeover.c', 'folder/takeover_own.c',
-  'folder/folder_remains.c', 'folder/folder_salvage.c', 'folder/lost_commands.c', 'folder/takeover_peers.c', 'folder/takeover_record.c',
+  'folder/base_file.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c',
+  'folder/folder_layout.c', 'folder/snapshot_annex.c', 'folder/recovery_trial.c',
+  'folder/folder_remains.c', 'folder/folder_salvage.c', 'folder/lost_commands.c', 'folder/file_store.c', 'folder/snapshot_target.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c',
-  'insight/cmd_diagnose.c', 'insight/cmd_du.c', 'insight/cmd_events.c', 'insight/cmd_top.c', 'insight/load_view.c',
-  'insight/judgement_print.c', 'insight/screen.c', 'insight/survey.c',
   'lab/cmd_lab.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',
-  'log/cmd_log.c', 'log/log_config.c', 'log/log_tls.c',
   'maintenance/cmd_alarm.c', 'maintenance/cmd_endpoint.c', 'maintenance/cmd_hash.c',
   'maintenance/cmd_move_leader.c', 'maintenance/cmd_snapshot.c', 'maintenance/cmd_status.c',
   'maintenance/endpoint_health.c', 'maintenance/snapshot_restore.c', 'maintenance/snapshot_save.c',
   'maintenance/cmd_defrag.c', 'maintenance/restore_arguments.c', 'maintenance/snapshot_status.c',
-  'maintenance/etcdutl.c', 'maintenance/file_store.c', 'maintenance/snapshot_convert.c',
-  'maintenance/backup_build.c', 'maintenance/backup_cluster.c', 'maintenance/backup_folder.c', 'maintenance/backup_follow.c', 'maintenance/backup_full.c',
-  'maintenance/backup_proof.c', 'maintenance/backup_reports.c', 'maintenance/backup_retention.c', 'maintenance/backup_store.c',
-  'maintenance/backup_revisions.c', 'maintenance/backup_text.c', 'maintenance/backup_undo.c', 'maintenance/put_back.c',
-  'maintenance/backup_scrub.c', 'maintenance/backup_verify.c', 'maintenance/cmd_backup.c',
-  'maintenance/snapshot_series.c', 'maintenance/snapshot_target.c',
+  'maintenance/etcdutl.c', 'maintenance/snapshot_convert.c',
+  'maintenance/snapshot_series.c',
   'members/cmd_member.c', 'members/cmd_recover.c', 'members/member_etcd.c', 'members/member_follow.c', 'members/member_hints.c',
   'members/member_plan.c', 'members/member_print.c', 'members/member_report.c',
-  'migrate/cmd_migrate.c', 'migrate/migrate_arguments.c', 'migrate/migrate_print.c',
   'mirror/cmd_make_mirror.c',
   'options/busy_port.c', 'options/client_connection.c', 'options/client_options.c', 'options/command_line.c', 'options/duration.c',
   'options/each_endpoint.c', 'options/go_values.c', 'options/input.c', 'options/number.c',
@@ -45,18 +36,16 @@ cmd_sources = cmd_sim_sources + files(
   'options/command_words.c', 'options/etcdctl_name.c', 'options/go_flags.c', 'options/line_words.c',
   'keys/key_request.c',
   'print/go_quote.c', 'print/message_fields.c', 'print/message_json.c', 'print/output.c',
-  'print/output_finish.c', 'print/progress.c', 'print/short_text.c', 'print/table.c',
+  'print/output_finish.c', 'print/progress.c', 'print/screen.c', 'print/short_text.c', 'print/table.c',
   'registers/cmd_register.c',
   'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_urls.c',
   'serve/flag_rows.c', 'serve/serve_flags.c', 'serve/serve_folder.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
   'serve/etcd_lines.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/srv_members.c',
   'serve/replica_start.c', 'serve/shared_flags.c', 'serve/tls_flags.c',
-  'synod/cmd_synod.c', 'synod/synod_arguments.c', 'synod/synod_get.c', 'synod/synod_json.c',
-  'synod/synod_lines.c', 'synod/synod_text.c', 'synod/synod_warnings.c',
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
   'watch/cmd_watch.c',
 )
-cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep,
+cmd_dependencies = [client_dep, server_dep, sim_etcd_dep, journal_dep, jansson_dep, yaml_dep, thread_dep, argp_dep, features_cmd_needs,
   meson.get_compiler('c').find_library('m', required: false)]
 
 # All but main() and the pages is a library, so that the tests can have it too.

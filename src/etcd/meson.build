@@ -1,37 +1,29 @@
 # SPDX-License-Identifier: MIT
 # etcd's services without I/O, for the server and for the simulator.
-etcd_rooms = include_directories('.', 'about', 'files', 'insight', 'keys', 'lease', 'lock', 'login', 'maintenance', 'mover', 'registers', 'relay', 'rights', 'store', 'watch')
+etcd_rooms = [include_directories('.', 'about', 'files', 'keys', 'lease', 'lock', 'login', 'maintenance', 'registers', 'rights', 'store',
+  'watch'), features_services_rooms]
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_lib = static_library('etcd',
-  'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'method_table.c', 'spool.c',
+  'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'method_table.c', 'shown.c', 'spool.c',
   'about/health_service.c', 'about/proto_files.c', 'about/reflection_service.c',
   'files/bolt.c', 'files/crc32c.c', 'files/etcd_database.c', 'files/etcd_position.c', 'files/etcd_tail.c', 'files/etcd_wal.c',
   'files/annex.c', 'files/bolt_writer.c', 'files/etcd_hash.c', 'files/etcd_history.c', 'files/etcd_small.c', 'files/etcd_writer.c',
-  'insight/call_failures.c', 'insight/chronicle.c', 'insight/chronicle_events.c', 'insight/findings.c', 'insight/findings_list.c',
-  'insight/findings_load.c', 'insight/findings_upkeep.c', 'insight/growth.c',
-  'insight/hitters.c', 'insight/insight.c', 'insight/insight_service.c', 'insight/load_meter.c', 'insight/request_keys.c',
-  'insight/judgement.c', 'insight/margin.c', 'insight/shown.c', 'insight/usage_scan.c', 'insight/vitals.c', 'watch/watch_lag.c',
   'keys/answer.c', 'keys/kv_messages.c', 'keys/kv_propose.c', 'keys/kv_service.c', 'keys/protobuf_wire.c',
   'keys/page_counts.c', 'keys/range_reader.c', 'keys/range_sort.c', 'keys/range_stream.c',
   'keys/txn_duplicates.c', 'keys/txn_request.c', 'keys/txn_service.c',
   'lease/lease_service.c', 'lease/lease_table.c', 'lease/lessor.c', 'lease/lessor_deadlines.c', 'lease/lessor_requests.c',
   'lock/election_observe.c', 'lock/lock_contender.c', 'lock/lock_keys.c', 'lock/lock_service.c',
   'login/auth_service.c',
-  'files/backup_file.c', 'files/backup_moments.c', 'maintenance/backup_service.c',
   'maintenance/auto_compactor.c', 'maintenance/cluster_service.c',
   'maintenance/maintenance_service.c', 'maintenance/members_service.c', 'maintenance/publisher.c',   'maintenance/snapshot_service.c',
-  'registers/paxoskv_service.c', 'registers/register_errors.c', 'registers/register_load.c', 'registers/register_service.c',
-  'mover/first_copy.c', 'mover/metrics_page.c', 'mover/migration_check.c', 'mover/move_back.c', 'mover/move_in.c', 'mover/mover.c',
-  'mover/mover_base.c', 'mover/mover_leases.c', 'mover/other_clients.c', 'mover/remote.c', 'mover/remote_users.c', 'mover/replay.c',
-  'mover/return_users.c', 'mover/tell_users.c',
-  'relay/migration_service.c', 'relay/relay.c', 'relay/relay_hearing.c', 'relay/relay_rights.c', 'relay/relay_spools.c',
+  'registers/register_errors.c', 'registers/register_load.c', 'registers/register_service.c',
   'rights/auth_state.c', 'rights/auth_tokens.c', 'rights/caller.c', 'rights/login_cache.c', 'rights/password_hash.c',
   'rights/rights.c', 'rights/rights_barrier.c', 'rights/simple_token.c', 'rights/token_table.c',
   'store/compaction_pace.c', 'store/kv_backend.c', 'store/kv_quota.c', 'store/kv_stores.c',
   'store/joint_exchange.c', 'store/kv_exchange.c', 'store/kv_losses.c', 'store/kv_mending.c',
   'store/disk_guard.c', 'store/write_pace.c',
   'watch/watch_batch.c', 'watch/watch_hub.c', 'watch/watch_large.c', 'watch/watch_messages.c', 'watch/watch_places.c',
-  'watch/watch_service.c', 'watch/watcher.c',
-  descriptor_set_c,
+  'watch/watch_lag.c', 'watch/watch_service.c', 'watch/watcher.c',
+  descriptor_set_c, features_services,
   include_directories: etcd_rooms, dependencies: etcd_needs, pic: true)
 etcd_dep = declare_dependency(link_with: etcd_lib, include_directories: etcd_rooms, dependencies: etcd_needs)

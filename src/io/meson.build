@@ -4,8 +4,8 @@ subdir('tls')
 subdir('rpc')
 subdir('net')
 
-# A member or a synod on a libuv loop.
-host_rooms = include_directories('failpoints', 'host', 'members', 'synod', 'system')
+# A member on a libuv loop.
+host_rooms = include_directories('failpoints', 'host', 'members', 'system')
 host_needs = [start_dep, engine_dep, base_dep, journal_dep, net_dep, loop_dep, thread_dep]
 host_lib = static_library('host',
   'failpoints/failpoints.c', 'failpoints/failpoints_fs.c',
@@ -14,9 +14,7 @@ host_lib = static_library('host',
   'host/host_open.c', 'host/host_order.c', 'host/late_network.c', 'host/request_block.c', 'host/request_queue.c',
   'host/volatile_journal.c',
   'host/host_events.c', 'host/host_members.c', 'host/host_recover.c', 'host/host_start.c', 'host/host_transport.c',
-  'members/synod_spec.c',
   with_tls ? 'members/peer_certificates.c' : 'members/peer_certificates_none.c',
-  'synod/synod_host.c', 'synod/synod_journal.c',
   'system/data_files.c', 'system/log_details.c', 'system/logger_stderr.c', 'system/spare_file.c',
   'system/machine_threads.c', os_limit_sources, 'system/spill_heap.c', 'system/unnamed_file.c',
   include_directories: host_rooms, dependencies: host_needs, kwargs: cold_rules)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* test_groups.c -- decree/groups.h with real threads, sockets and files. tests/groups/ has the crashes. */
+/* test_groups.c -- decree/groups.h with real threads, sockets and files. tests/features/groups/ has the crashes. */
 #include <errno.h>
 #include <ftw.h>
 #include <setjmp.h>

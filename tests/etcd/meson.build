@@ -1,13 +1,10 @@
 # SPDX-License-Identifier: MIT
 # The services with a port before them are tried in tests/server/.
-foreach name : ['auto_compaction', 'chosen_ids', 'compaction_pace', 'insight', 'kv_messages', 'range_sort', 'txn_duplicates',
+foreach name : ['auto_compaction', 'chosen_ids', 'compaction_pace', 'kv_messages', 'range_sort', 'txn_duplicates',
                 'disk_guard', 'write_pace']
   test('etcd-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [etcd_dep, cmocka_dep]),
     suite: 'etcd', timeout: 60)
 endforeach
-
-test('etcd-judgement', executable('test_judgement', 'test_judgement.c', dependencies: [etcd_dep, cores_dep, cmocka_dep]),
-  suite: 'etcd', timeout: 60)
 
 lessor_pair = executable('test_lessor_pair', 'test_lessor_pair.c', dependencies: [etcd_dep, cmocka_dep])
 test('etcd-lessor_pair', lessor_pair, suite: 'etcd', timeout: 60)
@@ -15,6 +12,3 @@ test('etcd-lessor_pair', lessor_pair, suite: 'etcd', timeout: 60)
 etcd_writer = executable('test_etcd_writer', 'test_etcd_writer.c', 'bolt_checker.c', include_directories: '../machines/kv',
   dependencies: [sim_etcd_dep, cmocka_dep])
 test('etcd-writer', etcd_writer, suite: 'etcd', timeout: 60)
-
-test('etcd-backup', executable('test_backup', 'test_backup.c', '../fuzz/sample_store.c', include_directories: '../fuzz',
-  dependencies: [etcd_dep, cmocka_dep]), suite: 'etcd', timeout: 60)

@@ -35,7 +35,7 @@ foreach name, needs : {
   'lines': {'runs': 2000, 'source': 'fuzz_lines.c', 'with': server_dep,
     'wraps': ['listen_address_open', 'log_backend_propose', 'log_backend_read']},
   'snapshot': {'runs': 40000, 'source': 'fuzz_snapshot.c', 'with': fuzz_store},
-  'takeover': {'runs': 5000, 'source': 'fuzz_takeover.c', 'with': [etcd_dep, start_dep]},
+  'takeover': {'runs': 5000, 'source': 'fuzz_takeover.c', 'with': [etcd_dep, takeover_plan_dep]},
   'txn': {'runs': 3000, 'source': 'fuzz_txn.c', 'with': cmd_dep,
     'wraps': ['argp_error', 'argp_parse', 'client_ask', 'exit']},
   'wire': {'runs': 2000, 'source': 'fuzz_wire.c', 'with': fuzz_node},

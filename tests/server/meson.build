@@ -47,6 +47,3 @@ foreach name : ['json_pieces', 'memory_budget']
   test('server-' + name, executable('test_' + name, 'test_' + name + '.c', dependencies: [server_dep, cmocka_dep]),
     suite: 'server', timeout: 180)
 endforeach
-
-test_mover = executable('test_mover', 'test_mover.c', 'memory_backend.c', dependencies: [etcd_dep, sim_etcd_dep, loop_dep, cmocka_dep])
-test('server-mover', test_mover, suite: 'server', timeout: 120)

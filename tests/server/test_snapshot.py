@@ -90,7 +90,7 @@ def records(entries):
 
 
 def parse_native(data):
-    """What src/machines/kv/snapshot.h says, read by another: (revision, [(revision, key, value)])."""
+    """What src/machines/kv/snapshot/snapshot.h says, read by another: (revision, [(revision, key, value)])."""
     magic, version, _, size, revision = struct.unpack_from("<8sIIQq", data)
     assert magic == b"decreeK\n" and version == 1 and size == len(data) and size % 512 == 0
     at, found, main = 128, [], 0

@@ -19,7 +19,7 @@ EVENTS_PAGE = "docs/running/monitoring.md"
 # Who may include whom besides itself: the picture in ARCHITECTURE.md. Layers have their path without src/. A folder that is not
 # named here may include every folder. 'include' stands for the public headers, <decree/...>, which all but proto/ may include.
 WIRES = {"calls", "io/loop", "io/tls", "io/rpc"}
-HOSTS = {"io/host", "io/synod", "io/members", "io/system", "io/failpoints"}
+HOSTS = {"io/host", "io/members", "io/system", "io/failpoints"}
 CORES = {"base", "base/port", "paxos", "register"}
 LAYERS = {
     "include": set(),
@@ -56,8 +56,21 @@ LAYERS = {
     "web/lab": {*CORES, "machines/broadcast", "machines/kv", "member", "member/start", "journal", "io/net", "sim"},
     "examples": set(),
 }
+# A room of src/features/ may include what the layer beside its name may include. "groups" and "io/groups" are only such rooms.
+FEATURE_ROOMS = {
+    "store": "machines/kv",
+    **dict.fromkeys(("service", "mover", "relay"), "etcd"),
+    "plan": "member/start",
+    "threads": "server",
+    **dict.fromkeys(("cmd", "chat", "log", "synod"), "cmd"),
+    "api": "api",
+    "groups/sharing": "groups",
+    "groups/threads": "io/groups",
+    "origins/threads": "io/host",
+}
 # Folders with rooms: each room is in the map of ARCHITECTURE.md, and rooms have an order too.
-WITH_ROOMS = ("src/cmd/", "src/etcd/", "src/io/", "src/member/", "src/server/", "src/sim/", "web/lab/")
+WITH_ROOMS = ("src/cmd/", "src/etcd/", "src/features/", "src/io/", "src/machines/kv/", "src/member/", "src/server/", "src/sim/",
+              "web/lab/")
 PURE = ("base", "paxos", "register", "member", "machines/broadcast", "machines/log", "machines/kv", "calls", "etcd")
 
 # What the pure folders may include of the system: no clock, no file, no socket, no thread.
@@ -73,7 +86,8 @@ PURE_SYMBOLS = re.compile(
 
 # The sources of libdecree, but for src/os/. They use what ISO C and POSIX have on Linux, macOS and FreeBSD alike.
 PORTABLE = re.compile(
-    r"include/|src/(base|paxos|register|machines/(broadcast|log)|member|journal|groups|calls|io(?!/slabs)|api|sim(?!/etcd))/")
+    r"include/|src/(base|paxos|register|machines/(broadcast|log)|member|journal|calls|io(?!/slabs)|api|sim(?!/etcd)"
+    r"|features/groups)/")
 PORTABLE_HEADERS = re.compile(
     r"(assert|ctype|errno|float|inttypes|limits|math|signal|std\w+|strings?|time|arpa/inet|dirent|fcntl|fnmatch|libgen|netdb"
     r"|netinet/in|poll|pthread|sched|sys/(mman|resource|socket|stat|statvfs|time|types|uio|un)|unistd"
@@ -176,6 +190,9 @@ def line_of(text, offset):
 
 def layer_of(path):
     path = path.removeprefix("src/")
+    room = re.match(r"features/(\w+/(\w+))/", path)
+    if room:
+        return FEATURE_ROOMS.get(room[1]) or FEATURE_ROOMS.get(room[2], "include")
     return max((layer for layer in LAYERS if path.startswith(layer + "/")), key=len, default=path.split("/")[0])
 
 
@@ -236,7 +253,8 @@ def check_rooms(root):
     for path in paths:
         for name in re.findall(r'^\s*#\s*include\s+"([^"]+)"', read(root, path), re.MULTILINE):
             target = headers.get(name)
-            if target and room_of(target) != room_of(path):
+            # The top of the store has struct kv, which is made of the rooms' parts, and on which all rooms work.
+            if target and room_of(target) != room_of(path) and os.path.dirname(target) != "src/machines/kv":
                 graph.setdefault(room_of(path), set()).add(room_of(target))
     circle = find_circle(graph)
     if circle:

@@ -1,14 +1,8 @@
 # SPDX-License-Identifier: MIT
-with_threads = ['failpoints', 'host', 'request_queue', 'synod_host']
-foreach name : ['failpoints', 'host', 'logger_stderr', 'request_queue', 'synod_spec']
+with_threads = ['failpoints', 'host', 'request_queue']
+foreach name : ['failpoints', 'host', 'logger_stderr', 'request_queue']
   test(name, executable('test_' + name, 'test_' + name + '.c', include_directories: '../..', dependencies: [node_dep, cmocka_dep]),
     suite: name in with_threads ? ['host', 'threads'] : 'host', timeout: 60)
-endforeach
-# What takes long begins first. Over the fake disk of the journal's own tests.
-foreach name : ['synod_host', 'synod_journal']
-  test(name, executable('test_' + name, 'test_' + name + '.c', link_with: journal_test_lib,
-      include_directories: ['../..', '../../journal'], dependencies: [node_dep, cmocka_dep]),
-    suite: name in with_threads ? ['host', 'threads'] : 'host', timeout: 120, priority: 1)
 endforeach
 test('host_members', executable('test_host_members', 'test_host_members.c', include_directories: '../..',
   dependencies: [node_dep, cmocka_dep]), suite: ['host', 'threads'], timeout: 180, priority: 1)

@@ -3,7 +3,5 @@ test('start_plan', executable('test_start_plan', 'test_start_plan.c', dependenci
 test('replica_plan', executable('test_replica_plan', 'test_replica_plan.c', dependencies: [start_dep, cmocka_dep]),
   suite: 'member', timeout: 60)
 test('start_refusals', executable('test_start_refusals', 'test_start_refusals.c', 'start_bed.c', '../../../src/cmd/exit_status.c',
-    include_directories: cmd_rooms, dependencies: [sim_dep, cmocka_dep]),
+    include_directories: cmd_rooms, dependencies: [sim_dep, takeover_plan_dep, cmocka_dep]),
   args: files('../../../docs/refusals.md'), suite: 'member', timeout: 60)
-test('takeover_plan', executable('test_takeover_plan', 'test_takeover_plan.c', dependencies: [start_dep, cmocka_dep]),
-  suite: 'member', timeout: 60)

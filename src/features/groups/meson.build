@@ -1,0 +1,22 @@
+# SPDX-License-Identifier: MIT
+# Many groups in one process. This is the only feature that belongs to libdecree.
+
+# What the groups of a process share, without threads and sockets.
+sharing_needs = [engine_dep, journal_dep, net_dep]
+sharing_pure = files('sharing/bundle.c', 'sharing/group_sleep.c', 'sharing/shared_links.c', 'sharing/shared_log.c')
+sharing_lib = static_library('sharing', sharing_pure, 'sharing/group.c', 'sharing/group_folders.c', 'sharing/group_journal.c',
+  'sharing/parked_fs.c', 'sharing/shared_replay.c', 'sharing/sharing.c', 'sharing/waking_line.c',
+  dependencies: sharing_needs, kwargs: library_rules)
+# Only tests/tidy uses it.
+sharing_pure_lib = static_library('sharing_pure', objects: [sharing_lib.extract_objects(sharing_pure), journal_lib.extract_objects('record.c')])
+sharing_dep = declare_dependency(link_with: sharing_lib, include_directories: 'sharing', dependencies: sharing_needs)
+
+# The groups of a process on threads and sockets.
+groups_needs = [sharing_dep, host_dep]
+groups_lib = static_library('groups', 'threads/crew.c', 'threads/groups_host.c', 'threads/hosted_group.c',
+  dependencies: groups_needs, kwargs: cold_rules)
+groups_dep = declare_dependency(link_with: groups_lib, include_directories: 'threads', dependencies: groups_needs)
+
+features_api += files('api/groups.c')
+features_api_needs += groups_dep
+features_libraries += [sharing_lib, groups_lib]

@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: MIT
+# Each feature adds its sources, its rooms and its needs to these lists. The layer that a list names compiles them with its own.
+features_store = [] # src/machines/kv/
+features_store_rooms = []
+features_services = [] # src/etcd/
+features_services_rooms = []
+features_server = [] # src/server/
+features_server_rooms = []
+features_server_needs = []
+features_cmd = [] # src/cmd/
+features_cmd_rooms = []
+features_cmd_needs = []
+features_api = [] # src/api/
+features_api_needs = []
+features_libraries = [] # further parts of libdecree
+
+subdir('groups')
+if with_program
+  subdir('migration')
+  subdir('takeover')
+  subdir('backup')
+  subdir('insight')
+  subdir('origins')
+endif

@@ -1,0 +1,4 @@
+# SPDX-License-Identifier: MIT
+test('etcd-insight', executable('test_insight', 'test_insight.c', dependencies: [etcd_dep, cmocka_dep]), suite: 'etcd', timeout: 60)
+test('etcd-judgement', executable('test_judgement', 'test_judgement.c', dependencies: [etcd_dep, cores_dep, cmocka_dep]),
+  suite: 'etcd', timeout: 60)
