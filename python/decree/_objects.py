@@ -7,6 +7,8 @@ object, names of its first attributes, (last token or renewal, {name of a lock: 
 and the JSON {name of a dict: {encoded key: encoded value}}. The object itself is the value with the number 0. Commit 6e11e43a
 is the first that writes both.
 """
+import contextlib
+import functools
 import inspect
 import json
 import logging
@@ -34,11 +36,35 @@ def is_public(name: str) -> bool:
     return not str.startswith(name, "_") or name in CONTAINER_METHODS
 
 
+def method_of(target: object, name: str) -> Callable[..., Any] | None:
+    """Returns None for an attribute or property, and for a cached function, whose calls would not all run."""
+    def call(*arguments: object, **keywords: object) -> Any:
+        return getattr(target, name)(*arguments, **keywords)
+
+    found = inspect.getattr_static(type(target), name)
+    if isinstance(found, (type(reads), staticmethod, classmethod)):
+        method: Callable[..., Any] = getattr(target, name)
+        return method
+    is_decorated = callable(found) and inspect.ismethoddescriptor(found) and not hasattr(found, "cache_info")
+    if not is_decorated and not isinstance(found, (functools.singledispatchmethod, functools.partialmethod)):
+        return None
+    inner = getattr(found, "func", getattr(found, "__wrapped__", found))
+    check_plain(name, inner)
+    return reads(call) if hasattr(found, "decree_reads") or hasattr(inner, "decree_reads") else call
+
+
+def check_plain(name: str, method: object) -> None:
+    yields = inspect.isgeneratorfunction(method) and name != "__iter__"
+    if yields or inspect.iscoroutinefunction(method) or inspect.isasyncgenfunction(method):
+        raise TypeError(f"{name} must be a plain method, without async or yield; callers can await {name}_async()")
+
+
 def methods_of(target: object) -> dict[str, Callable[..., Any]]:
     """Returns the public methods of the class, bound. No call can name any other code."""
-    kind = type(target)
-    return {name: getattr(target, name) for name in dir(kind) if is_public(name)
-            and isinstance(inspect.getattr_static(kind, name), (type(reads), staticmethod, classmethod))}
+    methods = {name: method for name in dir(type(target)) if is_public(name) and (method := method_of(target, name))}
+    for name, method in methods.items():
+        check_plain(name, method)
+    return methods
 
 
 def text_of(data: bytes) -> str:
@@ -159,8 +185,10 @@ class Objects:
         self.target, self.codec, self._logger = target, codec, logger
         self._dicts, self._locks = Dicts(codec), Locks()
         self.methods = {"object": methods_of(target), "dicts": methods_of(self._dicts), "locks": methods_of(self._locks)}
-        self._first = codec.encode(attributes_of(target), target)
+        self._first = codec.encode(attributes_of(target), target, is_state=True)
         self._first_names = [] if hasattr(target, "__setstate__") else list(attributes_of(target))
+        self._cached = [name for name in dir(type(target))
+                        if isinstance(inspect.getattr_static(type(target), name), functools.cached_property)]
         self._has_warned = False
         self.decree_target = target  # No other node may use it.
 
@@ -200,12 +228,22 @@ class Objects:
 
     def query(self, call: bytes) -> Any:
         target, name, arguments, keywords = self._parse(call)
-        return self._run(target, name, arguments, keywords) if name in self.methods[target] else getattr(self.target, name)
+        absent = [each for each in self._cached if each not in vars(self.target)]
+        try:
+            if name in self.methods[target]:
+                return self._run(target, name, arguments, keywords)
+            if callable(value := getattr(self.target, name)) and type(value) not in self.codec.names:
+                raise TypeError(f"{name} has not run, because a {type(value).__name__} cannot be replicated; "
+                                "call it from a plain method")
+            return value
+        finally:
+            for each in absent:  # A read must not fill a cached_property at this member alone.
+                vars(self.target).pop(each, None)
 
     def save(self) -> bytes:
         try:
             state = STATE_VERSION, attributes_of(self.target), self._first_names, (self._locks.last, self._locks.holders)
-            head = self.codec.encode(state, self.target)
+            head = self.codec.encode(state, self.target, is_state=True)
         except (TypeError, ValueError) as error:
             if not self._has_warned:
                 self._logger.error("the state cannot be saved, so the journal grows: %s", error)
@@ -237,6 +275,7 @@ class Objects:
         if not hasattr(self.target, "__setstate__"):
             first = self.codec.decode(self._first, self.target)
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}
-            for name in attributes_of(self.target).keys() - attributes.keys():
-                object.__delattr__(self.target, name)
+            for name in attributes_of(self.target):  # All go, so that they get the saved order.
+                with contextlib.suppress(AttributeError):
+                    object.__delattr__(self.target, name)
         set_attributes(self.target, attributes)

@@ -99,10 +99,6 @@ class Replicated:
         Deadline(timeout)
         logger = options.get("logger") or logging.getLogger("decree")
         objects = Objects(Nothing() if target is None else target, Codec(types), logger)
-        for name, method in objects.methods["object"].items():
-            yields = inspect.isgeneratorfunction(method) and name != "__iter__"
-            if yields or inspect.iscoroutinefunction(method) or inspect.isasyncgenfunction(method):
-                raise TypeError(f"{name} must be a plain method, without async or yield; callers can await {name}_async()")
         options.setdefault("ids_by_name", options.get("hub") is None)
         try:
             node = Node(objects, **options)

@@ -10,6 +10,9 @@ The parts of the other types: the text in TEXTS; maxlen and then the items of a 
 then the keys and values of a defaultdict; the bytes of a bytearray; the value of an enum; the items of a named tuple; the
 dict of attributes of another class, or what its __getstate__ returns if it has __setstate__. Commit 6e11e43a is the first
 that writes these bytes.
+
+Values that those forms would change have the forms of _exact.py. A reader of release 0.3.0 takes their names for classes that
+it lacks, so it stops instead of computing with another value.
 """
 import base64
 import collections
@@ -22,12 +25,14 @@ import uuid
 from collections.abc import Callable, Iterable, ItemsView, KeysView, ValuesView
 from typing import Any
 
+from . import _exact
+
 DEPTH_MAX = 100
 SCALARS = {type(None), bool, int, float, str}
 TEXTS: dict[type, tuple[Callable[[Any], str], Callable[[str], Any]]] = {
     int: (hex, lambda text: int(text, 16)),  # beyond 64 bits, since each interpreter has its own limit for decimal digits
     bytes: (lambda value: base64.b64encode(value).decode(), base64.b64decode),
-    decimal.Decimal: (str, decimal.Decimal),
+    decimal.Decimal: (lambda value: str(value).replace("e", "E"), decimal.Decimal),  # whatever the context says
     uuid.UUID: (str, uuid.UUID),
     datetime.date: (str, datetime.date.fromisoformat),
     datetime.time: (str, datetime.time.fromisoformat),
@@ -51,6 +56,20 @@ def attributes_of(value: Any) -> Any:
     return {name: each for part in parts for name, each in (part or {}).items()}
 
 
+def has_nan(key: Any) -> bool:
+    if isinstance(key, (tuple, frozenset)):
+        return any(map(has_nan, key))
+    return key != key if type(key) is float else type(key) is decimal.Decimal and key.is_nan()
+
+
+def is_named_tuple(kind: type) -> bool:
+    return issubclass(kind, tuple) and hasattr(kind, "_make")
+
+
+def dump(tree: Any) -> bytes:
+    return json.dumps(tree, ensure_ascii=False, check_circular=False, separators=(",", ":")).encode(errors="surrogatepass")
+
+
 def set_attributes(value: Any, state: Any) -> None:
     if hasattr(value, "__setstate__"):
         value.__setstate__(state)
@@ -66,28 +85,40 @@ class Codec:
     def __init__(self, classes: Iterable[type] = ()) -> None:
         self.kinds: dict[str, Any] = dict(BUILT_IN)
         for kind in classes:
-            if not isinstance(kind, type) or not (issubclass(kind, enum.Enum) or hasattr(kind, "_make")
+            if not isinstance(kind, type) or not (issubclass(kind, enum.Enum) or is_named_tuple(kind)
                                                   or kind.__new__ is object.__new__):
                 raise TypeError(f"types takes plain classes, dataclasses, named tuples and enums, not {kind!r}")
             if self.kinds.setdefault(f"class:{kind.__name__}", kind) is not kind:
                 raise TypeError(f"types has two classes named {kind.__name__}")
         self.names = {kind: name for name, kind in self.kinds.items()}
 
-    def encode(self, value: object, *known: object) -> bytes:
-        """known are objects that the reader has already. Raises TypeError or ValueError."""
-        tree = Writer(self.names, known).write(value, 0)
-        data = json.dumps(tree, ensure_ascii=False, check_circular=False, separators=(",", ":")).encode(errors="surrogatepass")
+    def encode(self, value: object, *known: object, is_state: bool = False) -> bytes:
+        """known are objects that the reader has already. Raises TypeError or ValueError.
+
+        The view of a dict becomes a list, except in a state, where it would have to follow its dict.
+        """
+        data = dump(Writer(self.names, known, takes_views=not is_state).write(value, 0))
         if b'["class:' in data:  # The program's classes may fail to read it, and such bytes would stop all members for ever.
             try:
-                self.decode(data, *known)
+                self.decode(data, *known, checks_keys=True)
             except (Unknown, ValueError) as error:
                 raise ValueError(f"a value cannot be replicated, because its copy fails: {error.__cause__!r}") from None
         return data
 
-    def decode(self, data: bytes, *known: object) -> Any:
+    def canonical(self, value: object, *known: object) -> bytes | None:
+        """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes."""
+        writer = Writer(self.names, known, takes_views=False)
+        data = dump(writer.write(value, 0))
+        return None if writer.has_twins else data
+
+    def decode(self, data: bytes, *known: object, checks_keys: bool = False) -> Any:
         """Raises Unknown, or ValueError for malformed bytes."""
         try:
-            return Reader(self.kinds, known).read(json.loads(data.decode(errors="surrogatepass")), 0)
+            reader = Reader(self.kinds, known)
+            value = reader.read(json.loads(data.decode(errors="surrogatepass")), 0)
+            if checks_keys:
+                reader.check_keys()
+            return value
         except (Unknown, MemoryError):
             raise
         except Exception as error:
@@ -95,19 +126,37 @@ class Codec:
 
 
 class Writer:
-    def __init__(self, names: dict[type, str], known: Iterable[object]) -> None:
-        self.names = names
+    def __init__(self, names: dict[type, str], known: Iterable[object], takes_views: bool) -> None:
+        self.names, self.takes_views = names, takes_views
+        self.has_twins = False  # A set has items that only their identity tells apart.
         self.seen = {id(each): (number, each) for number, each in enumerate(known)}  # It keeps them alive, so no id comes twice.
+        self.owned: set[int] = set()  # the ids of the __dict__ of objects
+        self.sorting: list[int] = []  # the ids of the objects whose key for sorting is being made
+        for each in known:
+            self.own_attributes(each)
+
+    def own_attributes(self, value: object) -> None:
+        """The copy of an object has a __dict__ of its own, so nothing else may refer to that of the original."""
+        if hasattr(value, "__dict__") and not hasattr(value, "__setstate__"):
+            if id(vars(value)) in self.owned or id(vars(value)) in self.seen:
+                raise ValueError(f"the __dict__ of a {type(value).__name__} is shared, so it cannot be replicated")
+            self.owned.add(id(vars(value)))
 
     def write(self, value: Any, depth: int) -> Any:
         kind = type(value)
-        if kind in SCALARS and (kind is not int or value.bit_length() <= 64):
+        if kind in SCALARS and (value.bit_length() <= 64 if kind is int else value == value):
             return value
         if id(value) in self.seen:
             return ["ref", self.seen[id(value)][0]]
         if depth > DEPTH_MAX:
             raise ValueError(f"a value is nested more than {DEPTH_MAX} deep")
-        if kind not in self.names and isinstance(value, (KeysView, ValuesView, ItemsView)):
+        if id(value) in self.owned:
+            raise ValueError("the __dict__ of an object cannot be replicated beside that object; use a copy of it")
+        if (exact := _exact.parts_of(value)) is not None:
+            return [exact[0], *[self.write(part, depth + 1) for part in exact[1:]]]
+        if kind is float:
+            return value
+        if kind not in self.names and self.takes_views and isinstance(value, (KeysView, ValuesView, ItemsView)):
             return self.write(list(value), depth)
         if kind not in self.names:
             raise TypeError(f"the class {kind.__name__} cannot be replicated; use plain values, or list it in the option types")
@@ -115,20 +164,44 @@ class Writer:
             return [self.names[kind], TEXTS[kind][0](value)]
         if not isinstance(value, (tuple, frozenset, enum.Enum)):
             self.seen[id(value)] = len(self.seen), value
-        return [self.names[kind], *[self.write(part, depth + 1) for part in self.parts(value)]]
+        return [self.names[kind], *[self.write(part, depth + 1) for part in self.parts(value, depth)]]
 
-    def parts(self, value: Any) -> Iterable[object]:
+    def sort_key(self, value: Any, depth: int) -> str:
+        """Describes an item of a set by its contents. repr() would not do, because it may show an address or a set."""
+        if id(value) in self.seen:
+            return f"#{self.seen[id(value)][0]}"
+        if id(value) in self.sorting or depth > DEPTH_MAX:
+            return "#"
+        if type(value) not in self.names or type(value) in (*TEXTS, float, str):
+            return hex(value) if type(value) is int and value.bit_length() > 64 else repr(value)
+        self.sorting.append(id(value))
+        parts = [self.sort_key(part, depth + 1) for part in self.parts(value, depth)]
+        self.sorting.pop()
+        return f"{type(value).__name__}({', '.join(parts)})"
+
+    def sorted_items(self, items: Iterable[object], depth: int) -> list[object]:
+        pairs = sorted(((self.sort_key(item, depth + 1), item) for item in items), key=lambda pair: pair[0])
+        self.has_twins = self.has_twins or len({key for key, _ in pairs}) < len(pairs)
+        return [item for _, item in pairs]
+
+    def parts(self, value: Any, depth: int) -> Iterable[object]:
         if isinstance(value, enum.Enum):
             return [value.value]
+        if isinstance(value, (tuple, dict)) and getattr(value, "__dict__", None):
+            raise TypeError(f"a {type(value).__name__} with attributes of its own cannot be replicated; use a plain class")
+        if isinstance(value, (set, frozenset, dict)) and any(has_nan(key) for key in value if type(key) is not str):
+            raise ValueError("NaN cannot be replicated as a key or in a set, because it does not equal its copy")
         if isinstance(value, (list, tuple)):
             return value
         if isinstance(value, (set, frozenset)):
-            return sorted(value, key=repr)
+            return self.sorted_items(value, depth)
         if isinstance(value, collections.deque):
             return [value.maxlen, *value]
         if isinstance(value, bytearray):
             return [bytes(value)]
         if not isinstance(value, dict):
+            if not self.sorting:
+                self.own_attributes(value)
             return [attributes_of(value)]
         factory = getattr(value, "default_factory", None)
         if factory is not None and factory not in self.names:
@@ -151,6 +224,12 @@ class Reader:
     def __init__(self, kinds: dict[str, Any], known: Iterable[object]) -> None:
         self.kinds = kinds
         self.seen = list(known)
+        self.keyed: list[tuple[Any, int]] = []  # each set and dict, with the number of keys that it was given
+
+    def check_keys(self) -> None:
+        """The hash of an object can change after it has become a key, for example if it refers to its own set."""
+        if any(len(each) != count or not all(key in each for key in each) for each, count in self.keyed):
+            raise ValueError("a set or dict would not find its keys, because their hash changes")
 
     def kind(self, name: str) -> Any:
         if name not in self.kinds and name.startswith("class:"):
@@ -164,16 +243,24 @@ class Reader:
             raise ValueError("a part is malformed")
         if tree[0] == "ref":
             return self.seen[tree[1]]
-        kind = self.kind(tree[0])
         parts = (self.read(part, depth + 1) for part in tree[1:])
+        if tree[0] in _exact.READERS:
+            try:
+                return _exact.READERS[tree[0]](*parts)
+            except _exact.MissingZone as error:
+                raise Unknown(str(error)) from None
+        kind = self.kind(tree[0])
         if kind in TEXTS:
             return TEXTS[kind][1](tree[1])
         if issubclass(kind, enum.Enum):
             return build(kind, kind, next(parts))
-        if hasattr(kind, "_make"):
+        if is_named_tuple(kind):
             return build(kind, kind._make, list(parts))
-        if kind in (tuple, frozenset):
-            return kind(parts)
+        if kind is tuple:
+            return tuple(parts)
+        if kind is frozenset:
+            self.keyed.append((frozenset(parts), len(tree) - 1))
+            return self.keyed[-1][0]
         if kind is collections.deque:
             value = kind(maxlen=next(parts))
         elif kind is collections.defaultdict:
@@ -185,8 +272,10 @@ class Reader:
         if kind in MAPPINGS:
             for key in parts:
                 value[key] = next(parts)
+            self.keyed.append((value, (len(tree) - 1) // 2))
         elif kind is set:
             value.update(parts)
+            self.keyed.append((value, len(tree) - 1))
         elif kind.__name__ == tree[0]:
             value.extend(bytes.__bytes__(next(parts)) if kind is bytearray else parts)
         else:
