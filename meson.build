@@ -66,7 +66,7 @@ sim_args = with_libfuzzer ? ['-O0', '-fno-sanitize=all'] : []
 
 public_inc = include_directories('include')
 public_headers = []
-foreach name : ['broadcast', 'disk', 'error', 'groups', 'log', 'member', 'node', 'paxos', 'register', 'sim', 'storage',
+foreach name : ['broadcast', 'disk', 'error', 'groups', 'log', 'machine', 'member', 'node', 'paxos', 'register', 'sim', 'storage',
     'synod', 'transport', 'version']
   public_headers += files('include/decree' / name + '.h')
 endforeach

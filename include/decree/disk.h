@@ -19,9 +19,13 @@
  * may read the machine without a lock, but must not block. A node of member.h makes all calls on its owner's thread,
  * unless extras.disk_threads is set.
  *
- * ERRORS. Functions return 0 or a negative error, such as DECREE_IO. An error means that this member cannot go on: the
- * node ends with DECREE_FATE_FAILED, or its open fails. Only an error of a save is harmless. To refuse a command is no
- * error: all members refuse it alike, store its position, and say so in the result.
+ * ERRORS. Functions return 0 or a code of error.h, such as DECREE_IO. They never return a negative errno, as the functions
+ * of storage.h do: the numbers overlap, so -EIO would be reported as DECREE_QUORUM. Put strerror() into explain instead.
+ * An error means that this member cannot go on: the node ends with DECREE_FATE_FAILED, or its open fails. Only an error of
+ * a save is harmless. To refuse a command is no error: all members refuse it alike, store its position, and say so in
+ * the result.
+ *
+ * VERSIONS. machine.h shows how to change what apply does, or the form of the files.
  */
 #ifndef DECREE_DISK_H
 #define DECREE_DISK_H

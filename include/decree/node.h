@@ -41,7 +41,8 @@ extern "C" {
  * that were compiled with their earlier form call the earlier symbol, which the library still has. */
 #define DECREE_SYMBOL(name) __asm__(name)
 
-/* The replicated program: a deterministic state machine.
+/* The replicated program: a deterministic state machine. A start applies old commands again, so read machine.h
+ * before you change what apply does.
  *
  * The functions after apply are optional, all or none. With them, the node writes the state to a
  * file from time to time, and deletes the part of the journal that the file replaces. So the disk,
@@ -138,6 +139,9 @@ struct decree_storage;
 /* A state machine with files of its own, see disk.h. */
 struct decree_disk_machine;
 
+/* The versions of a machine's code, see machine.h. */
+struct decree_machine_versions;
+
 enum decree_role {
     DECREE_ROLE_VOTER = 1,
     DECREE_ROLE_LEARNER, /* has all commands and takes requests, but counts in no quorum */
@@ -170,7 +174,15 @@ struct decree_member_list {
     struct decree_member members[DECREE_MEMBERS_MAX];
 };
 
-/* Why a node takes no further part in its cluster. */
+/* Why a node takes no further part in its cluster. Close it in each case. What follows depends on the fate:
+ *
+ *     OUTDATED, DIVERGED             open it again at once, with a machine in its first state
+ *     FAILED                         remove the cause, and open it again
+ *     UNFIT                          open it with another program
+ *     EMPTIED, FOREIGN, SUPERSEDED   do not open it again: an operator has to replace or add the member
+ *     REMOVED                        do not open it again; its data can be deleted
+ *
+ * A node without data_dir can never be opened again. A diverged node that cannot repair itself says so in its text. */
 enum decree_fate {
     DECREE_FATE_REMOVED = 1,
     DECREE_FATE_EMPTIED,    /* the member has lost its data: replace it, and join */
@@ -180,7 +192,8 @@ enum decree_fate {
     DECREE_FATE_FAILED, /* the disk has failed a sync, or memory has run out; see decree_node_fate() */
     /* The node has applied other commands than a majority of the voters, or has another state (see
      * decree_node_compare_states()). Drop the machine's state. The next open repairs the node. */
-    DECREE_FATE_DIVERGED
+    DECREE_FATE_DIVERGED,
+    DECREE_FATE_UNFIT /* this program cannot run the machine's version in force; see machine.h */
 };
 
 struct decree_member_options {
@@ -273,6 +286,7 @@ struct decree_node_extras { /* strings and structs are copied; 0 and NULL mean t
     const struct decree_disk_machine *disk_machine; /* instead of options.machine */
     /* "first": this member leads whenever it is well. "last": only while no other can. The default is "normal". */
     const char *lead;
+    const struct decree_machine_versions *versions; /* of either kind of machine; default: only 1 */
 };
 
 /* decree_node_open() with further options; extras may be NULL. */
@@ -290,7 +304,11 @@ int decree_node_propose(struct decree_node *node, const void *data, size_t size,
 
 /* Calls done when the machine has applied every command that was decided before this call. Then
  * done, on the loop thread, can read the machine linearizably. Any thread may call this. Errors are
- * those of decree_node_propose(). */
+ * those of decree_node_propose().
+ *
+ * This needs a quorum. To read without one, read the machine itself: under a lock of your own that apply and load_end
+ * also take, or on the owner's thread of member.h. Such a read sees the state after some decided command, but that
+ * state may be of any age, and may lack a command that another node has acknowledged. */
 int decree_node_read(struct decree_node *node, decree_done *done, void *argument);
 
 /* Copies what the caller of a blocking function needs. It runs on the loop thread between two commands, so it may read

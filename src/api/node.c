@@ -40,6 +40,7 @@
 #include "spinner.h"
 #include "system_pages.h"
 #include "user_transport.h"
+#include "versions.h"
 
 #define CLUSTER_OF_ONE "n1"
 #define JOURNAL_BYTES_MIN (1u << 20)
@@ -363,6 +364,9 @@ static int read_extras(struct decree_node *node, const struct decree_node_extras
     struct host_options *host = &node->options;
 
     if (sized_copy_in(extras, sizeof(*extras), given, "decree_node_extras", node->sentence) != 0)
+        return DECREE_INVALID;
+    if (engine_copy_versions(&host->versions, extras->versions, extras->disk_machine != NULL,
+                             node->sentence) != 0)
         return DECREE_INVALID;
     if (extras->listen != NULL) {
         if (cluster_address_parse(node->listen_host, &host->listen_port, extras->listen, false,
@@ -752,6 +756,32 @@ int decree_node_spin(struct decree_node *node, uint32_t spin_us)
         return DECREE_MISUSE;
     spinner_set_limit(&node->spinner, spin_us * UINT64_C(1000));
     return 0;
+}
+
+/* ---- the machine ---- */
+
+uint32_t decree_node_machine_version(struct decree_node *node)
+{
+    return node->watch.version;
+}
+
+int decree_node_switch(struct decree_node *node, uint32_t version, uint64_t timeout_ms,
+                       decree_machine_done *done, void *argument)
+{
+    uint32_t newest = versions_range(&node->options.versions).newest;
+
+    if (version > newest)
+        return DECREE_INVALID;
+    return node->members.has_ended ? DECREE_CLOSED
+                                   : node_watch_order(&node->watch, version == 0 ? newest : version,
+                                                      timeout_ms, done, argument);
+}
+
+int decree_node_save(struct decree_node *node, uint64_t timeout_ms, decree_machine_done *done,
+                     void *argument)
+{
+    return node->members.has_ended ? DECREE_CLOSED
+                                   : node_watch_order(&node->watch, 0, timeout_ms, done, argument);
 }
 
 /* ---- members ---- */

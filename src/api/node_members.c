@@ -261,7 +261,8 @@ static void node_members_on_fate(void *context, enum engine_fate fate, const cha
                                              [ENGINE_FATE_OUTDATED] = DECREE_FATE_OUTDATED,
                                              [ENGINE_FATE_FAILED] = DECREE_FATE_FAILED,
                                              [ENGINE_FATE_DIVERGED] = DECREE_FATE_DIVERGED,
-                                             [ENGINE_FATE_ROTTEN] = DECREE_FATE_DIVERGED};
+                                             [ENGINE_FATE_ROTTEN] = DECREE_FATE_DIVERGED,
+                                             [ENGINE_FATE_UNFIT] = DECREE_FATE_UNFIT};
     struct node_members *members = context;
 
     assert(fate != ENGINE_FATE_NONE && fate < sizeof(fates) / sizeof(fates[0]));

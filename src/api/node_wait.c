@@ -5,8 +5,11 @@
  * later one frees it. The completion calls take under the lock, so the caller does not leave meanwhile.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include <uv.h>
+
+#include <decree/machine.h>
 
 #include "node_inside.h"
 
@@ -154,4 +157,62 @@ int decree_node_hand_over_wait(struct decree_node *node, decree_node_id to, uint
         return error;
     return waiter_wait(waiter,
                        decree_node_hand_over(node, to, timeout_ms, waiter_on_handed_over, waiter));
+}
+
+/* ---- orders; the loop ends each of them in time, with its reason, so the caller needs no limit of its own ---- */
+
+static void waiter_on_order_done(void *argument, int error, const char *text)
+{
+    struct waiter *waiter = argument;
+    char **ret_error_text = waiter->argument;
+
+    if (error != 0 && ret_error_text != NULL)
+        *ret_error_text = strdup(text);
+    waiter_complete(waiter, error, 0, NULL);
+}
+
+static int waiter_new_for_order(struct waiter **ret_waiter, const struct decree_node *node,
+                                char **ret_error_text)
+{
+    int error = waiter_new(ret_waiter, node, DECREE_FOREVER);
+
+    if (error == 0)
+        (*ret_waiter)->argument = ret_error_text;
+    else if (ret_error_text != NULL)
+        *ret_error_text = strdup(decree_error_text(error));
+    return error;
+}
+
+/* error is that of the call that has queued the order. */
+static int waiter_wait_for_order(struct waiter *waiter, int error)
+{
+    char **ret_error_text = waiter->argument;
+
+    if (error != 0 && ret_error_text != NULL)
+        *ret_error_text = strdup(error == DECREE_INVALID ? "this program cannot run that version"
+                                                         : decree_error_text(error));
+    return waiter_wait(waiter, error);
+}
+
+int decree_node_switch_wait(struct decree_node *node, uint32_t version, uint64_t timeout_ms,
+                            char **ret_error_text)
+{
+    struct waiter *waiter;
+    int error = waiter_new_for_order(&waiter, node, ret_error_text);
+
+    if (error != 0)
+        return error;
+    return waiter_wait_for_order(
+        waiter, decree_node_switch(node, version, timeout_ms, waiter_on_order_done, waiter));
+}
+
+int decree_node_save_wait(struct decree_node *node, uint64_t timeout_ms, char **ret_error_text)
+{
+    struct waiter *waiter;
+    int error = waiter_new_for_order(&waiter, node, ret_error_text);
+
+    if (error != 0)
+        return error;
+    return waiter_wait_for_order(waiter,
+                                 decree_node_save(node, timeout_ms, waiter_on_order_done, waiter));
 }

@@ -178,6 +178,23 @@ int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t t
     return error;
 }
 
+/* ---- orders ---- */
+
+int node_watch_order(struct node_watch *watch, uint32_t version, uint64_t timeout_ms,
+                     decree_machine_done *done, void *argument)
+{
+    int error;
+
+    uv_mutex_lock(&watch->lock);
+    error = watch->is_stopped
+                ? DECREE_CLOSED
+                : node_orders_add(&watch->orders, version, timeout_ms, done, argument);
+    if (error == 0)
+        watch_wake(watch, true);
+    uv_mutex_unlock(&watch->lock);
+    return error;
+}
+
 /* ---- metrics ---- */
 
 static void watch_measure(struct node_watch *watch)
@@ -259,6 +276,8 @@ void node_watch_turn(struct node_watch *watch)
         watch->warn_at_ms = 0;
     if (watch->has_hand_over)
         hand_over_turn(watch);
+    watch->version = host_machine_version(watch->host);
+    node_orders_turn(&watch->orders, watch->host);
 }
 
 void node_watch_on_call(struct node_watch *watch, bool is_awake)
@@ -285,8 +304,11 @@ int node_watch_init(struct node_watch *watch, struct decree_node *node)
     watch->node = node;
     if (uv_mutex_init(&watch->lock) != 0)
         return DECREE_NOMEM;
-    if (uv_cond_init(&watch->measured) == 0)
-        return 0;
+    if (uv_cond_init(&watch->measured) == 0) {
+        if (node_orders_init(&watch->orders) == 0)
+            return 0;
+        uv_cond_destroy(&watch->measured);
+    }
     uv_mutex_destroy(&watch->lock);
     return DECREE_NOMEM;
 }
@@ -294,6 +316,7 @@ int node_watch_init(struct node_watch *watch, struct decree_node *node)
 void node_watch_release(struct node_watch *watch)
 {
     assert(!watch->has_hand_over);
+    node_orders_release(&watch->orders);
     uv_cond_destroy(&watch->measured);
     uv_mutex_destroy(&watch->lock);
 }
@@ -314,6 +337,7 @@ void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *ho
         watch->patience_ms = PATIENCE_MS_MIN;
     watch->host = host;
     watch->carrier = host_carrier(host);
+    watch->version = host_machine_version(host);
     watch_measure(watch);
     watch_wake(watch, false);
 }
@@ -325,6 +349,7 @@ void node_watch_stop(struct node_watch *watch)
     uv_mutex_unlock(&watch->lock);
     if (watch->has_hand_over)
         hand_over_end(watch, DECREE_LOST, "the node closes");
+    node_orders_stop(&watch->orders);
     watch->host = NULL;
     if (watch->carrier == NULL)
         uv_close((uv_handle_t *)&watch->wake, NULL);

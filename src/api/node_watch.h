@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* node_watch.h -- watches a public node after each turn: reports its leader, names the silent members while it has
- * none, carries out a hand-over, and takes metrics for other threads. */
+ * none, carries out a hand-over and the orders of node_orders.h, and takes metrics for other threads. */
 #ifndef DECREE_NODE_NODE_WATCH_H
 #define DECREE_NODE_NODE_WATCH_H
 
-#include "host.h"
+#include "node_orders.h"
 
 struct hand_over {
     decree_node_id to; /* 0: any other voter */
@@ -26,6 +26,8 @@ struct node_watch {
     uint64_t patience_ms, warn_at_ms; /* without a leader */
     struct hand_over hand_over;       /* the loop's while has_hand_over is set */
     atomic_bool has_hand_over;
+    struct node_orders orders;
+    _Atomic uint32_t version; /* of the machine, after the last turn */
     uv_mutex_t lock;
     uv_cond_t measured;
     /* Under the lock: */
@@ -52,5 +54,9 @@ int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t t
                          decree_change_done *done, void *argument);
 int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
                        struct decree_metrics *ret_metrics);
+
+/* As node_orders_add(). */
+int node_watch_order(struct node_watch *watch, uint32_t version, uint64_t timeout_ms,
+                     decree_machine_done *done, void *argument);
 
 #endif

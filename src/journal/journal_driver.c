@@ -304,6 +304,15 @@ static void port_keep_members(struct journal *journal, const struct journal_memb
     driver_unlock(driver);
 }
 
+static bool port_has_kept_members(struct journal *journal)
+{
+    struct journal_driver *driver = driver_of(journal);
+    bool is_kept = schedule_has_kept_members(driver_lock(driver));
+
+    driver_unlock(driver);
+    return is_kept;
+}
+
 /* ---- the owner's news ---- */
 
 /* Returns true if the owner's write has ended; the caller then has the lock. */
@@ -404,7 +413,8 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
                                        .finish_checkpoint = port_finish_checkpoint,
                                        .read_checkpoint = port_read_checkpoint,
                                        .keep_tail = port_keep_tail,
-                                       .keep_members = port_keep_members};
+                                       .keep_members = port_keep_members,
+                                       .has_kept_members = port_has_kept_members};
     driver->executor = *executor;
     jobs_init(&driver->jobs, disk, options, &start);
     schedule_init(&driver->schedule, limits, &start);

@@ -431,6 +431,12 @@ void schedule_members(struct journal_schedule *schedule, const struct journal_me
     wake(schedule, WORKER_WRITER);
 }
 
+bool schedule_has_kept_members(const struct journal_schedule *schedule)
+{
+    return schedule->members.members.contents == NULL &&
+           schedule->workers[WORKER_WRITER].job.type != JOB_MEMBERS && schedule->failure.code == 0;
+}
+
 static void done_members(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
 {
     if (job->outcome.result == 0) {

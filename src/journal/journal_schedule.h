@@ -276,6 +276,9 @@ void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpo
 /* Takes over the only reference to the contents. */
 void schedule_members(struct journal_schedule *schedule, const struct journal_members *members);
 
+/* Returns true if the last contents for the file "members" are durable. */
+bool schedule_has_kept_members(const struct journal_schedule *schedule);
+
 /* The journal fails, because a request has found no memory. */
 void schedule_lack_memory(struct journal_schedule *schedule);
 

@@ -4,6 +4,7 @@
 #define DECREE_MEMBER_ENGINE_TYPES_H
 
 #include <decree/disk.h>
+#include <decree/machine.h>
 #include <decree/paxos.h>
 #include <decree/register.h>
 
@@ -32,7 +33,8 @@ enum engine_fate {
     ENGINE_FATE_OUTDATED,   /* a peer knows of later records; the next start repairs the node */
     ENGINE_FATE_DIVERGED,   /* it differs from a majority (engine_compare.h); likewise */
     ENGINE_FATE_ROTTEN,     /* its state in memory has changed by itself; likewise */
-    ENGINE_FATE_FAILED      /* a sync or a machine on disk has failed, or memory has run out */
+    ENGINE_FATE_FAILED,     /* a sync or a machine on disk has failed, or memory has run out */
+    ENGINE_FATE_UNFIT       /* its program cannot run a version of the machine (versions.h) */
 };
 
 /* A higher rank should lead rather than a lower one; see preference.h. */
@@ -54,8 +56,9 @@ enum engine_event_type {
     ENGINE_EVENT_PEER_DIFFERS,     /* from this node and a majority, at slot */
     ENGINE_EVENT_DISPUTE,          /* peer differs at slot, and no side has a majority */
     ENGINE_EVENT_DISPUTE_ENDS,
-    ENGINE_EVENT_MACHINE, /* see engine_machine_trouble(); repeated from time to time */
-    ENGINE_EVENT_FATE     /* see engine_fate(); peer has shown it, if it is not 0 */
+    ENGINE_EVENT_SWITCHED, /* to engine_version(), at slot */
+    ENGINE_EVENT_MACHINE,  /* see engine_machine_trouble(); repeated from time to time */
+    ENGINE_EVENT_FATE      /* see engine_fate(); peer has shown it, if it is not 0 */
 };
 
 enum sample_part {
@@ -82,7 +85,29 @@ enum machine_trouble_kind {
     MACHINE_CANNOT_SAVE,
     MACHINE_FAILS,   /* this one and the rest end the node */
     MACHINE_FOREIGN, /* its position is from another data directory */
-    MACHINE_FORKED   /* it has other commands than the log */
+    MACHINE_FORKED,  /* it has other commands than the log */
+    MACHINE_UNFIT    /* it cannot run the version of a command or of a state */
+};
+
+struct version_range { /* the versions of its machine that a program can run */
+    uint32_t oldest, newest;
+};
+
+static inline bool version_range_has(struct version_range range, uint32_t version)
+{
+    return range.oldest <= version && version <= range.newest;
+}
+
+struct engine_versions { /* see versions.h; all zero: the machine has only version 1 */
+    struct decree_machine_versions machine;
+    /* The machine only stands in for the program's, as in a recovery. It accepts all versions, and agrees to no switch. */
+    bool is_stand_in;
+};
+
+struct engine_switch { /* how far a switch to some version has come */
+    bool is_done, is_under_way;
+    decree_node_id obstacle;    /* a member that delays it; 0: none */
+    struct version_range range; /* of that member; all zero: it is silent */
 };
 
 struct machine_trouble {
@@ -90,6 +115,8 @@ struct machine_trouble {
     int error;
     decree_slot slot, log;         /* of the machine's last command, and of the log's */
     char text[MACHINE_TEXT_BYTES]; /* the call that has failed, and why */
+    uint32_t version;              /* UNFIT: the one that is needed, */
+    struct version_range range;    /* and those of the program */
 };
 
 /* A start leaves these out, against old copies of its folder. They may all be 0. */

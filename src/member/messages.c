@@ -5,22 +5,25 @@
 #include <assert.h>
 #include <string.h>
 
+#include "arithmetic.h"
 #include "catch_up.h"
 #include "checksum.h"
 #include "value.h"
 
-#define GREETING_FLAGS(X) \
-    X(asks, 1u)           \
-    X(can_load, 2u)       \
-    X(has_registers, 4u)  \
-    X(is_fresh, 8u)       \
-    X(wants_renewal, 16u) \
-    X(lacks_base, 32u)    \
-    X(is_volatile, 128u)  \
-    X(leads_first, 4096u) \
-    X(leads_last, 8192u)  \
-    X(is_stalled, 16384u) \
-    X(recognises, 1024u)  \
+#define GREETING_FLAGS(X)         \
+    X(asks, 1u)                   \
+    X(can_load, 2u)               \
+    X(has_registers, 4u)          \
+    X(is_fresh, 8u)               \
+    X(wants_renewal, 16u)         \
+    X(lacks_base, 32u)            \
+    X(is_volatile, 128u)          \
+    X(leads_first, 4096u)         \
+    X(leads_last, 8192u)          \
+    X(is_stalled, 16384u)         \
+    X(agrees, 1u << 20)           \
+    X(is_before_oldest, 1u << 21) \
+    X(recognises, 1024u)          \
     X(can_exchange, 2048u)
 
 #define GREETING_NUMBERS(X)  \
@@ -41,6 +44,8 @@
     X(your_mark.incarnation) \
     X(your_mark.lsn)
 
+#define OLDEST_SHIFT 32u
+#define NEWEST_SHIFT 48u
 #define GREETING_BYTES_MAX ((size_t)18 * VARINT_BYTES_MAX + ROSTER_CONTACT_BYTES_MAX)
 #define NOTE_HEAD_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define SAMPLE_BYTES_MAX ((size_t)2 * VARINT_BYTES_MAX + SAMPLE_PARTS * sizeof(uint64_t))
@@ -82,6 +87,9 @@ static uint64_t greeting_flags(const struct greeting *greeting)
 #undef GREETING_SET
     for (enum feature_level level = FEATURES_USERS; level <= greeting->level; level++)
         flags |= level_flags[level];
+    if (greeting->versions.newest > 1)
+        flags |= (uint64_t)greeting->versions.oldest << OLDEST_SHIFT |
+                 (uint64_t)greeting->versions.newest << NEWEST_SHIFT;
     return flags;
 }
 
@@ -90,6 +98,9 @@ static void greeting_set_flags(struct greeting *greeting, uint64_t flags)
 #define GREETING_GET(field, bit) greeting->field = (flags & (bit)) != 0;
     GREETING_FLAGS(GREETING_GET)
 #undef GREETING_GET
+    greeting->versions.oldest = (uint32_t)max_u64(1, flags >> OLDEST_SHIFT &
+                                                         DECREE_MACHINE_VERSION_MAX);
+    greeting->versions.newest = (uint32_t)max_u64(1, flags >> NEWEST_SHIFT);
     greeting->level = FEATURES_0_1;
     while (greeting->level < FEATURES_OWN && (flags & level_flags[greeting->level + 1]) != 0)
         greeting->level++;

@@ -28,7 +28,8 @@
  *                   is behind, the sender's roster (roster.h). Flags: 1 asks, 2 can_load, 4 has_registers, 8 is_fresh,
  *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises, 2048 can_exchange,
  *                   4096 leads_first, 8192 leads_last, 16384 is_stalled (from commit 89cd0750); and 64, 256 and 512 for the levels
- *                   from FEATURES_USERS up to the sender's
+ *                   from FEATURES_USERS up to the sender's. A machine with versions adds 2^20 agrees, 2^21 is_before_oldest,
+ *                   and its oldest and its newest version in the 16 bits from bit 32 and from bit 48 on
  *     3 samples     run, epoch, base, kind, the number of samples. Then, for each sample in the order of slots: slot,
  *                   backed, and 8 bytes, little-endian, for each of its digests. Later releases may add bytes at the
  *                   end. Commit eca6e676 is the first that sends these notes
@@ -74,13 +75,16 @@ struct greeting_mark {    /* how far a node's journal has come */
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
     enum feature_level level;
     bool can_load, has_registers;
-    bool can_exchange;            /* its machine has machine_exchange.h */
-    bool is_fresh;                /* see standing.h */
-    bool is_volatile, lacks_base; /* see engine_members.h */
-    bool wants_renewal;           /* the sender is in doubt, and asks the leader for a move */
-    bool leads_first, leads_last; /* its rank, see preference.h */
-    bool is_stalled;              /* it leads, and decides nothing; see stall.h */
-    bool asks;                    /* for a greeting in return */
+    bool can_exchange;             /* its machine has machine_exchange.h */
+    bool is_fresh;                 /* see standing.h */
+    bool is_volatile, lacks_base;  /* see engine_members.h */
+    bool wants_renewal;            /* the sender is in doubt, and asks the leader for a move */
+    bool leads_first, leads_last;  /* its rank, see preference.h */
+    bool is_stalled;               /* it leads, and decides nothing; see stall.h */
+    struct version_range versions; /* of its machine */
+    bool agrees;                   /* to the next_version of its roster, durably; see switcher.h */
+    bool is_before_oldest;         /* it cannot run the version of its applied slot */
+    bool asks;                     /* for a greeting in return */
     bool recognises; /* the sender has found the receiver's mark of it in its lineage */
     uint64_t identity, former, epoch; /* of the sender's latest roster */
     uint64_t applied_epoch;

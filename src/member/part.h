@@ -32,10 +32,13 @@ struct view { /* of the whole member; only the engine writes it */
     decree_slot machine_slot; /* the machine was loaded with a state that has all slots up to it */
     decree_slot
         held_slot; /* the machine lacks the commands from it on (holder.h); 0: it lacks none */
-    decree_lsn persisted;     /* by the journal's numbers */
-    decree_lsn awaited;       /* likewise: the last record that a sync was asked for */
-    uint32_t seats;           /* of the members that get messages, and of this one */
-    enum feature_level level; /* of all members */
+    decree_lsn persisted;          /* by the journal's numbers */
+    decree_lsn awaited;            /* likewise: the last record that a sync was asked for */
+    uint32_t seats;                /* of the members that get messages, and of this one */
+    enum feature_level level;      /* of all members */
+    struct version_range versions; /* of this program's machine */
+    uint32_t
+        version; /* of the machine: in force at the applied slot, or at machine_slot if that is later */
 
     /* The rest is all zero if the members cannot change. */
     bool has_roster;

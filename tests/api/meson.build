@@ -27,3 +27,5 @@ test('library_lost_links', executable('test_lost_links', 'test_lost_links.c', in
   dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads', 'thorough'], timeout: 120)
 test('disk_machine', executable('test_disk_machine', 'test_disk_machine.c', '../sim/ledger.c', include_directories: '../sim',
   dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180)
+test('machine_versions', executable('test_versions', 'test_versions.c', '../sim/purse.c', include_directories: '../sim',
+  dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads', 'thorough'], timeout: 180)

@@ -94,6 +94,9 @@ struct journal_ops {
     /* Stores it soon, at the latest in close(); a later call replaces an earlier one. Takes its own
      * reference on the contents. */
     void (*keep_members)(struct journal *journal, const struct journal_members *members);
+
+    /* Returns true if the contents of the last such call are durable. May be NULL in any journal. */
+    bool (*has_kept_members)(struct journal *journal);
 };
 
 static inline void journal_port_flush(struct journal *journal)

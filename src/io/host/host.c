@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "engine_machine.h"
 #include "host_inside.h"
 #include "store_error.h"
 
@@ -212,6 +213,11 @@ struct engine *host_engine(struct host *host)
     loop_part_stay_awake(&host->common.part, true);
     engine_set_now(host->engine, uv_hrtime());
     return host->engine;
+}
+
+uint32_t host_machine_version(const struct host *host)
+{
+    return engine_version(host->engine);
 }
 
 uint64_t host_kept_register_bytes(const struct host *host)

@@ -64,6 +64,7 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct machine_exchange exchange; /* of the machine; used if the members can change */
     const struct decree_disk_machine *disk_machine; /* in its place; see engine_copy_machine() */
     struct machine_threads *machine_threads; /* for that; borrowed. NULL: the loop calls it */
+    struct engine_versions versions;         /* of either machine; see engine_copy_versions() */
     struct engine_checks checks;             /* of the machine; used if the members can change */
     uint32_t prepare_quorum, vote_quorum;
     uint32_t heartbeat_ms, election_ms;
@@ -120,6 +121,9 @@ int host_submit_waking(struct host *host, struct request *request);
  * asked of it is handed out when this iteration of the loop ends. NULL: the host is closing, or
  * has met its fate (host_members.h). */
 struct engine *host_engine(struct host *host);
+
+/* As engine_version(). */
+uint32_t host_machine_version(const struct host *host);
 
 /* About the size of all registers. Unlike host_engine(), it causes no further iteration of the loop. */
 uint64_t host_kept_register_bytes(const struct host *host);

@@ -101,6 +101,7 @@ static int open_engine(struct host *host, const struct host_options *options,
     config.keeps_recent = options->data_dir != NULL && options->memory.log_bytes == 0;
     if (options->carrier != NULL)
         config.core.log_slots_max = options->carrier->log_slots_max;
+    config.versions = options->versions;
     config.disk.machine = options->disk_machine;
     if (options->machine_threads != NULL)
         config.disk.runner = machine_lane_init(&host->lane, options->machine_threads,

@@ -313,6 +313,10 @@ void host_on_event(void *context, const struct engine_event *event)
     case ENGINE_EVENT_DISPUTE_ENDS:
         note_dispute_ends(host, event->slot);
         break;
+    case ENGINE_EVENT_SWITCHED:
+        log_info(host->logger, "machine_switched", "node=%s version=%u slot=%" PRIu64, host->name,
+                 engine_version(host->engine), event->slot);
+        break;
     case ENGINE_EVENT_MACHINE:
         note_machine(host);
         break;

@@ -172,6 +172,7 @@ static int recover(const struct survivor *survivor, struct host_recovery *recove
                     .load_begin = ignore_load_begin,
                     .load_next = ignore_load_next,
                     .load_end = ignore_load_end},
+        .versions = {.is_stand_in = true},
         .is_offline = true,
         .fs = survivor->fs,
         .logger = survivor->logger,

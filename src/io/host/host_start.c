@@ -12,6 +12,7 @@
 #include "member_event.h"
 #include "roster_fetch.h"
 #include "spill_heap.h"
+#include "versions.h"
 
 #define MS_NS UINT64_C(1000000)
 #define REPORT_EVERY_NS UINT64_C(1000000000)
@@ -271,6 +272,7 @@ static void describe_start(struct host *host, struct host_start *start)
     host->segment_bytes = segment_bytes_for(options, record_bytes_max);
     start->run = (struct start){
         .settings = {.cluster = &options->cluster,
+                     .versions = versions_range(&options->versions),
                      .self = options->self,
                      .name = host->name,
                      .token = options->cluster_token,

@@ -43,6 +43,16 @@ static void applier_fail(struct applier *applier, enum machine_trouble_kind kind
                     0);
 }
 
+static void applier_refuse_version(struct applier *applier, uint32_t version)
+{
+    if (applier->has_failed)
+        return;
+    applier->has_failed = true;
+    applier->trouble = versions_unfit(applier->view, version);
+    if (applier->view->is_started)
+        effects_end(applier->out, ENGINE_FATE_UNFIT, 0);
+}
+
 static void applier_warn(struct applier *applier, enum machine_trouble_kind kind, const char *text)
 {
     if (applier->view->now_ns < applier->warn_ns || applier->has_failed)
@@ -212,6 +222,18 @@ void applier_end_stream(struct applier *applier)
     applier->stream = (struct applier_stream){.state = STREAM_NONE};
 }
 
+/* The job has ended a save that was under way. The peer asks again. */
+static void applier_end_convert(struct applier *applier)
+{
+    struct applier_stream *stream = &applier->stream;
+
+    applier->machine_slot = applier->job.position.slot;
+    if (stream->state != STREAM_GIVES)
+        return;
+    stream->state = STREAM_GIVEN;
+    stream->error = DECREE_CONFLICT;
+}
+
 static void applier_end_job(struct applier *applier)
 {
     const struct machine_job *job = &applier->job;
@@ -228,6 +250,10 @@ static void applier_end_job(struct applier *applier)
     switch (job->kind) {
     case JOB_OPEN:
     case JOB_LOAD_BEGIN:
+    case JOB_ENTER:
+        break;
+    case JOB_CONVERT:
+        applier_end_convert(applier);
         break;
     case JOB_APPLY:
         applier_end_apply(applier);
@@ -296,8 +322,10 @@ static bool applier_fill_batch(struct applier *applier)
 
 static bool applier_head_is_due(const struct applier *applier)
 {
-    return applier->count > 0 && (applier_item(applier, 0)->kind != JOB_APPLY ||
-                                  applier_item(applier, 0)->slot < applier_first_pending(applier));
+    const struct apply_item *head = applier->count > 0 ? applier_item(applier, 0) : NULL;
+
+    return head != NULL && ((head->kind != JOB_APPLY && head->kind != JOB_CONVERT) ||
+                            head->slot < applier_first_pending(applier));
 }
 
 /* The later jobs of a save need no place in the queue. Returns 0 if none is due. */
@@ -332,6 +360,8 @@ static bool applier_prepare_job(struct applier *applier)
     job->kind = head->kind;
     job->size = applier->stream.size;
     job->position = (struct decree_position){head->slot, head->number, applier->view->folder};
+    job->from = head->from;
+    job->version = head->version;
     job->digest = applier->checks.digest;
     job->digest_context = applier->checks.context;
     applier->job_items = 1;
@@ -393,8 +423,18 @@ void applier_drain(struct applier *applier)
 
 /* ---- commands and reads ---- */
 
-/* The log has arrived at last. Returns true if the machine's state has that position already. */
-static bool applier_skips(struct applier *applier)
+/* Tells the machine the version of the state that it has opened. */
+static void applier_enter(struct applier *applier, uint32_t version)
+{
+    if (!version_range_has(applier->view->versions, version))
+        applier_refuse_version(applier, version);
+    else if (applier->job.versions.enter != NULL)
+        (void)applier_push(applier, (struct apply_item){.kind = JOB_ENTER, .version = version});
+}
+
+/* The log has arrived at last, where this version is in force. Returns true if the machine's state has that position
+ * already. */
+static bool applier_skips(struct applier *applier, uint32_t version)
 {
     if (applier->found.slot == 0)
         return false;
@@ -404,6 +444,7 @@ static bool applier_skips(struct applier *applier)
         applier->last.history != applier->found.history)
         applier_fail(applier, MACHINE_FORKED, DECREE_IDENTITY, "");
     applier->found = (struct decree_position){.slot = 0};
+    applier_enter(applier, version);
     return true;
 }
 
@@ -418,13 +459,34 @@ void applier_on_command(struct applier *applier, const struct decree_pvalue *dec
     last->slot = decision->slot;
     if (applier->found.slot != 0 && applier_is_own(applier, &decision->command))
         applier_fail(applier, MACHINE_FORKED, DECREE_IDENTITY, "");
-    if (applier->lacks_state || applier_skips(applier))
+    if (applier->lacks_state || applier_skips(applier, applier->view->version))
         return;
-    (void)applier_push(
-        applier, (struct apply_item){JOB_APPLY, decision->slot, last->history, decision->command});
+    if (versions_are_awaited(applier->view))
+        applier_refuse_version(applier, applier->view->version);
+    (void)applier_push(applier, (struct apply_item){.kind = JOB_APPLY,
+                                                    .slot = decision->slot,
+                                                    .number = last->history,
+                                                    .command = decision->command});
     if (!applier->view->is_started &&
         (applier->commands >= applier->config.batch_max || applier->bytes >= BATCH_BYTES_MAX))
         applier_drain(applier);
+}
+
+void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t version)
+{
+    struct decree_position *last = &applier->last;
+
+    last->history = (last->history + slot) * HISTORY_FACTOR + version;
+    last->slot = slot;
+    if (applier->lacks_state || applier_skips(applier, version))
+        return;
+    if (!version_range_has(applier->view->versions, version))
+        applier_refuse_version(applier, version);
+    (void)applier_push(applier, (struct apply_item){.kind = JOB_CONVERT,
+                                                    .slot = slot,
+                                                    .number = last->history,
+                                                    .from = versions_of_state(applier->view),
+                                                    .version = version});
 }
 
 /* The log has all slots that were decided before the read. So a machine that is still ahead has other commands. */
@@ -445,7 +507,7 @@ void applier_on_checkpoint(struct applier *applier, struct decree_position posit
         applier->found = (struct decree_position){.slot = 0};
         applier->trouble.slot = applier->machine_slot;
     }
-    (void)applier_skips(applier);
+    (void)applier_skips(applier, applier->versions->loading);
 }
 
 /* ---- digests ---- */
@@ -481,7 +543,8 @@ struct engine_checks applier_wrap_checks(struct applier *applier,
 
 /* ---- open and close ---- */
 
-void applier_open(struct applier *applier, const struct engine_disk *config)
+void applier_open(struct applier *applier, const struct engine_disk *config,
+                  const struct decree_machine_versions *versions)
 {
     const struct decree_position *position = &applier->job.position;
 
@@ -489,11 +552,15 @@ void applier_open(struct applier *applier, const struct engine_disk *config)
     applier->config.machine = &applier->job.machine;
     applier->config.queue_max = config->queue_max != 0 ? config->queue_max : QUEUE_MAX_DEFAULT;
     applier->config.batch_max = config->batch_max != 0 ? config->batch_max : BATCH_MAX_DEFAULT;
-    machine_job_init(&applier->job, config->machine);
+    machine_job_init(&applier->job, config->machine, versions);
     applier->job.kind = JOB_OPEN;
     applier_run_here(applier);
-    if (applier->has_failed || position->slot == 0)
+    if (applier->has_failed)
         return;
+    if (position->slot == 0) {
+        applier_enter(applier, applier->view->versions.oldest);
+        return;
+    }
     applier->machine_slot = position->slot;
     if (position->owner != applier->view->folder)
         applier_fail(applier, MACHINE_FOREIGN, DECREE_IDENTITY, "");

@@ -19,6 +19,9 @@
  *
  *     (history + slot) * 0x9e3779b97f4a7c15 + quick_checksum(the command's bytes), modulo 2^64
  *
+ * A switch of the version is a step with a position too, and has the new version in place of the checksum. So the machine's
+ * version is the one in force at its position, and the machine hears it when the log has arrived there.
+ *
  * A start finds the machine at one of these places:
  *
  *     before the checkpoint     it lacks its state: the member takes no new command, and asks its peers for a state
@@ -34,6 +37,7 @@
 #include "compare.h"
 #include "log_core.h"
 #include "machine_job.h"
+#include "versions.h"
 
 #define APPLIER_VOTES_MAX 16u
 #define APPLIER_HEAD_BYTES 20u
@@ -43,6 +47,7 @@ struct apply_item {
     decree_slot slot;   /* of a position; else the last one that the core had delivered */
     uint64_t number;    /* a position's history; the read's name; the digest's version */
     struct decree_command command; /* with a reference */
+    uint32_t from, version;        /* as in struct machine_job */
 };
 
 struct pending_votes { /* records of one append */
@@ -77,6 +82,7 @@ struct applier {
     struct effects *out;
     struct log_core *log;
     struct compare *compare;
+    const struct versions *versions;
 
     struct engine_disk config;
     struct decree_position last;  /* after the last decided command */
@@ -110,9 +116,10 @@ struct applier {
     size_t head_at;
 };
 
-/* The four pointers are set, and the view has its standing. Opens the machine. After a failure of this or a later call,
+/* The five pointers are set, and the view has its standing. Opens the machine. After a failure of this or a later call,
  * has_failed is set, and a started node ends. */
-void applier_open(struct applier *applier, const struct engine_disk *config);
+void applier_open(struct applier *applier, const struct engine_disk *config,
+                  const struct decree_machine_versions *versions);
 
 /* Waits for the running job, and closes the machine. Completes no request. */
 void applier_close(struct applier *applier);
@@ -127,6 +134,9 @@ bool applier_on_records(struct applier *applier, const struct decree_record *rec
 /* A command for the machine is decided; a read may be answered after the commands so far. */
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision);
 void applier_on_read(struct applier *applier, uint64_t name);
+
+/* A switch to a version that the program can run is decided in this slot. The view still has the earlier version. */
+void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t version);
 
 /* The checkpoint of a start ends at this position. */
 void applier_on_checkpoint(struct applier *applier, struct decree_position position);

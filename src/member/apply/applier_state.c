@@ -180,7 +180,8 @@ static void take_lend(struct applier *applier)
     struct applier_stream *stream = &applier->stream;
 
     if (!stream->is_begun)
-        (void)applier_push(applier, (struct apply_item){.kind = JOB_LOAD_BEGIN});
+        (void)applier_push(applier, (struct apply_item){.kind = JOB_LOAD_BEGIN,
+                                                        .version = applier->versions->loading});
     if (stream->size > 0)
         (void)applier_push(applier, (struct apply_item){.kind = JOB_LOAD_NEXT});
     stream->is_begun = true;
@@ -235,7 +236,8 @@ static int take_switch(void *context, void *take, decree_slot slot)
         return DECREE_CORRUPT;
     if (!applier_push(applier, (struct apply_item){.kind = JOB_LOAD_END,
                                                    .slot = position.slot,
-                                                   .number = position.history}))
+                                                   .number = position.history,
+                                                   .version = applier->versions->loading}))
         return DECREE_CLOSED;
     stream->state = STREAM_TAKEN;
     applier->last = position;

@@ -29,6 +29,30 @@ static int job_sync(const struct machine_job *job)
     return job->machine.sync == NULL ? 0 : job->machine.sync(job->machine.context);
 }
 
+static void job_enter(const struct machine_job *job)
+{
+    if (job->versions.enter != NULL)
+        job->versions.enter(job->machine.context, job->version);
+}
+
+static void job_end_save(struct machine_job *job)
+{
+    if (job->has_save)
+        job->machine.save_end(job->machine.context);
+    job->has_save = false;
+}
+
+static int job_convert(struct machine_job *job)
+{
+    int error;
+
+    job_end_save(job);
+    error = job->versions.convert(job->machine.context, job->from, job->version, &job->position);
+    if (error == 0)
+        job_enter(job);
+    return error;
+}
+
 /* The old state may be a wrong one, which must not return after a crash. */
 static int job_load_end(struct machine_job *job)
 {
@@ -36,6 +60,8 @@ static int job_load_end(struct machine_job *job)
 
     job->has_load = false;
     error = job->machine.load_end(job->machine.context, &job->position);
+    if (error == 0)
+        job_enter(job);
     if (error == 0 && (error = job_sync(job)) != 0)
         job->kind = JOB_SYNC;
     return error;
@@ -65,11 +91,16 @@ static int job_call(struct machine_job *job)
     case JOB_SAVE_NEXT:
         return job_save_next(job);
     case JOB_SAVE_END:
-        if (job->has_save)
-            machine->save_end(machine->context);
-        job->has_save = false;
+        job_end_save(job);
         break;
+    case JOB_ENTER:
+        job_enter(job);
+        break;
+    case JOB_CONVERT:
+        return job_convert(job);
     case JOB_LOAD_BEGIN:
+        if (job->versions.loading != NULL)
+            job->versions.loading(machine->context, job->version);
         error = machine->load_begin(machine->context);
         job->has_load = error == 0;
         break;
@@ -91,7 +122,7 @@ static void job_explain(struct machine_job *job)
         [JOB_SYNC] = "sync",           [JOB_SAVE_BEGIN] = "save_begin",
         [JOB_SAVE_NEXT] = "save_next", [JOB_LOAD_BEGIN] = "load_begin",
         [JOB_LOAD_NEXT] = "load_next", [JOB_LOAD_END] = "load_end",
-        [JOB_LOAD_DROP] = "load_end"};
+        [JOB_LOAD_DROP] = "load_end",  [JOB_CONVERT] = "convert"};
     const struct decree_disk_machine *machine = &job->machine;
     const char *reason = machine->explain == NULL ? NULL : machine->explain(machine->context);
 
@@ -120,17 +151,18 @@ static void job_run_base(struct runner_job *base)
     machine_job_run((struct machine_job *)base);
 }
 
-void machine_job_init(struct machine_job *job, const struct decree_disk_machine *machine)
+void machine_job_init(struct machine_job *job, const struct decree_disk_machine *machine,
+                      const struct decree_machine_versions *versions)
 {
-    *job = (struct machine_job){.base.run = job_run_base, .machine = *machine};
+    *job = (struct machine_job){
+        .base.run = job_run_base, .machine = *machine, .versions = *versions};
 }
 
 void machine_job_close(struct machine_job *job)
 {
     const struct decree_disk_machine *machine = &job->machine;
 
-    if (job->has_save)
-        machine->save_end(machine->context);
+    job_end_save(job);
     if (job->has_load)
         (void)machine->load_end(machine->context, NULL);
     if (job->has_open && machine->close != NULL)

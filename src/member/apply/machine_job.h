@@ -24,16 +24,20 @@ enum job_kind {
     JOB_LOAD_BEGIN,
     JOB_LOAD_NEXT,
     JOB_LOAD_END,
-    JOB_LOAD_DROP
+    JOB_LOAD_DROP,
+    JOB_ENTER,
+    JOB_CONVERT
 };
 
 struct machine_job {
     struct runner_job base;
     struct decree_disk_machine machine;
-    bool has_open, has_save, has_load; /* the machine has begun these, and not ended them */
+    struct decree_machine_versions versions; /* its functions may be NULL */
+    bool has_open, has_save, has_load;       /* the machine has begun these, and not ended them */
 
     enum job_kind kind;
-    struct decree_position position; /* from OPEN, and for LOAD_END */
+    struct decree_position position; /* from OPEN, and for LOAD_END and CONVERT */
+    uint32_t from, version;          /* CONVERT; the second also for ENTER and a load */
     struct decree_entry *entries;    /* APPLY */
     uint32_t count;
     uint8_t *buffer; /* JOB_BUFFER_BYTES, of which SAVE_NEXT fills size, and LOAD_NEXT reads size */
@@ -46,7 +50,8 @@ struct machine_job {
     char text[MACHINE_TEXT_BYTES]; /* after an error: the call and its reason */
 };
 
-void machine_job_init(struct machine_job *job, const struct decree_disk_machine *machine);
+void machine_job_init(struct machine_job *job, const struct decree_disk_machine *machine,
+                      const struct decree_machine_versions *versions);
 void machine_job_run(struct machine_job *job);
 
 /* Ends all that the machine has begun. */

@@ -213,7 +213,7 @@ static void change_on_decided(void *argument, int error, decree_slot slot, void 
 
     (void)slot;
     (void)result;
-    steward->proposing = false;
+    steward->proposing = steward->begins_switch = false;
     steward->out->wants |= WANT_TURN;
     if (steward->requests == NULL || !steward->requests->is_proposed)
         return;
@@ -318,6 +318,18 @@ static void change_expire(struct steward *steward)
     }
 }
 
+static void steward_switch(struct steward *steward, bool leads)
+{
+    struct switch_step step;
+
+    if (!switcher_next_step(steward->switcher, leads, steward->own->agrees, &step))
+        return;
+    (void)steward_draft(steward);
+    steward->next.machine_version = step.machine_version;
+    steward->next.next_version = step.next_version;
+    steward->begins_switch = change_propose(steward) && step.next_version != 0;
+}
+
 void steward_turn(struct steward *steward, const struct greeting *own)
 {
     struct decree_status status;
@@ -337,6 +349,8 @@ void steward_turn(struct steward *steward, const struct greeting *own)
         change_try(steward, steward->requests, status.leader != 0);
     if (status.leading && !steward->proposing && steward_next_step(steward))
         (void)change_propose(steward);
+    if (status.leader != 0 && !steward->proposing)
+        steward_switch(steward, status.leading);
     steward->own = NULL;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* steward.h -- proposes rosters: for the changes that operators ask for, one after the other, and for the leader's
  * own steps. The leader gives the cluster its identity, records the folders of members, promotes learners, and begins
- * and ends moves. All that it needs is in the roster and in the greetings. So the next leader continues where this one
+ * and ends moves, and switches the version of the machine (switcher.h). All that it needs is in the roster and in the greetings. So the next leader continues where this one
  * stops.
  *
  * A roster has no effect if another one was decided first. Then the change is checked and proposed again. A
@@ -10,12 +10,13 @@
 #ifndef DECREE_MEMBER_STEWARD_H
 #define DECREE_MEMBER_STEWARD_H
 
-#include "peers.h"
+#include "switcher.h"
 
 struct steward {
     const struct view *view;
     struct effects *out;
     const struct peers *peers;
+    struct switcher *switcher;
     struct log_core *log;
     struct prng *prng;
     /* As in struct engine_members_config. */
@@ -25,6 +26,7 @@ struct steward {
 
     struct change_request *requests; /* in order; the first is under way */
     bool proposing, reading;
+    bool begins_switch;         /* the proposed roster does */
     const struct greeting *own; /* during a turn */
     struct roster next;
 };

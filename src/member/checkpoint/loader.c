@@ -13,6 +13,8 @@
 #define SUM_MAGIC "DSUM"
 #define MARK_MAGIC "DLOC"
 #define MARK_BYTES 16u
+#define VERSION_MAGIC "DVER"
+#define VERSION_BYTES 12u
 
 void loader_write_sum(const struct command_sum *commands, uint8_t *data)
 {
@@ -28,7 +30,8 @@ void loader_write_sum(const struct command_sum *commands, uint8_t *data)
 
 /* Returns the room for the core's part. */
 static uint8_t *loader_begin_head(struct writer *writer, const struct command_sum *sum,
-                                  const decree_slot *machine_slot, size_t saved_size)
+                                  const decree_slot *machine_slot, uint32_t version,
+                                  size_t saved_size)
 {
     uint8_t *room;
 
@@ -39,31 +42,37 @@ static uint8_t *loader_begin_head(struct writer *writer, const struct command_su
         write_u32(writer, MARK_BYTES);
         write_u64(writer, *machine_slot);
     }
+    if (version > 1) {
+        write_bytes(writer, VERSION_MAGIC, 4);
+        write_u32(writer, VERSION_BYTES);
+        write_u32(writer, version);
+    }
     room = write_space(writer, saved_size);
     assert(room != NULL);
     return room;
 }
 
 size_t loader_write_head(const struct decree_paxos *paxos, const struct command_sum *sum,
-                         const decree_slot *machine_slot, uint8_t *data, size_t size)
+                         const decree_slot *machine_slot, uint32_t version, uint8_t *data,
+                         size_t size)
 {
     struct writer writer;
 
     writer_init(&writer, data, size);
-    decree_paxos_save(paxos,
-                      loader_begin_head(&writer, sum, machine_slot, decree_paxos_save_size(paxos)));
+    decree_paxos_save(paxos, loader_begin_head(&writer, sum, machine_slot, version,
+                                               decree_paxos_save_size(paxos)));
     return (size_t)(writer.at - data);
 }
 
-size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, uint8_t *data,
-                        size_t size)
+size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, uint32_t version,
+                        uint8_t *data, size_t size)
 {
     struct writer writer;
 
     assert(machine_slot >= loader->slot);
     writer_init(&writer, data, size);
     memcpy(loader_begin_head(&writer, loader->has_sum ? &loader->commands : NULL, &machine_slot,
-                             loader->saved_size),
+                             version, loader->saved_size),
            loader->saved, loader->saved_size);
     return (size_t)(writer.at - data);
 }
@@ -82,6 +91,10 @@ decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, s
     if (loader_begins_with_sum(data, size)) {
         data += LOADER_SUM_BYTES;
         size -= LOADER_SUM_BYTES;
+    }
+    if (size >= VERSION_BYTES && memcmp(data, VERSION_MAGIC, 4) == 0) {
+        data += VERSION_BYTES;
+        size -= VERSION_BYTES;
     }
     reader_init(&reader, data, size);
     (void)read_u32(&reader);
@@ -154,12 +167,25 @@ static int loader_take_mark(struct loader *loader)
     return loader->machine_slot <= INT64_MAX ? 0 : DECREE_CORRUPT;
 }
 
+static int loader_take_version(struct loader *loader)
+{
+    struct reader reader;
+
+    if (loader->version != 0 || loader->saved_size != VERSION_BYTES)
+        return DECREE_CORRUPT;
+    reader_init(&reader, loader->saved + SAVED_HEADER_BYTES, VERSION_BYTES - SAVED_HEADER_BYTES);
+    loader->version = read_u32(&reader);
+    loader->saved_bytes = loader->saved_size = 0;
+    return loader->version > 1 && loader->version <= DECREE_MACHINE_VERSION_MAX ? 0
+                                                                                : DECREE_CORRUPT;
+}
+
 static bool loader_has_head(const struct loader *loader)
 {
     return loader->saved_size != 0 && loader->saved_bytes == loader->saved_size;
 }
 
-/* The sum, the mark, or the core's part; returns how many bytes it took, or an error. */
+/* The sum, the mark, the version, or the core's part; returns how many bytes it took, or an error. */
 static int loader_add_saved(struct loader *loader, const struct decree_paxos *paxos,
                             const uint8_t *data, size_t size, size_t *ret_taken)
 {
@@ -185,10 +211,14 @@ static int loader_add_saved(struct loader *loader, const struct decree_paxos *pa
         return loader_take_sum(loader);
     if (memcmp(loader->saved, MARK_MAGIC, 4) == 0)
         return loader_take_mark(loader);
+    if (memcmp(loader->saved, VERSION_MAGIC, 4) == 0)
+        return loader_take_version(loader);
     error = decree_paxos_saved_slot(paxos, loader->saved, loader->saved_size, &loader->slot);
     if (loader->machine_slot < loader->slot)
         loader->machine_slot = loader->slot;
-    return error;
+    if (loader->version == 0)
+        loader->version = 1;
+    return error != 0 ? error : versions_on_load(loader->versions, loader->version);
 }
 
 int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, const uint8_t *data,
@@ -229,11 +259,15 @@ int loader_add(struct loader *loader, const struct decree_paxos *paxos,
 int loader_accept(struct loader *loader, const struct decree_machine *machine)
 {
     void *load = loader->load;
+    int error;
 
     if (load == NULL)
         return DECREE_CORRUPT;
     loader->load = NULL;
-    return machine->load_end(machine->context, load, true);
+    error = machine->load_end(machine->context, load, true);
+    if (error == 0)
+        versions_enter(loader->versions, loader->version);
+    return error;
 }
 
 void loader_drop(struct loader *loader, const struct decree_machine *machine)
@@ -241,5 +275,5 @@ void loader_drop(struct loader *loader, const struct decree_machine *machine)
     if (loader->load != NULL)
         (void)machine->load_end(machine->context, loader->load, false);
     free(loader->saved);
-    *loader = (struct loader){.slot = 0};
+    *loader = (struct loader){.versions = loader->versions};
 }

@@ -2,6 +2,7 @@
 /* loader.h -- takes in the contents of a checkpoint, from this node's disk or from a peer.
  *
  *     contents:  the sum of commands, if all members know it; the mark of a local checkpoint, if it is one;
+ *                the version of the machine, if it is above 1;
  *                what decree_paxos_save() wrote (paxos/save.h); what the machine's save_next wrote
  *
  *     the sum     0  4  "DSUM", which is no version of paxos/save.h
@@ -13,6 +14,10 @@
  *                 4  4  bytes in all: 16
  *                 8  8  the slot of the machine's state, which is not below that of the core's part
  *
+ *     the version 0  4  "DVER"
+ *                 4  4  bytes in all: 12
+ *                 8  4  the version of the machine's state (versions.h), from 2 on
+ *
  * Commit eca6e676 is the first that writes the sum, and 494dda65 the first that writes the mark.
  *
  * The bytes come in portions of any size. The machine builds the loaded state beside the present one.
@@ -20,7 +25,7 @@
 #ifndef DECREE_MEMBER_LOADER_H
 #define DECREE_MEMBER_LOADER_H
 
-#include <decree/node.h>
+#include "versions.h"
 
 #define LOADER_SUM_BYTES 24u
 
@@ -29,7 +34,9 @@ struct command_sum { /* of the decisions after a slot */
     uint64_t sum;
 };
 
-struct loader {                     /* all zero: nothing is being loaded */
+struct loader { /* all zero after the first field: nothing is being loaded */
+    struct versions *versions;
+    uint32_t version;               /* of the machine's state; 0 until it is known */
     uint8_t *saved;                 /* of the core: so far, or all of it */
     size_t saved_bytes, saved_size; /* size: 0 until it is known */
     void *load;                     /* of the machine */
@@ -45,9 +52,10 @@ void loader_write_sum(const struct command_sum *commands, uint8_t *data);
 /* Writes all that comes before the machine's bytes, and returns its size. sum may be NULL; so may machine_slot, for
  * a checkpoint that is not local. The second function takes sum and core from a loader. */
 size_t loader_write_head(const struct decree_paxos *paxos, const struct command_sum *sum,
-                         const decree_slot *machine_slot, uint8_t *data, size_t size);
-size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, uint8_t *data,
-                        size_t size);
+                         const decree_slot *machine_slot, uint32_t version, uint8_t *data,
+                         size_t size);
+size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, uint32_t version,
+                        uint8_t *data, size_t size);
 
 /* Takes in such a head at once, without a machine. Errors: as loader_add(). */
 int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, const uint8_t *data,
@@ -59,7 +67,7 @@ decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, s
 /* Returns true if the checkpoint with this first piece has the mark. */
 bool loader_peek_mark(const uint8_t *data, size_t size);
 
-/* Takes in the next bytes. Errors: CORRUPT, VERSION (the machine cannot load), NOMEM, or the machine's.
+/* Takes in the next bytes. Errors: CORRUPT, VERSION (the machine cannot load, or lacks the version), NOMEM, or the machine's.
  * After an error, drop it. */
 int loader_add(struct loader *loader, const struct decree_paxos *paxos,
                const struct decree_machine *machine, const uint8_t *data, size_t size);

@@ -77,10 +77,11 @@ void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
     struct saving *saving = &saver->saving;
     decree_slot slot = saver->view->applied;
 
-    saver_start(
-        saver,
-        loader_write_head(paxos, sum, saving->is_local ? &slot : NULL, saving->room, PIECE_BYTES),
-        slot);
+    saver_start(saver,
+                loader_write_head(paxos, sum, saving->is_local ? &slot : NULL, saver->view->version,
+                                  saving->room, PIECE_BYTES),
+                slot);
+    saving->asked = saver->asked;
     saving->appends_again = true;
     saving->first_lsn = first_lsn;
 }
@@ -88,9 +89,10 @@ void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
 void saver_copy_head(struct saver *saver, const struct loader *loader)
 {
     assert(saver->saving.is_local && saver->view->applied <= loader->slot);
-    saver_start(
-        saver, loader_copy_head(loader, saver->view->machine_slot, saver->saving.room, PIECE_BYTES),
-        loader->slot);
+    saver_start(saver,
+                loader_copy_head(loader, saver->view->machine_slot, saver->view->version,
+                                 saver->saving.room, PIECE_BYTES),
+                loader->slot);
 }
 
 /* While registers are rewritten, their new records look like the rewritten ones. */
@@ -222,6 +224,10 @@ bool saver_on_written(struct saver *saver, int error)
     saver->has_checkpoint = true;
     saver->may_be_local = saving->is_local;
     saver->is_needed = false;
+    if (saving->asked > saver->answered) {
+        saver->answered = saving->asked;
+        saver->out->wants |= WANT_TURN; /* the owner looks after each turn */
+    }
     return true;
 }
 

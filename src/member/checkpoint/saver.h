@@ -43,6 +43,7 @@ struct saving { /* one checkpoint */
     uint64_t next_ns;      /* time of the next slice */
     uint64_t given_ns;     /* of the last piece */
     uint64_t began_ns;
+    uint64_t asked; /* it answers the requests up to this one */
 };
 
 struct saver {
@@ -53,13 +54,14 @@ struct saver {
 
     struct saving saving;
     bool has_checkpoint;
-    bool may_be_local;       /* the latest one; a checkpoint that has failed may have its name */
-    bool is_needed;          /* a peer waits for a checkpoint that it can load */
-    uint64_t saved_bytes;    /* save_size() of the state in the latest checkpoint; 0: not known */
-    uint64_t sized_ns;       /* when save_size() was last asked */
-    uint64_t rests_until_ns; /* after a checkpoint */
-    uint64_t command_ns;     /* when a record with a value was last appended */
-    uint32_t refusals;       /* of save_begin(), in a row */
+    bool may_be_local;        /* the latest one; a checkpoint that has failed may have its name */
+    bool is_needed;           /* a peer waits for a checkpoint that it can load */
+    uint64_t saved_bytes;     /* save_size() of the state in the latest checkpoint; 0: not known */
+    uint64_t sized_ns;        /* when save_size() was last asked */
+    uint64_t rests_until_ns;  /* after a checkpoint */
+    uint64_t command_ns;      /* when a record with a value was last appended */
+    uint64_t asked, answered; /* requests for a checkpoint that begins after them */
+    uint32_t refusals;        /* of save_begin(), in a row */
 };
 
 /* Returns true if a checkpoint could begin. While the machine has a loaded state and the core has not followed, the

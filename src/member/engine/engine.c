@@ -188,6 +188,11 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
 
     assert(decision->slot == engine->view.applied + 1);
     assert(command->origin == 0 || command->value != NULL);
+    if (is_for_machine && engine->applier == NULL && versions_are_awaited(&engine->view)) {
+        (void)versions_require(&engine->versions, engine->view.version);
+        is_for_machine = engine_check_versions(engine);
+        is_loaded = !is_for_machine;
+    }
     if (configures && command->value != NULL && engine->view.has_roster)
         members_on_configuration(engine, command->value);
     if (!is_loaded && engine->hooks.on_decision != NULL)
@@ -511,8 +516,9 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
     if (message->type == DECREE_SURVEY_ASK || message->type == DECREE_SURVEY)
         engine_on_survey(engine, message);
     else if (message->type == DECREE_CATCH_UP &&
-             view_needs_base(&engine->view, peer->id, peer->greeting.lacks_base,
-                             slots_ask_unpack(message).first))
+             (view_needs_base(&engine->view, peer->id, peer->greeting.lacks_base,
+                              slots_ask_unpack(message).first) ||
+              engine_skips_versions(engine, peer)))
         engine_offer_base(engine, peer->id);
     else if (message->type == DECREE_DECISION &&
              (!takes_part || !membership_has(&engine->view.configured, peer->id)))
@@ -622,7 +628,7 @@ int engine_propose(struct engine *engine, struct decree_value *value, decree_don
 {
     struct decree_event event = {.type = DECREE_EVENT_PROPOSE, .u.propose = value};
 
-    if (engine_refuses_commands(engine, true))
+    if (engine_refuses_commands(engine, true) || versions_are_awaited(&engine->view))
         return DECREE_FULL;
     return log_core_propose(&engine->log, &event, done, argument);
 }

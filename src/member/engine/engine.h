@@ -85,7 +85,8 @@ struct engine_config {
     const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
     struct machine_exchange exchange;
-    struct engine_disk disk; /* in place of the machine; see engine_machine.h */
+    struct engine_disk disk;         /* in place of the machine; see engine_machine.h */
+    struct engine_versions versions; /* of either machine; they need members */
     struct engine_hooks hooks;
     uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
     bool keeps_recent;       /* see paxos_keep_recent() */

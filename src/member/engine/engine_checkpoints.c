@@ -32,7 +32,7 @@ static bool engine_wants_checkpoint(struct engine *engine)
 {
     struct journal *journal = engine->journal;
     struct saver *saver = &engine->saver;
-    bool is_smaller = false;
+    bool is_smaller = false, is_asked = saver->answered < saver->asked;
     uint64_t bytes;
 
     if (abilities_permit_cut(&engine->abilities) || saver->is_needed)
@@ -47,7 +47,7 @@ static bool engine_wants_checkpoint(struct engine *engine)
     if (engine->exchange.wants_checkpoint != NULL && !is_smaller)
         is_smaller = engine->exchange.wants_checkpoint(engine->exchange.context) &&
                      engine_saves_locally(engine);
-    return journal->ops->wants_checkpoint(journal, is_smaller || saver->is_needed) &&
+    return journal->ops->wants_checkpoint(journal, is_smaller || is_asked || saver->is_needed) &&
            (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
 }
 
@@ -76,7 +76,8 @@ void engine_turn_saver(struct engine *engine)
         saver_turn(&engine->saver, is_rewriting ? 0 : engine->lsns.appended);
         engine_carry_out(engine);
     } else if (engine->can_save && engine->transfer.from == 0 && !engine_takes_state(engine) &&
-               saver_is_ready(&engine->saver) && engine_wants_checkpoint(engine)) {
+               !versions_are_awaited(&engine->view) && saver_is_ready(&engine->saver) &&
+               engine_wants_checkpoint(engine)) {
         engine_begin_checkpoint(engine);
     }
 }
@@ -118,7 +119,7 @@ void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char
 /* A copy of a wrong state would count as a witness for it (engine_compare.h). */
 static bool engine_may_give_checkpoint(struct engine *engine, decree_node_id to)
 {
-    if (engine->journal->ops->read_checkpoint == NULL)
+    if (engine->journal->ops->read_checkpoint == NULL || versions_are_awaited(&engine->view))
         return false;
     if (!compare_is_contradicted(&engine->compare))
         return engine->compare.status.is_checked || !engine->config.compares;
@@ -191,6 +192,7 @@ static void engine_on_piece(struct engine *engine, decree_node_id from,
             engine->hooks.on_transfer_begin(engine->hooks.context, from, piece->bytes);
     }
     transfer_on_piece(&engine->transfer, from, piece);
+    (void)engine_check_versions(engine);
     engine_carry_out(engine);
 }
 
@@ -204,6 +206,7 @@ int engine_follow_loader(struct engine *engine)
     if (error != 0)
         return error;
     engine->view.applied = engine->loader.slot;
+    engine_on_loaded_version(engine);
     engine->saver.has_checkpoint = true;
     engine->saver.may_be_local = engine->loader.is_local || engine_takes_state(engine);
     if (engine->view.has_roster)
@@ -233,6 +236,7 @@ void engine_turn_transfer(struct engine *engine)
         if (transfer_accept(&engine->transfer)) {
             if (engine->view.machine_slot < engine->loader.slot)
                 engine->view.machine_slot = engine->loader.slot;
+            engine_on_loaded_version(engine);
             engine->saver.saved_bytes = 0;
         }
     }
@@ -298,6 +302,7 @@ static void engine_on_switched(struct engine *engine)
 {
     if (engine->view.machine_slot != UINT64_MAX)
         engine->view.machine_slot = engine->loader.slot;
+    engine_on_loaded_version(engine);
     engine->saver.saved_bytes = 0;
     engine->saver.saving.next_ns = engine->view.now_ns;
 }
@@ -330,6 +335,7 @@ static void engine_turn_taker(struct engine *engine)
 
     if (taker_turn(taker))
         engine_on_switched(engine);
+    (void)engine_check_versions(engine);
     if (taker->taking.state == TAKER_READY) {
         paxos_look_for_twin(engine->log.paxos, engine->loader.saved, engine->loader.saved_size);
         members_check_twin(engine);

@@ -7,6 +7,7 @@
  *     engine_machine.c   a machine on disk
  *     engine_checkpoints.c   checkpoints, and the state that goes between members
  *     engine_members.c   the roster, and the parts that depend on it
+ *     engine_versions.c  the version of the machine
  *     engine_effects.c   carries out the effects of parts
  */
 #ifndef DECREE_MEMBER_ENGINE_INSIDE_H
@@ -43,6 +44,7 @@ struct engine {
     decree_lsn persisted_seen; /* by the journal's numbers: as of the last take */
     bool can_save;             /* machine and journal know checkpoints */
     bool peers_poll;
+    bool is_awaited;       /* see engine_await() */
     bool refuses_peers;    /* see engine_refuse_peers() */
     uint32_t asking_again; /* the seats of peers that have asked for the same slots before */
     uint64_t warn_ns;      /* the earliest time for a difference that is repeated */
@@ -81,6 +83,8 @@ struct engine {
     struct peers peers;
     struct compare compare;
     struct steward steward;
+    struct switcher switcher;
+    struct versions versions;
     struct preference preference;
     struct stall stall;
     struct repair repair;
@@ -143,7 +147,7 @@ void engine_apply(struct engine *engine, const struct decree_effects *effects);
 /* ---- engine_machine.c ---- */
 
 /* After members_open(). Errors: NOMEM. */
-int engine_open_applier(struct engine *engine, const struct engine_disk *disk);
+int engine_open_applier(struct engine *engine, const struct engine_config *config);
 void engine_turn_applier(struct engine *engine);
 
 /* ---- engine_checkpoints.c ---- */
@@ -214,6 +218,29 @@ static inline bool members_await(const struct engine *engine)
            (roster->flags & ROSTER_MOVING) != 0 ||
            (roster->identity == 0 && engine->view.has_roster && !engine->has_led);
 }
+
+/* ---- engine_versions.c ---- */
+
+/* Before the first call of the machine. */
+void engine_open_versions(struct engine *engine, const struct engine_config *config);
+
+/* The roster of the next slot has this version. */
+void engine_on_version(struct engine *engine, uint32_t version);
+
+/* The machine or the core has the loader's state. */
+void engine_on_loaded_version(struct engine *engine);
+
+/* Returns false if the machine must get no further call, because of its version. A started node ends then. */
+bool engine_check_versions(struct engine *engine);
+
+/* The latest roster may have changed: agrees to its next version, or takes that back. */
+void engine_follow_versions(struct engine *engine);
+
+/* Returns true if this node's agreement to the next version is durable. */
+bool engine_agrees(const struct engine *engine);
+
+/* Returns true if the peer needs a state in place of the first slots, because it has dropped their version. */
+bool engine_skips_versions(const struct engine *engine, const struct peer *peer);
 
 /* ---- engine_effects.c ---- */
 

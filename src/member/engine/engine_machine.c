@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_machine.c -- steps the applier of a machine on disk; see engine_machine.h. */
+/* engine_machine.c -- steps the applier of a machine on disk, and takes the owner's requests for any machine; see engine_machine.h. */
 #include "engine_machine.h"
 
 #include <stdlib.h>
@@ -27,8 +27,34 @@ int engine_copy_machine(struct decree_disk_machine *ret_machine,
     return 0;
 }
 
+int engine_copy_versions(struct engine_versions *ret_versions,
+                         const struct decree_machine_versions *given, bool is_on_disk,
+                         char *sentence)
+{
+    struct decree_machine_versions *machine = &ret_versions->machine;
+    struct version_range range;
+
+    ret_versions->is_stand_in = false;
+    if (sized_copy_in(machine, sizeof(*machine), given, "decree_machine_versions", sentence) != 0)
+        return DECREE_INVALID;
+    range = versions_range(ret_versions);
+    if (range.oldest > range.newest || range.newest > DECREE_MACHINE_VERSION_MAX)
+        return sentence_fail(
+            sentence, DECREE_INVALID,
+            "invalid versions %u to %u; oldest must not be above newest, nor newest above %u",
+            range.oldest, range.newest, DECREE_MACHINE_VERSION_MAX);
+    if (given != NULL && machine->enter == NULL)
+        return sentence_fail(sentence, DECREE_INVALID,
+                             "a machine with versions needs the function enter");
+    if (is_on_disk && range.newest > 1 && machine->convert == NULL)
+        return sentence_fail(
+            sentence, DECREE_INVALID,
+            "a machine on disk with versions needs the function convert, which stores the position of a switch");
+    return 0;
+}
+
 /* A second engine of one start opens the machine anew, so machine_slot means nothing to it. */
-int engine_open_applier(struct engine *engine, const struct engine_disk *disk)
+int engine_open_applier(struct engine *engine, const struct engine_config *config)
 {
     struct applier *applier = malloc(sizeof(*applier));
 
@@ -38,12 +64,13 @@ int engine_open_applier(struct engine *engine, const struct engine_disk *disk)
     *applier = (struct applier){.view = &engine->view,
                                 .out = &engine->out,
                                 .log = &engine->log,
-                                .compare = &engine->compare};
+                                .compare = &engine->compare,
+                                .versions = &engine->versions};
     engine->applier = applier;
     engine->machine = applier_machine(applier);
     engine->exchange = applier_exchange(applier);
     engine->view.machine_slot = 0;
-    applier_open(applier, disk);
+    applier_open(applier, &config->disk, &config->versions.machine);
     return 0;
 }
 
@@ -67,12 +94,50 @@ void engine_turn_applier(struct engine *engine)
 
 const struct machine_trouble *engine_machine_trouble(const struct engine *engine)
 {
-    static const struct machine_trouble none = {.kind = 0};
-
-    return engine->applier != NULL ? &engine->applier->trouble : &none;
+    return engine->applier != NULL && engine->versions.trouble.kind == 0
+               ? &engine->applier->trouble
+               : &engine->versions.trouble;
 }
 
 bool engine_lacks_state(const struct engine *engine)
 {
     return engine->applier != NULL && engine->applier->lacks_state;
+}
+
+/* ---- requests of the owner ---- */
+
+uint32_t engine_version(const struct engine *engine)
+{
+    return engine->view.version;
+}
+
+void engine_await(struct engine *engine, uint32_t version, bool is_awaited)
+{
+    if (version != 0 && version != engine->switcher.wanted)
+        engine->out.wants |= WANT_TURN;
+    engine->switcher.wanted = version;
+    engine->is_awaited = is_awaited;
+}
+
+struct engine_switch engine_switch_progress(const struct engine *engine, uint32_t version)
+{
+    struct engine_switch progress = switcher_progress(&engine->switcher, version);
+
+    progress.is_under_way = progress.is_under_way || engine->steward.begins_switch;
+    return progress;
+}
+
+/* Before the first slot there is nothing to save, and ticket 0 is answered already. */
+int engine_save(struct engine *engine, uint64_t *ret_ticket)
+{
+    if (!engine->can_save)
+        return DECREE_REFUSED;
+    *ret_ticket = engine->view.applied > 0 ? ++engine->saver.asked : 0;
+    engine->out.wants |= WANT_TURN;
+    return 0;
+}
+
+bool engine_has_saved(const struct engine *engine, uint64_t ticket)
+{
+    return engine->saver.answered >= ticket;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_machine.h -- an engine whose machine is on disk (decree/disk.h); applier.h says how that works.
+/* engine_machine.h -- what an engine offers for a machine on disk (decree/disk.h), and for versions (decree/machine.h).
  *
- * Such an engine has engine_config.disk in place of machine and exchange. It needs a roster, and a journal that keeps
+ * With a machine on disk (applier.h), an engine has engine_config.disk in place of machine and exchange. It needs a roster, and a journal that keeps
  * checkpoints. engine_open() opens the machine, and engine_close() closes it. engine_applied() counts the commands that
  * wait for the machine too. Completions come when the machine has applied their commands, and is at rest.
  */
@@ -17,10 +17,30 @@ int engine_copy_machine(struct decree_disk_machine *ret_machine,
                         const struct decree_disk_machine *given, char *sentence);
 
 /* Returns what has ended the machine, before the start too; else the subject of the last ENGINE_EVENT_MACHINE. Its kind is
- * 0 if there is nothing, as with all machines in memory. */
+ * 0 if there is nothing. */
 const struct machine_trouble *engine_machine_trouble(const struct engine *engine);
 
 /* Returns true while the machine waits for a peer's state, although the log may lack no slot. */
 bool engine_lacks_state(const struct engine *engine);
+
+/* As engine_copy_machine(). given may be NULL. */
+int engine_copy_versions(struct engine_versions *ret_versions,
+                         const struct decree_machine_versions *given, bool is_on_disk,
+                         char *sentence);
+
+/* Returns the version of the machine that is in force at the applied slot. */
+uint32_t engine_version(const struct engine *engine);
+
+/* Says what the owner waits for. The engine works for a switch to this version, unless it is 0, and is not idle while
+ * is_awaited is set. */
+void engine_await(struct engine *engine, uint32_t version, bool is_awaited);
+
+struct engine_switch engine_switch_progress(const struct engine *engine, uint32_t version);
+
+/* Asks for a checkpoint with all slots that are applied now. Errors: REFUSED: the machine or the journal cannot save. */
+int engine_save(struct engine *engine, uint64_t *ret_ticket);
+
+/* Returns true when that checkpoint is durable. */
+bool engine_has_saved(const struct engine *engine, uint64_t ticket);
 
 #endif

@@ -49,7 +49,8 @@ static void members_learn(struct engine *engine, const struct roster *roster)
     engine->out.wants |= WANT_TURN | WANT_GREETINGS | WANT_SAVE;
 }
 
-static void members_apply(struct engine *engine, const struct decree_members *configuration)
+/* Returns the version of the machine that is in force with this configuration. */
+static uint32_t members_apply(struct engine *engine, const struct decree_members *configuration)
 {
     int error = configuration_check(configuration, engine->view.self, &engine->view.configured);
 
@@ -57,8 +58,10 @@ static void members_apply(struct engine *engine, const struct decree_members *co
     engine->applied_lsn = 0;
     engine->out.wants |= WANT_TURN | WANT_GREETINGS;
     assert(error == 0); /* the core counts by the same configuration */
-    if (roster_decode(configuration->notes, configuration->notes_size, &engine->scratch))
-        members_learn(engine, &engine->scratch);
+    if (!roster_decode(configuration->notes, configuration->notes_size, &engine->scratch))
+        return 1;
+    members_learn(engine, &engine->scratch);
+    return roster_version(&engine->scratch);
 }
 
 void members_on_configuration(struct engine *engine, const struct decree_value *command)
@@ -72,7 +75,7 @@ void members_on_configuration(struct engine *engine, const struct decree_value *
                                configuration_check(&configuration, engine->view.self, &checked) ==
                                    0;
     if (engine->view.took_effect)
-        members_apply(engine, &configuration);
+        engine_on_version(engine, members_apply(engine, &configuration));
 }
 
 void members_on_load(struct engine *engine)
@@ -80,7 +83,7 @@ void members_on_load(struct engine *engine)
     struct decree_members configuration;
 
     decree_paxos_members(engine->log.paxos, &configuration);
-    members_apply(engine, &configuration);
+    (void)members_apply(engine, &configuration);
 }
 
 /* Returns true while the folder may be an old copy (marks.h), or an emptied one: neither the roster nor a
@@ -130,6 +133,8 @@ static void members_spread_roster(struct engine *engine)
     engine->abilities.loading &= engine->view.seats;
     members_update_level(engine);
     engine_report(engine, ENGINE_EVENT_ROSTER, 0, 0);
+    if (!roster_has_dismissed(roster, engine->view.self))
+        engine_follow_versions(engine);
     if (engine->view.standing.recovering)
         return;
     if (roster_has_dismissed(roster, engine->view.self))
@@ -372,6 +377,9 @@ static struct greeting members_describe(const struct engine *engine)
                              .leads_first = engine->config.rank == ENGINE_RANK_FIRST,
                              .leads_last = engine->config.rank == ENGINE_RANK_LAST,
                              .is_stalled = engine->stall.is_announced,
+                             .versions = view->versions,
+                             .agrees = engine_agrees(engine),
+                             .is_before_oldest = versions_are_awaited(view),
                              .identity = view->standing.roster.identity,
                              .former = view->standing.roster.former,
                              .epoch = view->standing.roster.epoch,

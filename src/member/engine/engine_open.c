@@ -23,6 +23,10 @@ static void engine_connect_parts(struct engine *engine)
     CONNECT(preference);
     CONNECT(stall);
 #undef CONNECT
+    engine->versions.view = engine->switcher.view = &engine->view;
+    engine->switcher.peers = &engine->peers;
+    engine->steward.switcher = &engine->switcher;
+    engine->loader.versions = &engine->versions;
     engine->stall.peers = engine->preference.peers = &engine->peers;
     engine->stall.log = engine->preference.log = &engine->log;
     engine->log.view = engine->registers.view = &engine->view;
@@ -132,9 +136,10 @@ int engine_open(struct engine **ret_engine, const struct engine_config *config)
         paxos_announce_promptly(engine->log.paxos);
     if (config->machine.load_begin != NULL || config->disk.machine != NULL)
         engine->abilities.loading = roster_seat_bit(engine->view.self);
+    engine_open_versions(engine, config);
     if (config->members != NULL)
         members_open(engine, config->members);
-    if (config->disk.machine != NULL && (error = engine_open_applier(engine, &config->disk)) != 0) {
+    if (config->disk.machine != NULL && (error = engine_open_applier(engine, config)) != 0) {
         engine_free(engine);
         return error;
     }
@@ -217,6 +222,12 @@ int engine_load_end(struct engine *engine)
     return error;
 }
 
+static bool engine_machine_has_failed(const struct engine *engine)
+{
+    return engine->versions.trouble.kind != 0 ||
+           (engine->applier != NULL && engine->applier->has_failed);
+}
+
 /* Applies the decisions that were restored so far. Returns false if there were none. */
 static bool engine_apply_restored(struct engine *engine)
 {
@@ -252,7 +263,7 @@ int engine_restore(struct engine *engine, const struct decree_record *record)
     while (error == DECREE_FULL && engine_apply_restored(engine));
     if (error == 0 && record->type == DECREE_RECORD_DECIDE)
         (void)engine_apply_restored(engine);
-    return engine->applier != NULL && engine->applier->has_failed ? DECREE_CLOSED : error;
+    return engine_machine_has_failed(engine) ? DECREE_CLOSED : error;
 }
 
 int engine_prepare(struct engine *engine, struct journal_members *ret_members)
@@ -262,7 +273,7 @@ int engine_prepare(struct engine *engine, struct journal_members *ret_members)
         continue;
     if (engine->applier != NULL)
         applier_drain(engine->applier);
-    if (engine->applier != NULL && engine->applier->has_failed)
+    if (engine_machine_has_failed(engine))
         return DECREE_CLOSED;
     return members_prepare(engine, ret_members);
 }

@@ -20,14 +20,22 @@ static bool applier_is_idle(const struct applier *applier)
                                applier->stream.state == STREAM_NONE && applier_is_whole(applier));
 }
 
+/* A save after a switch keeps no group awake that is not permitted to save. */
+static bool engine_has_orders(const struct engine *engine)
+{
+    return engine->is_awaited || engine->view.standing.roster.next_version != 0 ||
+           (engine->saver.answered < engine->saver.asked && engine->can_save &&
+            abilities_permit_cut(&engine->abilities));
+}
+
 bool engine_is_idle(const struct engine *engine)
 {
-    return applier_is_idle(engine->applier) && engine_open_count(engine) == 0 &&
-           engine->steward.requests == NULL && engine->view.persisted == engine->lsns.appended &&
-           !engine->view.is_writing && engine->saver.saving.state == SAVER_NONE &&
-           !engine->saver.is_needed && engine->transfer.from == 0 &&
-           engine->taker.taking.state == TAKER_NONE && engine->giver.count == 0 &&
-           engine->view.held_slot == 0 && engine->out.wants == 0 &&
+    return !engine_has_orders(engine) && applier_is_idle(engine->applier) &&
+           engine_open_count(engine) == 0 && engine->steward.requests == NULL &&
+           engine->view.persisted == engine->lsns.appended && !engine->view.is_writing &&
+           engine->saver.saving.state == SAVER_NONE && !engine->saver.is_needed &&
+           engine->transfer.from == 0 && engine->taker.taking.state == TAKER_NONE &&
+           engine->giver.count == 0 && engine->view.held_slot == 0 && engine->out.wants == 0 &&
            engine->marks.wake_ns == UINT64_MAX && engine_wake_at(engine) > engine->view.now_ns;
 }
 

@@ -46,7 +46,8 @@ static void greet_peer(struct peers *peers, struct peer *peer, const struct gree
 static uint64_t greet_interval_ns(const struct peers *peers, const struct peer *peer)
 {
     const struct roster *roster = &peers->view->standing.roster;
-    bool is_waited_for = (roster->flags & ROSTER_MOVING) != 0 || !view_takes_part(peers->view) ||
+    bool is_waited_for = (roster->flags & ROSTER_MOVING) != 0 || roster->next_version != 0 ||
+                         !view_takes_part(peers->view) ||
                          (peer->heard_ns > peer->greeted_ns &&
                           (peer->greeting.doubt != 0 ||
                            peer->greeting.applied_epoch != roster->epoch));

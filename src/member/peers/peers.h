@@ -67,11 +67,22 @@ static inline const struct peer *peers_find(const struct peers *peers, decree_no
     return i < peers->count ? &peers->all[i] : NULL;
 }
 
+/* A peer of release 0.3.0 would not notice a switch of the machine's version, and would go on under the old one. Before
+ * a switch, the test only concerns a founder for which the switch does not wait; see switcher.h. */
+static inline bool peers_can_run_version(const struct peers *peers, const struct peer *peer)
+{
+    const struct roster *roster = &peers->view->standing.roster;
+    uint32_t newest = peer->greeting.versions.newest;
+
+    return newest >= roster->machine_version &&
+           (roster->next_version == 0 || newest >= peers->view->versions.oldest);
+}
+
 /* Returns true if messages other than greetings may pass. peer may be NULL. A release without greetings would take
  * a roster in the log for a command of the state machine. */
 static inline bool peers_is_partner(const struct peers *peers, const struct peer *peer)
 {
-    return peer != NULL && peer->is_member &&
+    return peer != NULL && peer->is_member && peers_can_run_version(peers, peer) &&
            (peer->state == PEER_RECOGNISED ||
             (peer->state == PEER_OLD_RELEASE && peers->view->standing.roster.identity == 0));
 }

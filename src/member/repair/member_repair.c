@@ -206,6 +206,9 @@ static void repair_draft_alone(struct repair *repair)
     self.flags = ROSTER_VOTER | ROSTER_STARTED;
     self.folder = repair->view->folder;
     roster_copy(next, latest);
+    next->next_version = 0;
+    if (repair->view->version > roster_version(next)) /* the standing was lost */
+        next->machine_version = repair->view->version;
     next->epoch = repair->view->applied_epoch + 1;
     next->former = latest->identity != 0 ? latest->identity : ROSTER_FORMER_UNKNOWN;
     next->identity = prng_next(repair->prng) | 1;

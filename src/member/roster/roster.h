@@ -15,6 +15,9 @@
  *     version: 1, epoch, identity, former identity, wire id, public id, flags,
  *     founders, era; four pairs of quorums: first, now, before, next; number of members
  *     each member: id, flags, public id, folder, renewed, renewed era, name, host, port, urls
+ *
+ * The bits of the flags from 16 on are next_version. Earlier releases pass them on unchanged. A roster with a
+ * machine_version has version 2, and that number follows the version. No release before 0.4.0 can read it.
  */
 #ifndef DECREE_NODE_ROSTER_H
 #define DECREE_NODE_ROSTER_H
@@ -86,8 +89,10 @@ struct roster {
     uint64_t wire_id;  /* the transports' cluster id; never changes */
     uint64_t public_id;
     uint32_t flags;
-    uint32_t founders; /* their number; their ids are 1, 2, ... */
-    uint64_t era;      /* rises with each move */
+    uint32_t machine_version; /* in force from this roster's slot on; 0: the first */
+    uint32_t next_version;    /* the members are asked to agree to it (switcher.h); 0: none */
+    uint32_t founders;        /* their number; their ids are 1, 2, ... */
+    uint64_t era;             /* rises with each move */
     struct roster_quorums first_quorums, quorums;
     struct roster_quorums quorums_before; /* while moving; never 0 then */
     struct roster_quorums next_quorums;   /* when the joining members have caught up */
@@ -110,6 +115,11 @@ static inline uint32_t roster_seat_bit(decree_node_id id)
 static inline uint32_t roster_added_in(decree_node_id id)
 {
     return id / ROSTER_SEATS;
+}
+
+static inline uint32_t roster_version(const struct roster *roster)
+{
+    return roster->machine_version == 0 ? 1 : roster->machine_version;
 }
 
 /* Makes the roster of epoch 0. The caller adds contacts, public ids, wire_id and ROSTER_HAS_BASE. */

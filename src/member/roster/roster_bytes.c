@@ -3,11 +3,15 @@
 #include <assert.h>
 #include <string.h>
 
+#include <decree/machine.h>
+
 #include "roster.h"
 #include "value.h"
 
 #define ROSTER_VERSION 1u
-#define HEADER_BYTES_MAX ((size_t)18 * VARINT_BYTES_MAX)
+#define ROSTER_VERSION_SWITCHED 2u
+#define NEXT_VERSION_SHIFT 16u
+#define HEADER_BYTES_MAX ((size_t)19 * VARINT_BYTES_MAX)
 #define MEMBER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX + ROSTER_CONTACT_BYTES_MAX)
 
 _Static_assert(HEADER_BYTES_MAX + DECREE_MEMBERS_MAX * MEMBER_BYTES_MAX <= DECREE_NOTES_MAX,
@@ -69,13 +73,15 @@ size_t roster_bytes_max(const struct roster *roster)
 
 void roster_write(const struct roster *roster, struct writer *writer)
 {
-    write_varint(writer, ROSTER_VERSION);
+    write_varint(writer, roster->machine_version == 0 ? ROSTER_VERSION : ROSTER_VERSION_SWITCHED);
+    if (roster->machine_version != 0)
+        write_varint(writer, roster->machine_version);
     write_varint(writer, roster->epoch);
     write_varint(writer, roster->identity);
     write_varint(writer, roster->former);
     write_varint(writer, roster->wire_id);
     write_varint(writer, roster->public_id);
-    write_varint(writer, roster->flags);
+    write_varint(writer, roster->flags | roster->next_version << NEXT_VERSION_SHIFT);
     write_varint(writer, roster->founders);
     write_varint(writer, roster->era);
     roster_write_quorums(writer, roster->first_quorums);
@@ -202,6 +208,8 @@ static bool roster_is_consistent(const struct roster *roster)
     if ((roster->flags & ROSTER_MOVING) != 0 &&
         (roster->quorums_before.prepare == 0 || roster->quorums_before.vote == 0))
         return false;
+    if (roster->next_version != 0 && roster->next_version <= roster_version(roster))
+        return false;
     return (roster->epoch == 0) == (roster->identity == 0) &&
            (voters & roster_set(roster, ROSTER_REMOVED)) == 0 &&
            roster_quorums_fit(roster->first_quorums, roster->founders) &&
@@ -210,7 +218,12 @@ static bool roster_is_consistent(const struct roster *roster)
 
 bool roster_read(struct reader *reader, struct roster *roster)
 {
-    if (read_varint(reader) != ROSTER_VERSION)
+    uint64_t format = read_varint(reader);
+
+    roster->machine_version = format == ROSTER_VERSION_SWITCHED
+                                  ? roster_read_up_to(reader, DECREE_MACHINE_VERSION_MAX)
+                                  : 0;
+    if (format != ROSTER_VERSION && roster->machine_version < 2)
         return false;
     roster->epoch = roster_read_up_to(reader, ROSTER_EPOCH_MAX);
     roster->identity = read_varint(reader);
@@ -218,6 +231,8 @@ bool roster_read(struct reader *reader, struct roster *roster)
     roster->wire_id = read_varint(reader);
     roster->public_id = read_varint(reader);
     roster->flags = roster_read_up_to(reader, UINT32_MAX);
+    roster->next_version = roster->flags >> NEXT_VERSION_SHIFT;
+    roster->flags &= (1u << NEXT_VERSION_SHIFT) - 1;
     roster->founders = roster_read_up_to(reader, DECREE_MEMBERS_MAX);
     roster->era = roster_read_up_to(reader, UINT32_MAX);
     roster->first_quorums = roster_read_quorums(reader);

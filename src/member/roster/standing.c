@@ -2,8 +2,11 @@
 /* standing.c -- see standing.h. */
 #include "standing.h"
 
+#include <decree/machine.h>
+
 #define STANDING_VERSION 1u
-#define HEADER_BYTES_MAX ((size_t)5 * VARINT_BYTES_MAX)
+#define STANDING_VERSION_SWITCHED 2u
+#define HEADER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define DIVERGED_SHIFT 6u
 #define SAVES_SUMS 256u
 #define STARTS_UNKNOWN 65536u /* assumed as the bound of a folder from an earlier release */
@@ -48,7 +51,12 @@ struct decree_value *standing_encode(const struct standing *standing)
 
     if (value == NULL)
         return NULL;
-    write_varint(&writer, STANDING_VERSION);
+    if (standing->agreed_version == 0 && standing->roster.machine_version == 0) {
+        write_varint(&writer, STANDING_VERSION);
+    } else {
+        write_varint(&writer, STANDING_VERSION_SWITCHED);
+        write_varint(&writer, standing->agreed_version);
+    }
     write_varint(&writer, standing->self);
     write_varint(&writer, (standing->fresh ? STANDING_FRESH : 0u) |
                               (standing->recovering ? STANDING_RECOVERING : 0u) |
@@ -63,11 +71,14 @@ struct decree_value *standing_encode(const struct standing *standing)
 int standing_decode(const struct decree_value *bytes, struct standing *standing)
 {
     struct reader reader;
-    uint64_t self, flags;
+    uint64_t format, agreed, self, flags;
 
     reader_init(&reader, bytes->data, bytes->size);
-    if (read_varint(&reader) != STANDING_VERSION)
+    format = read_varint(&reader);
+    if (format != STANDING_VERSION && format != STANDING_VERSION_SWITCHED)
         return reader.failed ? DECREE_CORRUPT : DECREE_VERSION;
+    agreed = format == STANDING_VERSION ? 0 : read_varint(&reader);
+    standing->agreed_version = (uint32_t)agreed;
     self = read_varint(&reader);
     flags = read_varint(&reader);
     standing->self = (decree_node_id)self;
@@ -77,7 +88,7 @@ int standing_decode(const struct decree_value *bytes, struct standing *standing)
     standing->saves_sums = (flags & SAVES_SUMS) != 0;
     standing->start_bound = read_varint(&reader);
     standing->doubt = read_varint(&reader);
-    if (self > INT32_MAX || roster_seat(standing->self) == 0)
+    if (agreed > DECREE_MACHINE_VERSION_MAX || self > INT32_MAX || roster_seat(standing->self) == 0)
         return DECREE_CORRUPT;
     return roster_read(&reader, &standing->roster) && reader_done(&reader) ? 0 : DECREE_CORRUPT;
 }

@@ -6,6 +6,9 @@
  *
  * The flags 64 and 128 are the two steps of enum standing_divergence; 256 is saves_sums. Commit eca6e676 is the
  * first that writes them.
+ *
+ * A node that has agreed to a switch of its machine, or knows of one, writes version 2, and agreed_version follows the
+ * version. So a release that knows nothing of switches refuses the folder; see switcher.h.
  */
 #ifndef DECREE_NODE_STANDING_H
 #define DECREE_NODE_STANDING_H
@@ -29,7 +32,8 @@ struct standing {
     uint64_t doubt;
     enum standing_divergence diverged; /* 0: no */
     bool saves_sums; /* all members have been seen to know the sum in a checkpoint (loader.h) */
-    struct roster roster; /* the latest that is known to be decided; the log may be behind it */
+    uint32_t agreed_version; /* the roster's next_version, if the node has agreed to it; else 0 */
+    struct roster roster;    /* the latest that is known to be decided; the log may be behind it */
 };
 
 /* Returns false if the node may have had the only copy of a vote or promise that counted. */

@@ -77,10 +77,24 @@ int start_refuse_fate(struct start_refusal *refusal, enum engine_fate fate, bool
     return start_refuse(refusal, kinds[fate]);
 }
 
+static int refuse_version(struct start_refusal *refusal, enum refusal_kind kind, uint32_t version,
+                          struct version_range range)
+{
+    refusal->numbers[0] = version;
+    refusal->numbers[1] = range.oldest;
+    refusal->numbers[2] = range.newest;
+    return start_refuse(refusal, kind);
+}
+
 int start_refuse_machine(struct start_refusal *refusal, const struct machine_trouble *trouble)
 {
     if (trouble->kind < MACHINE_FAILS)
         return 0;
+    if (trouble->kind == MACHINE_UNFIT)
+        return refuse_version(refusal,
+                              trouble->version > trouble->range.newest ? REFUSAL_VERSION_TOO_NEW
+                                                                       : REFUSAL_VERSION_TOO_OLD,
+                              trouble->version, trouble->range);
     refusal->cause = trouble->error;
     refusal->detail = trouble->text;
     refusal->numbers[0] = trouble->slot;
@@ -515,6 +529,23 @@ static int check_base(const struct start_settings *settings, struct start_plan *
     return 0;
 }
 
+/* Whether a member with data needs a version that its program has dropped shows only in the replay. */
+static int check_versions(const struct start_settings *settings, struct start_plan *plan)
+{
+    struct version_range range = settings->versions.newest == 0 ? (struct version_range){1, 1}
+                                                                : settings->versions;
+    uint32_t in_force = roster_version(&plan->standing.roster);
+
+    if (in_force > range.newest)
+        return refuse_version(&plan->refusal, REFUSAL_VERSION_TOO_NEW, in_force, range);
+    if (plan->standing.agreed_version > range.newest)
+        return refuse_version(&plan->refusal, REFUSAL_VERSION_AGREED, plan->standing.agreed_version,
+                              range);
+    if (plan->joins && roster_added_in(plan->id) != 0 && in_force < range.oldest)
+        return refuse_version(&plan->refusal, REFUSAL_VERSION_TOO_OLD, in_force, range);
+    return 0;
+}
+
 int start_decide(const struct start_settings *settings, const struct start_facts *facts,
                  struct start_plan *ret_plan)
 {
@@ -525,6 +556,8 @@ int start_decide(const struct start_settings *settings, const struct start_facts
     ret_plan->refusal = (struct start_refusal){.name = settings->name, .folder = settings->folder};
     error = plan_standing(settings, facts, ret_plan);
     if (error != 0 || ret_plan->step != 0)
+        return error;
+    if ((error = check_versions(settings, ret_plan)) != 0)
         return error;
     ret_plan->step = settings->folder == NULL || facts->is_locked ? START_READ : START_LOCK;
     if (ret_plan->step == START_LOCK)

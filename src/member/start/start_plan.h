@@ -24,6 +24,7 @@ struct start_settings { /* all borrowed; host_members.h explains the second half
     const char *folder;            /* NULL: nothing is kept */
     struct roster_quorums quorums; /* without zeros */
     bool can_ask;                  /* the peers */
+    struct version_range versions; /* of the machine; all zero: only the first */
 
     bool can_change, join, join_exactly, force_new_cluster, has_base;
     decree_node_id id;

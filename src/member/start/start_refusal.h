@@ -84,6 +84,14 @@
       "away, or put back a copy that is as old as {folder}") \
     X(MACHINE_BEHIND, DECREE_CORRUPT, "the state machine's files are at slot {0}, but the journal in {folder} has " \
       "deleted later commands, and the cluster has no other member. Put back the machine's latest files") \
+    X(VERSION_TOO_NEW, DECREE_VERSION, "the cluster has switched to version {0} of its state machine, but the program " \
+      "of {name} ends at version {2}. No command was applied under a wrong version; start {name} with a program that has version {0}") \
+    X(VERSION_AGREED, DECREE_VERSION, "{name} has agreed to switch to version {0} of its state machine, but this program " \
+      "ends at version {2}. Start it with a program that has version {0}; if the cluster has given up the switch, " \
+      "this program opens again after that") \
+    X(VERSION_TOO_OLD, DECREE_VERSION, "{name} needs version {0} of its state machine, but its program begins at " \
+      "version {1}. Start it with a program that has both, switch the cluster, and save the state; only then drop " \
+      "version {0}") \
     X(SALVAGE_FAILED, CAUSE, "cannot read the damaged journal: {detail}") \
     X(CANNOT_REPAIR, DECREE_CORRUPT, "{detail}; the member cannot repair itself, because it is the only voter or " \
       "a quorum is 1: " REFUSAL_RECOVER_ADVICE) \

@@ -197,7 +197,7 @@ static void giver_begin(struct giver *giver, struct giving *giving, const struct
         return;
     }
     if (!request->is_part)
-        size = loader_write_head(state->paxos, state->sum, NULL,
+        size = loader_write_head(state->paxos, state->sum, NULL, giver->view->version,
                                  value_room(piece) + STREAM_HEAD_BYTES, STREAM_BODY_BYTES);
     giving->state = GIVING_SENDING;
     giving->slot = giver->view->applied;

@@ -90,6 +90,7 @@ static bool member_deserves(const struct sim_node *node, enum engine_fate fate)
     case ENGINE_FATE_ROTTEN:
         return sim_tally_deserves(node, fate);
     case ENGINE_FATE_FAILED:
+    case ENGINE_FATE_UNFIT:
     case ENGINE_FATE_NONE:
         break;
     }
@@ -117,7 +118,8 @@ static void member_on_fate(struct sim_node *node)
                                         "ends as OUTDATED",
                                         "ends as DIVERGED",
                                         "ends as ROTTEN",
-                                        "ends as FAILED"};
+                                        "ends as FAILED",
+                                        "ends as UNFIT"};
     struct sim_cluster *cluster = node->cluster;
     enum engine_fate fate = engine_fate(node->engine);
 

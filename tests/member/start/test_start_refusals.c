@@ -468,6 +468,30 @@ static int machine_forked(void)
     return machine_trouble(MACHINE_FORKED);
 }
 
+/* tests/api/test_versions.c brings the first two about. */
+static int version_unfit(uint32_t version)
+{
+    struct machine_trouble trouble = {.kind = MACHINE_UNFIT, .version = version, .range = {2, 2}};
+
+    return start_refuse_machine(refusal, &trouble);
+}
+
+static int version_too_new(void)
+{
+    return version_unfit(3);
+}
+
+static int version_too_old(void)
+{
+    return version_unfit(1);
+}
+
+static int version_agreed(void)
+{
+    (void)version_unfit(3);
+    return start_refuse(refusal, REFUSAL_VERSION_AGREED);
+}
+
 static int machine_behind(void)
 {
     return start_refuse(refusal, REFUSAL_MACHINE_BEHIND);
@@ -566,6 +590,9 @@ static const struct row {
     {REFUSAL_MACHINE_FOREIGN, machine_foreign, "library only"},
     {REFUSAL_MACHINE_FORKED, machine_forked, "library only"},
     {REFUSAL_MACHINE_BEHIND, machine_behind, "library only"},
+    {REFUSAL_VERSION_TOO_NEW, version_too_new, "library only"},
+    {REFUSAL_VERSION_AGREED, version_agreed, "library only"},
+    {REFUSAL_VERSION_TOO_OLD, version_too_old, "library only"},
     {REFUSAL_REMOVED, removed, NULL},
     {REFUSAL_FORGOTTEN, forgotten, "library only"},
     {REFUSAL_FOREIGN, foreign, NULL},

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: MIT */
+/* machine.h -- changes the code of a state machine while its cluster runs, and saves its state on request.
+ *
+ * A start applies old commands again, and during a rolling upgrade the members run different programs. So a program
+ * must never change what apply does. It adds a version instead, and keeps the old one:
+ *
+ *     static void bank_enter(void *bank, uint32_t version) { ((struct bank *)bank)->version = version; }
+ *     ... in apply: if (bank->version >= 2) charge_fee(bank); ...
+ *
+ *     struct decree_machine_versions versions = {
+ *         .struct_size = sizeof(versions), .oldest = 1, .newest = 2, .enter = bank_enter, .convert = bank_convert,
+ *     };
+ *     struct decree_node_extras extras = {.struct_size = sizeof(extras), .versions = &versions};
+ *     decree_node_open_with(&node, &options, &extras, NULL);
+ *     ... when all members run this program, and it has proved itself: ...
+ *     decree_node_switch_wait(node, 2, 10000, NULL);
+ *
+ * One version is in force at each slot. Each command is applied under the version of its slot, at every member and in
+ * every replay. A machine that names no versions has version 1, as have all programs for release 0.3.0 and earlier.
+ *
+ * Until the switch, every member can go back to the old program. So under version 1 the new program must do what the
+ * old one does: it applies commands alike, also those that it would refuse, saves bytes that the old one can load, and
+ * has the same digest. After the switch there is no way back, because versions only rise.
+ *
+ * A member whose program cannot run the version in force changes nothing. Its open fails with VERSION, or it ends
+ * with DECREE_FATE_UNFIT before its machine gets a command or a state of that version. The text names the remedy.
+ *
+ * All this holds for the machines of node.h and disk.h, and for each group of groups.h by itself. sim.h tests it.
+ */
+#ifndef DECREE_MACHINE_H
+#define DECREE_MACHINE_H
+
+#include <decree/disk.h>
+#include <decree/node.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define DECREE_MACHINE_VERSION_MAX 65535
+
+/* The functions get the machine's context. They are called like apply: on its thread, and between its other calls. */
+struct decree_machine_versions {
+    size_t struct_size;
+
+    /* The program can run all versions from oldest to newest; 0 means 1. A new cluster begins with oldest. Raise oldest
+     * only when every member has saved its state under that version or a later one; see decree_node_save(). */
+    uint32_t oldest, newest;
+
+    /* The cluster switches by itself as soon as all members can run a later version. That saves a step, but the way back
+     * ends when the last member is upgraded. By default the cluster waits for decree_node_switch(). */
+    bool switches_by_itself;
+
+    /* Required. Tells the machine that its state has this version now, so later calls of apply, the save functions and
+     * the digest must follow that version. It is called before the first of these, after convert, and after a load has
+     * replaced the state. It only notes the number; the machine need not save it. */
+    void (*enter)(void *context, uint32_t version);
+
+    /* Converts the state at the slot of a switch. A switch may skip versions. Like apply, it must have the same outcome
+     * at all members, and a replay calls it again. A save that is under way is ended first. Returns 0, or an error if
+     * this member cannot go on: the node then ends with DECREE_FATE_FAILED, or its open fails.
+     *
+     * A machine in memory gets NULL as position, and needs no convert if its state keeps its form. A machine on disk needs
+     * it, and stores the position together with the converted state in one atomic step, as in apply.
+     *
+     * If oldest is above 1, the first state of a new cluster has that version already, and from is oldest; to may be the
+     * same. So a first state that is converted must equal the first state of the later version. */
+    int (*convert)(void *context, uint32_t from, uint32_t to,
+                   const struct decree_position *position);
+
+    /* May be NULL. Called just before load_begin, with the version under which the coming bytes were saved. The present
+     * state keeps its own version until enter is called. */
+    void (*loading)(void *context, uint32_t version);
+};
+
+/* Returns the version in force at the last slot that this node has applied. A node that is behind may still return an
+ * earlier one than its peers. Any thread may call this. */
+uint32_t decree_node_machine_version(struct decree_node *node);
+
+/* Called once, on the loop thread. text explains an error, and is valid during the call. */
+typedef void decree_machine_done(void *argument, int error, const char *text);
+
+/* Switches the cluster to a version; 0 stands for the newest one of this program. Ask at any member. The switch waits
+ * until all members run, learners too, and can run that version. Each member first notes on its disk that it agrees,
+ * and from then on it does not open with a program that lacks the version. If a member does not agree within some
+ * election timeouts, the others take their notes back. done gets:
+ *
+ *   0         this version or a later one is in force at this node. Commands that are proposed from now on get it
+ *   REFUSED   the time is up, and nothing has changed; text names a member that is silent or cannot run the version
+ *   LOST      the time is up during the switch, or the node has ended or closes; the switch may still happen
+ *
+ * Any thread may call this. After an error, done is not called: INVALID: this program cannot run the version; FULL,
+ * CLOSED, NOMEM. */
+int decree_node_switch(struct decree_node *node, uint32_t version, uint64_t timeout_ms,
+                       decree_machine_done *done, void *argument);
+
+/* Saves this node's state now, instead of when the journal has grown. It works with or without versions. A machine on
+ * disk is synced instead. Other members save for themselves, and all do so after a switch. done gets:
+ *
+ *   0         no start of this node applies a command again that the node had applied before this call
+ *   REFUSED   the node has no data_dir, or its machine has no save functions
+ *   LOST      the time is up, or the node has ended or closes. The first save of a cluster waits until the members are
+ *             known to be able to load a state
+ *
+ * Any thread may call this. After an error, done is not called: FULL, CLOSED, NOMEM. */
+int decree_node_save(struct decree_node *node, uint64_t timeout_ms, decree_machine_done *done,
+                     void *argument);
+
+/* The same two, blocking. After an error ret_error_text, unless it is NULL, receives a sentence that the caller frees
+ * with free(). Errors: all of the above; MISUSE on the loop thread. */
+int decree_node_switch_wait(struct decree_node *node, uint32_t version, uint64_t timeout_ms,
+                            char **ret_error_text);
+int decree_node_save_wait(struct decree_node *node, uint64_t timeout_ms, char **ret_error_text);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

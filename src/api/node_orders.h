@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* node_orders.h -- the requests of decree/machine.h, between the program's threads and the loop.
+ *
+ * Any thread queues an order. After each turn the loop tells the engine what is wanted, and completes the orders that are
+ * done or late. A node has a turn at each heartbeat, so this needs no timer.
+ */
+#ifndef DECREE_NODE_NODE_ORDERS_H
+#define DECREE_NODE_NODE_ORDERS_H
+
+#include "host.h"
+
+struct node_order;
+
+struct node_orders {
+    struct node_order *taken; /* the loop's */
+    uv_mutex_t lock;
+    /* Under the lock: */
+    struct node_order *queued;
+    bool is_stopped;
+    atomic_uint count; /* of both lists; also read without the lock */
+};
+
+/* orders is all zero. Errors: NOMEM. */
+int node_orders_init(struct node_orders *orders);
+void node_orders_release(struct node_orders *orders);
+
+/* Queues a switch to the version, or with version 0 a save. The caller then wakes the loop. Errors: FULL, CLOSED, NOMEM. */
+int node_orders_add(struct node_orders *orders, uint32_t version, uint64_t timeout_ms,
+                    decree_machine_done *done, void *argument);
+
+/* On the loop thread: after each turn, and before host_close(). */
+void node_orders_turn(struct node_orders *orders, struct host *host);
+void node_orders_stop(struct node_orders *orders);
+
+#endif

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: MIT */
+/* switcher.c -- see switcher.h. */
+#include "switcher.h"
+
+/* The members have so many election timeouts to agree. Other members wait twice as long for the leader, which may be
+ * of a release that knows no switches. */
+#define AGREEMENT_ELECTIONS 5u
+
+struct member_poll {             /* of all members, about one version */
+    struct version_range common; /* all that are heard can run these */
+    uint32_t lowest;             /* no member that is heard can run an earlier version */
+    decree_node_id silent, unable;
+    struct version_range range; /* of the unable one */
+    bool peers_agree;
+};
+
+/* Returns true for a founder that a new cluster does not wait for. */
+static bool switcher_excuses(const struct switcher *switcher, const struct roster_member *member)
+{
+    const struct roster *roster = &switcher->view->standing.roster;
+
+    return switcher->view->versions.oldest > roster_version(roster) &&
+           (roster->flags & ROSTER_FRESH) != 0 && (member->flags & ROSTER_STARTED) == 0;
+}
+
+static void poll_add(struct member_poll *poll, decree_node_id id, struct version_range range,
+                     uint32_t version)
+{
+    if (range.oldest > poll->common.oldest)
+        poll->common.oldest = range.oldest;
+    if (range.newest < poll->common.newest)
+        poll->common.newest = range.newest;
+    if (range.oldest < poll->lowest)
+        poll->lowest = range.oldest;
+    if (!version_range_has(range, version)) {
+        poll->unable = id;
+        poll->range = range;
+    }
+}
+
+static struct member_poll switcher_poll(const struct switcher *switcher, uint32_t version)
+{
+    const struct view *view = switcher->view;
+    const struct roster *roster = &view->standing.roster;
+    struct member_poll poll = {
+        .common = view->versions, .lowest = view->versions.oldest, .peers_agree = true};
+
+    poll_add(&poll, view->self, view->versions, version);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+        const struct peer *peer = peers_find(switcher->peers, member->id);
+
+        if (member->id == view->self || (member->flags & ROSTER_REPLACED) != 0)
+            continue;
+        if (peers_progress(switcher->peers, member->id).heard && peer->state == PEER_RECOGNISED) {
+            poll_add(&poll, member->id, peer->greeting.versions, version);
+            if (!peer->greeting.agrees || peer->greeting.epoch != roster->epoch)
+                poll.peers_agree = false;
+        } else if (!switcher_excuses(switcher, member)) {
+            poll.silent = member->id;
+            poll.peers_agree = false;
+        }
+    }
+    return poll;
+}
+
+uint32_t switcher_agreement(const struct switcher *switcher)
+{
+    const struct standing *standing = &switcher->view->standing;
+    uint32_t next = standing->roster.next_version;
+
+    if (switcher->is_stand_in)
+        return standing->agreed_version == next ? next : 0;
+    return version_range_has(switcher->view->versions, next) ? next : 0;
+}
+
+/* Returns the version to which a switch should begin now; 0: none. */
+static uint32_t switcher_choose(const struct switcher *switcher, bool leads)
+{
+    uint32_t in_force = roster_version(&switcher->view->standing.roster), version = 0;
+    struct member_poll poll = switcher_poll(switcher, in_force);
+
+    if (leads && switcher->is_automatic)
+        version = poll.common.newest;
+    else if (leads && poll.lowest > in_force)
+        version = poll.common.oldest;
+    if (version < switcher->wanted && version_range_has(poll.common, switcher->wanted))
+        version = switcher->wanted;
+    return poll.silent == 0 && version > in_force && version_range_has(poll.common, version)
+               ? version
+               : 0;
+}
+
+/* Returns true if the pending switch should be completed or given up. */
+static bool switcher_ends(const struct switcher *switcher, bool leads, bool agrees,
+                          struct switch_step *ret_step)
+{
+    const struct view *view = switcher->view;
+    struct member_poll poll = switcher_poll(switcher, switcher->pending);
+    uint64_t patience_ns = AGREEMENT_ELECTIONS * view->election_ns * (leads ? 1 : 2);
+
+    if (leads && agrees && poll.peers_agree)
+        *ret_step = (struct switch_step){.machine_version = switcher->pending};
+    else if (poll.unable != 0 || view->now_ns - switcher->since_ns >= patience_ns)
+        *ret_step = (struct switch_step){.machine_version = view->standing.roster.machine_version};
+    else
+        return false;
+    return true;
+}
+
+bool switcher_next_step(struct switcher *switcher, bool leads, bool agrees,
+                        struct switch_step *ret_step)
+{
+    const struct roster *roster = &switcher->view->standing.roster;
+    uint32_t version;
+
+    if (switcher->pending != roster->next_version) {
+        switcher->pending = roster->next_version;
+        switcher->since_ns = switcher->view->now_ns;
+    }
+    if (switcher->is_stand_in)
+        return false;
+    if (switcher->pending != 0)
+        return switcher_ends(switcher, leads, agrees, ret_step);
+    if (switcher->view->versions.newest <= roster_version(roster) ||
+        (version = switcher_choose(switcher, leads)) == 0)
+        return false;
+    *ret_step = (struct switch_step){roster->machine_version, version};
+    return true;
+}
+
+struct engine_switch switcher_progress(const struct switcher *switcher, uint32_t version)
+{
+    const struct roster *roster = &switcher->view->standing.roster;
+    struct member_poll poll = switcher_poll(switcher, version);
+
+    return (struct engine_switch){.is_done = switcher->view->version >= version,
+                                  .is_under_way = roster->next_version >= version ||
+                                                  roster_version(roster) >= version,
+                                  .obstacle = poll.unable != 0 ? poll.unable : poll.silent,
+                                  .range = poll.range};
+}

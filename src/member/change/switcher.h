@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: MIT */
+/* switcher.h -- decides when the cluster switches to a later version of its machine (decree/machine.h).
+ *
+ * The version in force is a field of the roster, so it changes at one slot. Each greeting names the versions that its
+ * sender can run. But a member may be rolled back right after it has greeted, and one of release 0.3.0 would then apply
+ * later commands under the old version. So a switch takes two rosters:
+ *
+ *     1. All members are heard and can run the version. A roster names it as next_version.
+ *     2. Each member that can run it stores that in its standing, which no program without the version opens. When the
+ *        standing is durable, its greetings say that it agrees.
+ *     3. All members agree in the present epoch. The leader proposes a roster in which the version is in force.
+ *
+ * If a member cannot agree, or does not do so in time, a roster drops next_version, and the members take their agreement
+ * back. That roster and the one of step 3 have the same epoch, so only one of them takes effect.
+ *
+ * A new cluster is at version 1. If none of its members can run that, no command can have been applied. Then the leader
+ * switches without a request, and does not wait for founders that have never started.
+ */
+#ifndef DECREE_MEMBER_SWITCHER_H
+#define DECREE_MEMBER_SWITCHER_H
+
+#include "peers.h"
+
+struct switcher {
+    const struct view *view;
+    const struct peers *peers;
+    bool is_automatic, is_stand_in; /* see struct engine_versions */
+
+    uint32_t wanted;   /* by this member's program; 0: none */
+    uint32_t pending;  /* the roster's next_version, as last seen ... */
+    uint64_t since_ns; /* ... and since when */
+};
+
+struct switch_step { /* the two fields of the next roster */
+    uint32_t machine_version, next_version;
+};
+
+/* Returns the version that the standing should have as agreed_version. */
+uint32_t switcher_agreement(const struct switcher *switcher);
+
+/* Returns true if this member should propose a roster. agrees: its own agreement is durable. */
+bool switcher_next_step(struct switcher *switcher, bool leads, bool agrees,
+                        struct switch_step *ret_step);
+
+/* Says how far a switch to this version has come, as far as the roster and the greetings show it. */
+struct engine_switch switcher_progress(const struct switcher *switcher, uint32_t version);
+
+#endif

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_versions.c -- steps the parts that know the version of the machine: versions.h and switcher.h. */
+#include "engine_inside.h"
+
+/* The second engine of a start finds a machine that the first has told its version. */
+void engine_open_versions(struct engine *engine, const struct engine_config *config)
+{
+    struct versions *versions = &engine->versions;
+
+    engine->view.versions = versions_range(&config->versions);
+    engine->view.version = 1;
+    assert(config->members != NULL || engine->view.versions.newest == 1);
+    engine->switcher.is_automatic = config->versions.machine.switches_by_itself;
+    engine->switcher.is_stand_in = config->versions.is_stand_in;
+    versions->is_on_disk = config->disk.machine != NULL;
+    if (versions->is_on_disk)
+        return;
+    versions->calls = config->versions.machine;
+    versions->context = config->machine.context;
+    if (config->members == NULL || config->members->machine_slot == 0)
+        versions_enter(versions, engine->view.versions.oldest);
+}
+
+bool engine_check_versions(struct engine *engine)
+{
+    enum machine_trouble_kind kind = engine->versions.trouble.kind;
+
+    if (kind == 0)
+        return true;
+    engine->view.machine_slot = UINT64_MAX;
+    if (engine->view.is_started)
+        engine_end(engine, (struct ending){.fate = kind == MACHINE_UNFIT ? ENGINE_FATE_UNFIT
+                                                                         : ENGINE_FATE_FAILED});
+    return false;
+}
+
+static void engine_convert(struct engine *engine, decree_slot slot, uint32_t version)
+{
+    if (engine->applier != NULL) {
+        applier_on_switch(engine->applier, slot, version);
+        return;
+    }
+    if (engine->saver.saving.state == SAVER_SAVING)
+        saver_abandon(&engine->saver);
+    (void)versions_convert(&engine->versions, version);
+}
+
+/* A switch among versions that the program has dropped leaves the first state as it is. A machine on disk would have to
+ * store its position, so the applier refuses that. The checkpoint lets a later program drop the earlier version. */
+void engine_on_version(struct engine *engine, uint32_t version)
+{
+    struct view *view = &engine->view;
+    decree_slot slot = view->applied + 1;
+
+    if (version <= view->version)
+        return;
+    if (version > view->versions.newest)
+        (void)versions_require(&engine->versions, version);
+    else if (slot > view->machine_slot &&
+             (version >= view->versions.oldest || engine->applier != NULL))
+        engine_convert(engine, slot, version);
+    if (!engine_check_versions(engine))
+        return;
+    view->version = version;
+    engine->saver.asked++;
+    if (view->is_started)
+        engine_report(engine, ENGINE_EVENT_SWITCHED, 0, slot);
+}
+
+void engine_on_loaded_version(struct engine *engine)
+{
+    if (engine->loader.version > engine->view.version)
+        engine->view.version = engine->loader.version;
+}
+
+void engine_follow_versions(struct engine *engine)
+{
+    struct standing *standing = &engine->view.standing;
+    uint32_t agreed = switcher_agreement(&engine->switcher);
+
+    if (standing->agreed_version != agreed)
+        engine->out.wants |= WANT_SAVE;
+    standing->agreed_version = agreed;
+    if (roster_version(&standing->roster) > engine->view.versions.newest) {
+        (void)versions_require(&engine->versions, roster_version(&standing->roster));
+        (void)engine_check_versions(engine);
+    }
+}
+
+/* A node without a folder cannot return with another program. */
+bool engine_agrees(const struct engine *engine)
+{
+    const struct standing *standing = &engine->view.standing;
+    struct journal *journal = engine->journal;
+
+    if (standing->agreed_version == 0 || standing->agreed_version != standing->roster.next_version)
+        return false;
+    return engine->view.is_volatile ||
+           ((engine->out.wants & WANT_SAVE) == 0 && journal->ops->has_kept_members != NULL &&
+            journal->ops->has_kept_members(journal));
+}
+
+bool engine_skips_versions(const struct engine *engine, const struct peer *peer)
+{
+    return peer->greeting.is_before_oldest && peer->greeting.can_load && engine->can_save &&
+           roster_version(&engine->view.standing.roster) >= peer->greeting.versions.oldest;
+}
