@@ -51,7 +51,7 @@ struct decree_machine_versions {
      * ends when the last member is upgraded. By default the cluster waits for decree_node_switch(). */
     bool switches_by_itself;
 
-    /* Required. Tells the machine that its state has this version now, so later calls of apply, the save functions and
+    /* Required. The state has this version from now on, so later calls of apply, the save functions and
      * the digest must follow that version. It is called before the first of these, after convert, and after a load has
      * replaced the state. It only notes the number; the machine need not save it. */
     void (*enter)(void *context, uint32_t version);

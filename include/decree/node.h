@@ -174,7 +174,7 @@ struct decree_member_list {
     struct decree_member members[DECREE_MEMBERS_MAX];
 };
 
-/* Why a node takes no further part in its cluster. Close it in each case. What follows depends on the fate:
+/* Why a node takes no further part in its cluster. Close it in each case. The next step depends on the fate:
  *
  *     OUTDATED, DIVERGED             open it again at once, with a machine in its first state
  *     FAILED                         remove the cause, and open it again

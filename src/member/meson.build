@@ -2,8 +2,8 @@
 # The member without I/O, for the host and for the simulator. It knows the ports alone.
 engine_inc = include_directories('.', 'apply', 'change', 'checkpoint', 'compare', 'cores', 'engine', 'peers', 'repair', 'roster', 'transfer')
 engine_lib = static_library('engine', 'messages.c',
-  'apply/applier.c', 'apply/applier_state.c', 'apply/machine_job.c', 'apply/versions.c', 'engine/engine_machine.c',
-  'change/steward.c', 'change/switcher.c',
+  'apply/applier.c', 'apply/applier_state.c', 'apply/machine_job.c', 'engine/engine_machine.c',
+  'change/steward.c', 'change/switcher.c', 'change/versions.c',
   'checkpoint/loader.c', 'checkpoint/saver.c',
   'compare/compare.c', 'compare/scrubber.c',
   'cores/log_core.c', 'cores/lsn_map.c', 'cores/register_backup.c', 'cores/register_core.c',

@@ -91,7 +91,7 @@ static void note_dispute_ends(struct host *host, decree_slot slot)
     member_event_tell(host->logger, &(struct member_event){.kind = MEMBER_DISPUTE_ENDED});
 }
 
-/* ---- machines on disk ---- */
+/* ---- a program's machine ---- */
 
 static void note_machine(const struct host *host)
 {
@@ -107,6 +107,12 @@ static void note_machine(const struct host *host)
                  " reason=\"the machine's files are older than the journal's beginning, or have "
                  "diverged; the member takes no command until it has a peer's state\"",
                  host->name, trouble->slot);
+}
+
+static void note_switched(const struct host *host, decree_slot slot)
+{
+    log_info(host->logger, "machine_switched", "node=%s version=%u slot=%" PRIu64, host->name,
+             engine_version(host->engine), slot);
 }
 
 /* Returns false if the fate has another cause. */
@@ -314,8 +320,7 @@ void host_on_event(void *context, const struct engine_event *event)
         note_dispute_ends(host, event->slot);
         break;
     case ENGINE_EVENT_SWITCHED:
-        log_info(host->logger, "machine_switched", "node=%s version=%u slot=%" PRIu64, host->name,
-                 engine_version(host->engine), event->slot);
+        note_switched(host, event->slot);
         break;
     case ENGINE_EVENT_MACHINE:
         note_machine(host);
