@@ -153,6 +153,7 @@ class Fate(enum.Enum):
     OUTDATED = 5
     FAILED = 6
     DIVERGED = 7
+    UNFIT = 8
 
 
 class EndedError(ClosedError):
