@@ -159,6 +159,9 @@ struct backend_ops {
     /* Returns false if a member may run a release whose HashKV is not etcd's. */
     bool (*all_hash_as_etcd)(struct backend *backend);
 
+    /* Returns false if a member may run the release 0.3.0 or an earlier one. */
+    bool (*all_are_after_0_3)(struct backend *backend);
+
     /* As engine_change(); strict and learners_max are set from the server's settings. Errors, without a
      * call of done: FULL, NOMEM, CLOSED. */
     int (*change_members)(struct backend *backend, struct roster_change *change,

@@ -54,8 +54,8 @@ enum note_kind { NOTE_GREETING = 1, NOTE_SAMPLES = 3, NOTE_REGISTERS = CATCH_UP_
 
 enum { HEARTBEAT_LOADS = 1, HEARTBEAT_HAS_CHECKPOINT };
 
-static const uint16_t level_flags[FEATURES_OWN + 1] = {
-    [FEATURES_USERS] = 64, [FEATURES_0_2] = 256, [FEATURES_0_3] = 512};
+static const uint32_t level_flags[FEATURES_OWN + 1] = {
+    [FEATURES_USERS] = 64, [FEATURES_0_2] = 256, [FEATURES_0_3] = 512, [FEATURES_0_4] = 131072};
 
 const struct decree_message *packed_seal(struct packed *packed, decree_node_id from)
 {

@@ -27,7 +27,7 @@
  *     1 greeting    flags; the numbers of struct greeting in their order; the sender's contact; and, if the receiver
  *                   is behind, the sender's roster (roster.h). Flags: 1 asks, 2 can_load, 4 has_registers, 8 is_fresh,
  *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises, 2048 can_exchange,
- *                   4096 leads_first, 8192 leads_last, 16384 is_stalled (from commit 89cd0750); and 64, 256 and 512 for the levels
+ *                   4096 leads_first, 8192 leads_last, 16384 is_stalled (from commit 89cd0750); and 64, 256, 512 and 2^17 for the levels
  *                   from FEATURES_USERS up to the sender's. A machine with versions adds 2^20 agrees, 2^21 is_before_oldest,
  *                   and its oldest and its newest version in the 16 bits from bit 32 and from bit 48 on
  *     3 samples     run, epoch, base, kind, the number of samples. Then, for each sample in the order of slots: slot,

@@ -139,7 +139,8 @@ static void flags_and_levels_keep_their_bits(void **state)
                  {0, {.level = FEATURES_0_1}},
                  {64, {.level = FEATURES_USERS}},
                  {64 + 256, {.level = FEATURES_0_2}},
-                 {64 + 256 + 512, {.level = FEATURES_0_3}}};
+                 {64 + 256 + 512, {.level = FEATURES_0_3}},
+                 {64 + 256 + 512 + 131072, {.level = FEATURES_0_4}}};
 
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -249,6 +249,7 @@ static const struct backend_ops OPS = {.propose = propose,
                                        .change_members = change_members,
                                        .all_know_users = all_know_users,
                                        .all_hash_as_etcd = all_hash_as_etcd,
+                                       .all_are_after_0_3 = all_hash_as_etcd,
                                        .room = room,
                                        .hand_over = hand_over};
 

@@ -199,6 +199,13 @@ static bool backend_all_know_users(struct backend *backend, const char **ret_nam
            engine_roster(engine)->identity != 0;
 }
 
+static bool backend_all_are_after_0_3(struct backend *backend)
+{
+    const struct engine *engine = backend_engine(backend);
+
+    return engine != NULL && engine_started_level(engine) >= FEATURES_0_4;
+}
+
 static bool backend_all_hash_as_etcd(struct backend *backend)
 {
     const struct engine *engine = backend_engine(backend);
@@ -257,6 +264,7 @@ static const struct backend_ops ops = {.propose = propose,
                                        .call_acceptor = call_acceptor,
                                        .all_know_users = backend_all_know_users,
                                        .all_hash_as_etcd = backend_all_hash_as_etcd,
+                                       .all_are_after_0_3 = backend_all_are_after_0_3,
                                        .room = room,
                                        .is_in_pace = is_in_pace,
                                        .has_disk_room = has_disk_room,
