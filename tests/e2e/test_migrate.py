@@ -140,7 +140,7 @@ def test_tls_and_users(sides):
     sides.etcd("user", "grant-role", "bob", "staff")
     token = call(sides.client, "Auth", "Authenticate", name="alice", password="first").token
     sides.migrate("--cut-over", "--user", "root:secret")
-    assert "corrupt cluster" in sides.etcd("put", "staff/a", "2", status=1).stderr
+    assert re.search("corrupt cluster|permission denied", sides.etcd("put", "staff/a", "2", *as_alice, status=1).stderr)
     sides.decree("put", "staff/b", "2", "--user", "bob:second")
     read = sides.client.channel.unary_unary("/etcdserverpb.KV/Range", response_deserializer=messages.RangeResponse.FromString)
     assert read(messages.RangeRequest(key=b"staff/b").SerializeToString(), 20, [("token", token)]).count == 1

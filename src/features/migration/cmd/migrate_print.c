@@ -80,6 +80,23 @@ void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *
         (void)snprintf(line, MIGRATE_LINE_BYTES, "%s", activity);
 }
 
+static void print_fence(const Decree__V1__MigrationProgress *progress)
+{
+    if (progress->etcd_is_open)
+        printf("ALARM:   etcd takes writes too, and decree cannot fence it; stop etcd now\n");
+    else if (progress->fence_lifts > 0)
+        printf("ALARM:   etcd was found without its fence, and decree has fenced it again (%" PRIu64
+               " in all)\n",
+               progress->fence_lifts);
+    if (progress->stray_revisions > 0)
+        printf("ALARM:   etcd has made %" PRId64
+               " revisions that decree lacks; `etcdctl watch --prefix '' --rev %" PRId64
+               "` shows them, and the way back needs a new etcd\n",
+               progress->stray_revisions, progress->fenced_revision + 1);
+    if (progress->etcd_is_replaced)
+        printf("warning: a new etcd has these addresses, and decree does not fence it\n");
+}
+
 void migrate_print_status(const Decree__V1__MigrationReport *report)
 {
     const Decree__V1__MigrationProgress *progress = progress_of(report);
@@ -101,6 +118,7 @@ void migrate_print_status(const Decree__V1__MigrationReport *report)
                progress->equal_hash, progress->equal_revision);
     if (progress->paused_ms > 0)
         printf("pause:   %" PRIu64 " ms\n", progress->paused_ms);
+    print_fence(progress);
     if (report->failure[0] != '\0')
         migrate_print_line(stdout, "failure: ", report->failure);
     if (report->relay_trouble[0] != '\0')
@@ -130,6 +148,9 @@ void migrate_print_json(const Decree__V1__MigrationReport *report)
     print_text("activity", progress->activity);
     print_text("trouble", progress->trouble[0] != '\0' ? progress->trouble : report->relay_trouble);
     print_text("failure", report->failure);
+    printf(",\"fence_lifts\":%" PRIu64 ",\"stray_revisions\":%" PRId64 ",\"etcd_is_open\":%s",
+           progress->fence_lifts, progress->stray_revisions,
+           progress->etcd_is_open ? "true" : "false");
     printf(",\"revision\":%" PRId64 ",\"lag\":%" PRId64 ",\"equal_revision\":%" PRId64
            ",\"equal_hash\":%" PRIu32 ",\"paused_ms\":%" PRIu64
            ",\"wants_cut_over\":%s,\"keeps_history\":%s}\n",

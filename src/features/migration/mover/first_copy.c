@@ -14,7 +14,6 @@
 
 #define DOWNLOADING "taking a snapshot of etcd"
 #define COPYING "copying the snapshot"
-#define PAUSE_SNAPSHOT_BYTES_MAX (UINT64_C(16) << 20)
 
 /* ---- batches ---- */
 
@@ -202,10 +201,7 @@ static bool on_download(void *argument, uint64_t bytes, uint64_t total_bytes)
 
     mover->progress.done_bytes = bytes;
     mover->progress.total_bytes = total_bytes;
-    if (mover->remote.deadline_ms != 0 && total_bytes > PAUSE_SNAPSHOT_BYTES_MAX)
-        return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's users have changed at the last moment");
-    return mover_is_current(mover) &&
-           (mover->remote.deadline_ms != 0 || mover_note(mover, DOWNLOADING));
+    return mover_is_current(mover) && mover_note(mover, DOWNLOADING);
 }
 
 /* The mark is older than the snapshot, so a change in between only causes another one. */

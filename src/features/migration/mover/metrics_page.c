@@ -87,6 +87,8 @@ static void read_line(struct metrics_page *page, const char *line)
         read_calls(page, line, value, -1);
     else if (is_metric(line, "etcd_server_id"))
         page->member_id = strtoull(label_of(line, "server_id=\""), NULL, 16);
+    else if (is_metric(line, "etcd_cluster_version") && value > 0)
+        page->cluster_minor = (unsigned)strtoul(label_of(line, "cluster_version=\"3."), NULL, 10);
     else if (is_metric(line, "process_start_time_seconds"))
         page->started = (uint64_t)value;
     else if (is_metric(line, "etcd_debugging_auth_revision"))

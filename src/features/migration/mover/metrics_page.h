@@ -13,6 +13,7 @@ struct metrics_page {
     size_t peer_count;
     uint64_t started;       /* seconds since 1970 */
     uint64_t auth_revision; /* plus 1; 0: the page lacks it */
+    unsigned cluster_minor; /* The oldest member has the version 3.N; 0: unknown. */
     bool counts_clients;    /* it has the counters for the next two */
     int64_t
         foreign_calls; /* for keys, watches, leases and locks since its start, without those of decree */

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "etcd_lock.h"
 #include "remote_users.h"
 
 #define MINOR_MIN 4u
@@ -101,6 +102,37 @@ static bool check_users(struct migration_check *check)
         return is_read;
     report(check, FINDING_OBSTACLE, "etcd exceeds a limit of decree with %s", check->remote->text);
     return true;
+}
+
+/* etcd lets nobody take the role of the user root. So the lock stops root only by a change of its password. */
+static bool check_lock(struct migration_check *check)
+{
+    struct remote *remote = check->remote;
+    const char *exposed = strcmp(remote->source->user, "root") != 0
+                              ? "a client that logs in as root"
+                          : remote->source->cert.len > 0
+                              ? "a client whose certificate has the name root"
+                              : NULL;
+    struct etcd_lock lock;
+    bool is_enabled = false, is_done;
+    uint64_t mark;
+
+    is_done = etcd_lock_find(remote, &(struct fence_owner){.is_anybody = true}, &lock);
+    if (lock.exists)
+        report(check, FINDING_OBSTACLE,
+               "etcd has the lock of a migration, so a cluster of decree may serve these data");
+    etcd_lock_release(&lock);
+    if (is_done && remote->minor < MINOR_WITH_RIGHTS &&
+        remote_users_mark(remote, &mark, &is_enabled) && is_enabled && exposed != NULL)
+        report(
+            check, FINDING_WARNING,
+            "etcd %s checks no rights under an alarm, so the cut-over takes the roles of its users instead. From then "
+            "until you stop etcd, %s can still write there, and decree would lack those writes%s",
+            remote->version, exposed,
+            strcmp(remote->source->user, "root") != 0
+                ? "; with --etcd-user root, decree locks root's password too"
+                : "");
+    return is_done;
 }
 
 static bool measure(struct migration_check *check, struct etcd_size *size)
@@ -243,7 +275,7 @@ bool migration_check_run(struct migration_check *check)
     check_endpoints(check);
     if (check->obstacles > 0)
         return true;
-    if (!check_users(check) || !measure(check, &size) || !check_alarms(check))
+    if (!check_users(check) || !check_lock(check) || !measure(check, &size) || !check_alarms(check))
         return false;
     check_requests(check);
     for (size_t i = 0; i < check->member_count; i++)

@@ -175,19 +175,24 @@ static bool touch(struct mover *mover, bool is_fenced)
 
 static bool prepare(struct mover *mover)
 {
-    struct fences fences;
+    struct alarm_fences fences;
+    bool has_alarm, has_lock, is_foreign;
 
     if (!mover_note(mover, "waiting for etcd") || !find_position(mover) || !check_keys(mover) ||
-        !mover_find_fences(mover, &fences))
+        !fence_refuse_foreign(mover, MOVER_GIVES_UP) || !fence_find_alarms(mover, &fences) ||
+        !fence_find_lock(mover, &has_lock, &is_foreign))
         return false;
     if (fences.has_other_alarm)
         return mover_fail(mover, MOVER_GIVES_UP,
                           "etcd has an alarm; see `etcdctl alarm list`, and end its cause");
-    mover->work.is_prepared = (!fences.has_own || check_leases(mover)) &&
-                              touch(mover, fences.has_own) &&
+    has_alarm = fences.own_count > 0;
+    mover->work.is_prepared = (!has_alarm || check_leases(mover)) &&
+                              touch(mover, has_alarm || has_lock) &&
                               return_users_set(mover, USERS_LOCKED) &&
-                              (!fences.has_own || check_leases(mover)) && mover_may_act(mover) &&
-                              mover_lift_fences(mover, mover->attempt);
+                              (!has_alarm || check_leases(mover)) && fence_lift_alarms(mover);
+    if (has_lock && mover->work.next_try_ms <
+                        mover->work.alone_ms) /* A late call of the guard could close it again. */
+        mover->work.next_try_ms = mover->work.alone_ms;
     return mover->work.is_prepared;
 }
 
@@ -414,9 +419,24 @@ static bool begin_own_attempt(struct mover *mover)
     if (!mover_enter(mover, (enum migration_phase)mover->state.phase, mover->revision))
         return false;
     mover->work.has_own_attempt = true;
+    mover->work.alone_ms = mover_now_ms(mover) + REMOTE_DOUBT_MS;
     if (mover->state.touch != MIGRATION_UNTOUCHED)
         mover->remote.doubt_until_ms = mover_now_ms(mover) + REMOTE_DOUBT_MS;
     return true;
+}
+
+/* An alarm is the better fence, because it also stops root and the ends of leases. But it must not open anything. */
+static bool fence_again(struct mover *mover)
+{
+    bool is_old = false;
+
+    mover->remote.lacks_own_user = false;
+    if (!fence_finds_old_etcd(mover, &is_old))
+        return mover_own_user_is_gone(mover);
+    if (is_old && (mover->state.touch == MIGRATION_HAD_USERS || mover->is_auth_enabled))
+        return fence_raise(mover);
+    return (fence_raise_alarm(mover, is_old) || mover_own_user_is_gone(mover)) &&
+           return_users_set(mover, USERS_AS_BEFORE);
 }
 
 /* A mover that finds the phase CLOSED has not entered it itself, and knows nothing of that try. */
@@ -435,13 +455,9 @@ bool move_back_step(struct mover *mover)
     }
     if (mover->state.phase == MIGRATION_OPENING)
         return open_etcd(mover, 0);
-    if (mover->state.phase == MIGRATION_RECALLING) {
-        mover->remote.lacks_own_user = false;
-        return mover_note(mover, "fencing etcd again") &&
-               (mover_fence(mover) || mover_own_user_is_gone(mover)) &&
-               return_users_set(mover, USERS_AS_BEFORE) &&
+    if (mover->state.phase == MIGRATION_RECALLING)
+        return mover_note(mover, "fencing etcd again") && fence_again(mover) &&
                mover_enter(mover, MIGRATION_SERVING, 0) && mover_note(mover, "");
-    }
     is_fine = go_back(mover);
     mover->work.knows_position = mover->work.knows_position && is_fine;
     return is_fine;

@@ -188,15 +188,26 @@ static bool follow_leases(struct mover *mover, bool is_last)
     return is_done;
 }
 
-static bool follow_users(struct mover *mover)
+static bool compare_users(struct mover *mover, uint64_t own_changes, bool *ret_are_equal)
 {
     bool is_enabled = mover->is_auth_enabled;
     uint64_t mark;
 
     if (!remote_users_mark(&mover->remote, &mark, &is_enabled))
         return mover_fail_remote(mover);
-    return (mark == mover->state.users_mark && is_enabled == mover->is_auth_enabled) ||
-           first_copy_run(mover, false);
+    *ret_are_equal = mark == mover->state.users_mark + own_changes &&
+                     is_enabled == mover->is_auth_enabled;
+    return true;
+}
+
+/* The change may be a lock that an earlier try has left. Such users must never reach the store. */
+static bool follow_users(struct mover *mover)
+{
+    bool are_equal = false, is_unlocked = false;
+
+    return compare_users(mover, 0, &are_equal) &&
+           (are_equal || (fence_open_lock(mover, &is_unlocked) &&
+                          (!is_unlocked || first_copy_run(mover, false))));
 }
 
 /* The copy of the users still guards decree's own calls. While nobody checks rights, it is not worth a snapshot. */
@@ -213,7 +224,7 @@ bool move_in_keep_users(struct mover *mover)
            (mover->noted_sum == 0 || mover_note(mover, ""));
 }
 
-/* Under the fence, the store then has all that etcd has. */
+/* Under the fence, the store then has all keys and leases that etcd has. */
 static bool do_chores(struct mover *mover, bool is_last)
 {
     int64_t revision, compacted;
@@ -227,7 +238,8 @@ static bool do_chores(struct mover *mover, bool is_last)
         return false;
     if (!remote_compacted(&mover->remote, mover->compacted, revision, &compacted))
         return mover_fail_remote(mover);
-    return compact_to(mover, compacted) && follow_leases(mover, is_last) && follow_users(mover);
+    return compact_to(mover, compacted) && follow_leases(mover, is_last) &&
+           (is_last || follow_users(mover));
 }
 
 /* Hashes differ for a moment if etcd compacts a store without keys, so one mismatch means nothing. */
@@ -253,31 +265,96 @@ static bool prove(struct mover *mover)
 
 /* ---- the cut-over ---- */
 
-static bool check_alarms(struct mover *mover, bool needs_fence)
-{
-    struct fences fences;
+struct cut {
+    bool is_old_etcd, locks;
+    uint64_t users_changed; /* The remote had made so many changes before the fence. */
+};
 
-    if (!mover_find_fences(mover, &fences))
+static bool check_alarms(struct mover *mover, bool needs_own)
+{
+    struct alarm_fences fences;
+    bool holds = true;
+
+    if (!fence_refuse_foreign(mover, MOVER_DROPS_WISH) || !fence_find_alarms(mover, &fences))
         return false;
     if (fences.has_other_alarm)
         return mover_fail(mover, MOVER_DROPS_WISH,
                           "etcd has an alarm; see `etcdctl alarm list`, and end its cause");
-    return fences.has_present || !needs_fence ||
+    if (needs_own && !alarm_fence_test(&mover->remote, &holds))
+        return mover_fail_remote(mover);
+    return !needs_own || (holds && alarm_fences_have(&fences, &mover->owner, mover->attempt)) ||
            mover_fail(mover, MOVER_TRIES_AGAIN, "somebody has disarmed the alarm that fences etcd");
 }
 
-/* The last look at the alarms shows that the fence stood all the time, and that no other cluster takes over too. */
-static bool take_the_rest(struct mover *mover)
+/* A change of users is never copied from a fenced etcd. It ends the try instead. */
+static bool check_users(struct mover *mover, const struct cut *cut)
 {
-    return mover_fence(mover) && do_chores(mover, true) && other_clients_stay_away(mover) &&
-           check_alarms(mover, true) && mover_is_current(mover) &&
+    bool are_equal = false;
+
+    return compare_users(mover, mover->remote.users_changed - cut->users_changed, &are_equal) &&
+           (are_equal ||
+            mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's users have changed at the last moment"));
+}
+
+static bool raise_fence(struct mover *mover, const struct cut *cut)
+{
+    struct kv *users;
+    bool is_done;
+
+    if (!check_users(mover, cut))
+        return false;
+    if (!cut->locks)
+        return fence_raise_alarm(mover, cut->is_old_etcd);
+    users = mover_copy_users(mover);
+    is_done = users != NULL && fence_close_lock(mover, users);
+    kv_free(users);
+    return is_done;
+}
+
+/* The last looks show that the fence stood all the time, and that no other cluster takes over too. */
+static bool take_the_rest(struct mover *mover, const struct cut *cut)
+{
+    return raise_fence(mover, cut) && do_chores(mover, true) && other_clients_stay_away(mover) &&
+           (remote_log_index(&mover->remote, &mover->progress.fenced_index) ||
+            mover_fail_remote(mover)) &&
+           check_users(mover, cut) && check_alarms(mover, !cut->locks) && mover_is_current(mover) &&
            (mover->work.is_proven ||
             mover_fail(mover, MOVER_TRIES_AGAIN, "the watch of etcd broke during the pause"));
 }
 
+/* A lock opens before calls pass again, because clients would take its refusals for true ones. They wait for an alarm. */
 static bool withdraw(struct mover *mover)
 {
-    return mover_enter(mover, MIGRATION_FOLLOWING, 0) && mover_lift_fences(mover, mover->attempt);
+    bool is_unlocked;
+
+    mover->progress.fenced_index = 0;
+    return (!mover->is_auth_enabled || fence_open_lock(mover, &is_unlocked)) &&
+           mover_enter(mover, MIGRATION_FOLLOWING, 0) && fence_lift_alarms(mover);
+}
+
+/* A locked etcd still ends leases. None must end before the members begin to tend them, or the way back is lost. */
+static bool prepare_lock(struct mover *mover)
+{
+    if (!mover_has_new_peers(mover))
+        return mover_fail(
+            mover, MOVER_DROPS_WISH,
+            "an alarm would open this etcd to everybody, and a member of decree may run the release "
+            "0.3.0, which has no other fence; start or upgrade all members");
+    return mover_call_for_leases(mover, LEASES_RENEW, &mover->leases) && do_chores(mover, false);
+}
+
+static bool prepare_cut(struct mover *mover, struct cut *cut)
+{
+    if (!mover_note(mover, "cutting over") || !fence_lift_alarms(mover) ||
+        !check_alarms(mover, false) || !fence_finds_old_etcd(mover, &cut->is_old_etcd) ||
+        !do_chores(mover, false))
+        return false;
+    cut->locks = cut->is_old_etcd && mover->is_auth_enabled;
+    if (cut->locks && !prepare_lock(mover))
+        return false;
+    cut->users_changed = mover->remote.users_changed;
+    return cut->locks == (cut->is_old_etcd && mover->is_auth_enabled) ||
+           mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's users have changed at the last moment");
 }
 
 static bool cut_over(struct mover *mover)
@@ -286,19 +363,20 @@ static bool cut_over(struct mover *mover)
     struct mover_work *work = &mover->work;
     enum mover_verdict verdict;
     char trouble[MOVER_TEXT_BYTES];
+    struct cut cut = {0};
     bool has_all;
 
-    if (!mover_note(mover, "cutting over") || !check_alarms(mover, false) ||
-        !do_chores(mover, false))
+    if (!prepare_cut(mover, &cut))
         return false;
     began_ms = mover_now_ms(mover);
     if (!mover_enter(mover, MIGRATION_FENCED, 0))
         return false;
     mover->remote.deadline_ms = began_ms + mover->state.pause_ms;
-    has_all = take_the_rest(mover);
+    has_all = take_the_rest(mover, &cut);
     mover->remote.deadline_ms = 0;
     if (has_all && mover_enter(mover, MIGRATION_SERVING, mover->progress.etcd_revision)) {
         mover->progress.paused_ms = mover_now_ms(mover) - began_ms;
+        mover->progress.fenced_revision = mover->progress.etcd_revision;
         close_watch(mover);
         *work = (struct mover_work){0};
         return mover_note(mover, "");
@@ -314,13 +392,32 @@ static bool cut_over(struct mover *mover)
 
 /* ---- steps ---- */
 
+/* From this step on, no other mover can prove its attempt, and open a lock that this one closes. */
+static bool begin_own_attempt(struct mover *mover)
+{
+    if (!mover_enter(mover, MIGRATION_FOLLOWING, 0))
+        return false;
+    mover->work.has_own_attempt = true;
+    mover->work.alone_ms = mover_now_ms(mover) + REMOTE_DOUBT_MS;
+    return true;
+}
+
+static bool may_meet_late_calls(const struct mover *mover)
+{
+    return mover->is_auth_enabled && (mover_now_ms(mover) < mover->work.alone_ms ||
+                                      mover_now_ms(mover) < mover->remote.doubt_until_ms);
+}
+
 static bool follow(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
     uint64_t began_ms;
     bool is_alone;
 
-    if (!pump(mover, PUMP_MS))
+    if (!work->has_own_attempt && !begin_own_attempt(mover))
+        return false;
+    work->has_lifted = work->has_lifted || fence_lift_alarms(mover);
+    if (!work->has_lifted || !pump(mover, PUMP_MS))
         return false;
     began_ms = mover_now_ms(mover);
     if (began_ms >= work->next_chores_ms) {
@@ -343,14 +440,26 @@ static bool follow(struct mover *mover)
     }
     if (!other_clients_are_gone(mover, &is_alone))
         return false;
-    if (is_alone)
+    if (is_alone && !may_meet_late_calls(mover))
         return cut_over(mover);
     return mover_note(mover, "checking that etcd has no clients of its own");
 }
 
+static bool await_unlocked(struct mover *mover)
+{
+    bool is_unlocked = false;
+
+    while (fence_open_lock(mover, &is_unlocked) && mover_is_current(mover)) {
+        if (is_unlocked)
+            return true;
+        mover_rest(mover, RETRY_MS);
+    }
+    return false;
+}
+
 static bool copy(struct mover *mover)
 {
-    if (!open_watch(mover, 0) || !first_copy_run(mover, true))
+    if (!await_unlocked(mover) || !open_watch(mover, 0) || !first_copy_run(mover, true))
         return false;
     mover->work.mismatches = mover->work.refusals = 0;
     mover->work.next_chores_ms = 0;
@@ -364,7 +473,8 @@ bool move_in_step(struct mover *mover)
     bool is_fine;
 
     if (mover->state.phase == MIGRATION_LIFTING)
-        return mover_lift_fences(mover, mover->attempt) &&
+        return fence_lift_alarms(mover) && await_unlocked(mover) &&
+               fence_refuse_foreign(mover, MOVER_TRIES_AGAIN) &&
                mover_enter(mover, MIGRATION_PASSING, 0) && mover_note(mover, "");
     if (mover->state.phase == MIGRATION_FENCED)
         return withdraw(mover);

@@ -76,8 +76,18 @@ static bool bound_history(struct mover *mover)
     return mover_propose(mover, MIGRATION_HOLD, 0, 0, true, (struct kv_bytes){0});
 }
 
+/* In these phases, all fences up to the attempt are void for ever, however old this member's state is. */
+static bool lifts_fences(enum migration_phase phase)
+{
+    return phase == MIGRATION_COPYING || phase == MIGRATION_FOLLOWING ||
+           phase == MIGRATION_LIFTING || phase == MIGRATION_PASSING;
+}
+
 static bool work_in_phase(struct mover *mover)
 {
+    /* Only the phases before these lock etcd, so the calls that do it were proven before now. */
+    if (mover->work.alone_ms == 0 && lifts_fences((enum migration_phase)mover->state.phase))
+        mover->work.alone_ms = mover_now_ms(mover) + REMOTE_DOUBT_MS;
     if (mover->state.owes_renewals != 0 && migration_relays(&mover->state))
         return move_back_renew_the_rest(mover);
     switch ((enum migration_phase)mover->state.phase) {
@@ -94,6 +104,8 @@ static bool work_in_phase(struct mover *mover)
         return move_back_step(mover);
     case MIGRATION_SERVING:
         (void)bound_history(mover);
+        if (!fence_guard(mover))
+            return false;
         break;
     case MIGRATION_PASSING:
         if (!move_in_keep_users(mover))
@@ -201,14 +213,20 @@ static void renew_due_leases(struct mover *mover)
 }
 
 /* While decree serves, another etcd may have the addresses. Only the fence shows that it is the one that waits for a return. */
+static bool has_own_fence(struct mover *mover)
+{
+    struct alarm_fences fences;
+    bool has_lock, is_foreign;
+
+    return fence_find_alarms(mover, &fences) &&
+           (fences.own_count > 0 || (fence_find_lock(mover, &has_lock, &is_foreign) && has_lock));
+}
+
 static void keep_leases(struct mover *mover, bool needs_fence)
 {
-    struct fences fences = {.has_own = true};
-
     if (mover->listed_ms == 0 ||
         mover_now_ms(mover) >= mover->listed_ms + (needs_fence ? FENCED_LIST_MS : LIST_MS)) {
-        if ((needs_fence && !mover_find_fences(mover, &fences)) || !fences.has_own ||
-            !list_leases(mover)) {
+        if ((needs_fence && !has_own_fence(mover)) || !list_leases(mover)) {
             lease_rows_release(&mover->leases);
             mover_rest(mover, needs_fence ? IDLE_MS : RETRY_MS / 2);
             return;
@@ -221,11 +239,18 @@ static void keep_leases(struct mover *mover, bool needs_fence)
     mover_rest(mover, TEND_MS);
 }
 
-/* In these phases, all fences up to the attempt are void for ever, however old this member's state is. */
-static bool lifts_fences(enum migration_phase phase)
+static bool lift_void_alarms(struct mover *mover)
 {
-    return phase == MIGRATION_COPYING || phase == MIGRATION_FOLLOWING ||
-           phase == MIGRATION_LIFTING || phase == MIGRATION_PASSING;
+    struct alarm_fences fences;
+
+    return fence_find_alarms(mover, &fences) &&
+           alarm_fences_lift(&mover->remote, &fences, mover->attempt);
+}
+
+/* A locked etcd ends leases, so its tending must not depend on one member. */
+static bool tends_while_serving(const struct mover *mover)
+{
+    return mover->state.holds != 0 && (mover->view.leads || mover->is_auth_enabled);
 }
 
 bool mover_tend(struct mover *mover)
@@ -245,12 +270,11 @@ bool mover_tend(struct mover *mover)
         mover->led_ms = now_ms;
     if (lifts_fences(phase)) {
         lease_rows_release(&mover->leases);
-        mover_rest(mover, mover_lift_fences(mover, mover->attempt) ||
-                                  mover->remote.status == GRPC_UNAVAILABLE
+        mover_rest(mover, lift_void_alarms(mover) || mover->remote.status == GRPC_UNAVAILABLE
                               ? IDLE_MS
                               : 10 * IDLE_MS);
     } else if (phase == MIGRATION_NONE || now_ms > mover->led_ms + LEADERLESS_MS ||
-               (phase == MIGRATION_SERVING && (!mover->view.leads || mover->state.holds == 0))) {
+               (phase == MIGRATION_SERVING && !tends_while_serving(mover))) {
         mover_rest(mover, IDLE_MS);
     } else if (phase == MIGRATION_FENCED && now_ms < mover->phase_ms + mover->state.pause_ms) {
         mover_rest(mover, TEND_MS);

@@ -15,12 +15,6 @@
 #define CONFIRMED_MS 200u
 #define NOTE_MS 500u
 
-/* The member id of a fence: 12 bits 0xdec, 28 bits of the cluster's identity, 24 bits of the attempt. */
-#define FENCE_MARK (UINT64_C(0xdec) << 52)
-#define FENCE_IDENTITY_MASK ((UINT64_C(1) << 28) - 1)
-#define FENCE_ATTEMPT_BITS 24u
-#define FENCE_ATTEMPT_MASK ((UINT64_C(1) << FENCE_ATTEMPT_BITS) - 1)
-
 bool mover_fail(struct mover *mover, enum mover_verdict verdict, const char *format, ...)
 {
     char text[MOVER_TEXT_BYTES];
@@ -39,6 +33,10 @@ bool mover_fail(struct mover *mover, enum mover_verdict verdict, const char *for
 
 bool mover_fail_remote(struct mover *mover)
 {
+    if (mover->remote.deadline_ms != 0 && mover_now_ms(mover) >= mover->remote.deadline_ms)
+        return mover_fail(mover, MOVER_TRIES_AGAIN,
+                          "the pause took longer than %" PRIu64 " ms (%s); see --max-pause",
+                          mover->state.pause_ms, mover->remote.text);
     return mover_fail(mover, MOVER_TRIES_AGAIN, "%s", mover->remote.text);
 }
 
@@ -93,8 +91,13 @@ bool mover_look(struct mover *mover)
         return false;
     remote->wanted_id = mover->state.source_id;
     remote->secret[0] = '\0';
-    if (mover->state.secret_high != 0 && mover->state.phase >= MIGRATION_SERVING &&
-        mover->state.phase != MIGRATION_PASSING && mover->state.phase != MIGRATION_LIFTING)
+    remote->has_private_data = mover->is_auth_enabled;
+    mover->owner = (struct fence_owner){
+        .identity = remote->source != NULL && remote->source->fence_identity != 0
+                        ? remote->source->fence_identity
+                        : mover->view.identity,
+        .others = {mover->view.identity, mover->view.former_identity}};
+    if (mover->state.secret_high != 0)
         (void)snprintf(remote->secret, sizeof(remote->secret), "%016" PRIx64 "%016" PRIx64,
                        mover->state.secret_high, mover->state.secret_low);
     return true;
@@ -198,87 +201,6 @@ void mover_wrote(struct mover *mover, const struct writer *writer)
 {
     assert(!writer->failed);
     mover->batch.size = (size_t)(writer->at - mover->batch.data);
-}
-
-/* ---- fences ----
- *
- * etcd refuses all changes while any CORRUPT alarm is raised. Each attempt raises its own, so a late call to lift an earlier one
- * does no harm.
- */
-
-static uint64_t fence_id(const struct mover *mover, uint64_t attempt)
-{
-    return FENCE_MARK | (mover->view.identity & FENCE_IDENTITY_MASK) << FENCE_ATTEMPT_BITS |
-           (attempt & FENCE_ATTEMPT_MASK);
-}
-
-static bool is_own_fence(const struct mover *mover, const Etcdserverpb__AlarmMember *alarm)
-{
-    return alarm->alarm == ETCDSERVERPB__ALARM_TYPE__CORRUPT &&
-           (alarm->memberid & ~FENCE_ATTEMPT_MASK) == fence_id(mover, 0);
-}
-
-static Etcdserverpb__AlarmResponse *call_alarm(struct mover *mover,
-                                               Etcdserverpb__AlarmRequest__AlarmAction action,
-                                               uint64_t id)
-{
-    Etcdserverpb__AlarmRequest request = ETCDSERVERPB__ALARM_REQUEST__INIT;
-    Etcdserverpb__AlarmResponse *response;
-
-    request.action = action;
-    request.memberid = id;
-    request.alarm = id != 0 ? ETCDSERVERPB__ALARM_TYPE__CORRUPT : ETCDSERVERPB__ALARM_TYPE__NONE;
-    response = remote_ask(&mover->remote, &request.base);
-    if (response == NULL)
-        (void)mover_fail_remote(mover);
-    return response;
-}
-
-static bool set_fence(struct mover *mover, Etcdserverpb__AlarmRequest__AlarmAction action,
-                      uint64_t id)
-{
-    Etcdserverpb__AlarmResponse *response = call_alarm(mover, action, id);
-
-    remote_free(response);
-    return response != NULL;
-}
-
-bool mover_fence(struct mover *mover)
-{
-    return mover_may_act(mover) &&
-           set_fence(mover, ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE,
-                     fence_id(mover, mover->attempt));
-}
-
-bool mover_find_fences(struct mover *mover, struct fences *ret_fences)
-{
-    Etcdserverpb__AlarmResponse *response = call_alarm(
-        mover, ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__GET, 0);
-
-    *ret_fences = (struct fences){0};
-    for (size_t i = 0; response != NULL && i < response->n_alarms; i++) {
-        ret_fences->has_own |= is_own_fence(mover, response->alarms[i]);
-        ret_fences->has_present |= response->alarms[i]->memberid == fence_id(mover, mover->attempt);
-        ret_fences->has_other_alarm |= !is_own_fence(mover, response->alarms[i]);
-    }
-    remote_free(response);
-    return response != NULL;
-}
-
-bool mover_lift_fences(struct mover *mover, uint64_t attempt_max)
-{
-    Etcdserverpb__AlarmResponse *response = call_alarm(
-        mover, ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__GET, 0);
-    bool is_done = response != NULL;
-
-    for (size_t i = 0; is_done && i < response->n_alarms; i++) {
-        uint64_t id = response->alarms[i]->memberid;
-
-        if (is_own_fence(mover, response->alarms[i]) && (id & FENCE_ATTEMPT_MASK) <= attempt_max)
-            is_done = set_fence(mover, ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__DEACTIVATE, id);
-    }
-    remote_free(response);
-    return is_done;
 }
 
 /* ---- hashes ---- */

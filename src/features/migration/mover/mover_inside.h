@@ -5,14 +5,17 @@
  *       move_in.c         move_back.c          following and the cut-over; returning
  *         first_copy.c      replay.c   return_users.c       the snapshot; decree's changes as txns; locking etcd
  *         other_clients.c                      whether etcd has clients of its own
- *           mover_leases.c   mover_base.c      lists of leases; the member, steps, fences, hashes
- *             remote.h
+ *           fence.c                            which fence etcd gets; guarding it
+ *             mover_leases.c   mover_base.c    lists of leases; the member, steps, hashes
+ *               alarm_fence.h   etcd_lock.h    the two kinds of fences
+ *                 remote.h
  *
  * A function that returns false has left the reason in `trouble`. The mover then tries again, unless `verdict` says otherwise.
  */
 #ifndef DECREE_ETCD_MOVER_INSIDE_H
 #define DECREE_ETCD_MOVER_INSIDE_H
 
+#include "alarm_fence.h"
 #include "migration.h"
 #include "mover.h"
 #include "remote.h"
@@ -56,12 +59,19 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     bool is_proven;
     unsigned mismatches, tries;
     uint64_t next_try_ms;
+    bool has_own_attempt;
+    uint64_t alone_ms; /* From then on, no change by another mover can reach etcd; 0: unknown. */
+
+    /* While decree serves: */
+    uint64_t guarded_ms;   /* The fence was last checked then. */
+    uint64_t guarded_mark; /* etcd's users had this mark when the lock was last found closed. */
 
     /* Of the users that the relay was told last: */
     uint64_t told_mark; /* 0: none */
     bool told_enabled;
 
     /* From etcd: */
+    bool has_lifted; /* It has lifted the alarms that `decree recover` may have left. */
     bool is_watching;
     uint64_t watched_member;
     int64_t watch_main, watch_sub; /* of the last event */
@@ -71,7 +81,7 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     struct other_clients clients;
 
     /* To etcd: */
-    bool has_own_attempt, is_prepared, knows_position;
+    bool is_prepared, knows_position;
     int64_t position, etcd_compacted;
     size_t rounds;
     uint64_t
@@ -94,6 +104,7 @@ struct mover {
     int64_t revision, compacted, forgotten;
     uint64_t record_bytes, auth_revision;
     bool is_auth_enabled;
+    struct fence_owner owner;
     struct byte_buffer source; /* the bytes that the remote has */
 
     uint64_t attempt; /* that its steps name */
@@ -151,14 +162,12 @@ bool mover_note(struct mover *mover, const char *activity);
 struct writer *mover_write(struct mover *mover, struct writer *writer, size_t bytes_max);
 void mover_wrote(struct mover *mover, const struct writer *writer);
 
-struct fences {
-    bool has_own, has_present; /* of any attempt of this cluster; of this one */
-    bool has_other_alarm;
-};
-
-bool mover_fence(struct mover *mover);
-bool mover_find_fences(struct mover *mover, struct fences *ret_fences);
-bool mover_lift_fences(struct mover *mover, uint64_t attempt_max);
+/* Returns true if no member runs the release 0.3.0, which knows neither locks before a cut-over nor the later commands. */
+static inline bool mover_has_new_peers(const struct mover *mover)
+{
+    return mover->view.all_are_after_0_3 ||
+           (mover->remote.source != NULL && mover->remote.source->is_after_0_3);
+}
 
 struct store_hash {
     int64_t revision, compacted;
@@ -193,6 +202,24 @@ enum lease_action {
 };
 
 bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows);
+
+/* ---- fence.c ---- */
+
+/* An old etcd, one before 3.6, checks no rights under an alarm. */
+bool fence_finds_old_etcd(struct mover *mover, bool *ret_is_old);
+bool fence_find_alarms(struct mover *mover, struct alarm_fences *ret_fences);
+bool fence_find_lock(struct mover *mover, bool *ret_is_own, bool *ret_is_foreign);
+bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict);
+
+bool fence_raise_alarm(struct mover *mover, bool is_old_etcd);
+bool fence_close_lock(struct mover *mover, const struct kv *present);
+bool fence_raise(struct mover *mover); /* It takes whichever of the two fits etcd as it is now. */
+
+bool fence_lift_alarms(struct mover *mover);
+/* etcd's users have their rights afterwards. Unless the lock is gone too, the call has to be repeated later. */
+bool fence_open_lock(struct mover *mover, bool *ret_is_gone);
+
+bool fence_guard(struct mover *mover);
 
 /* ---- the others ---- */
 

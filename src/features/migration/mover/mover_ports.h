@@ -71,7 +71,9 @@ struct member_view {
     const struct kv *kv;
     struct relay_users *users; /* only mover_tell_users() needs them */
     uint64_t cluster_id;
-    uint64_t identity; /* unlike the id, it differs between clusters with one token */
+    uint64_t identity;        /* unlike the id, it differs between clusters with one token */
+    uint64_t former_identity; /* The cluster had it before `decree recover`; 0: none. */
+    bool all_are_after_0_3;
     bool leads, has_leader;
     int64_t quota_bytes;  /* negative: none */
     bool is_memory_tight; /* the state has two thirds of its part */

@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "checksum.h"
+
 #define CONNECT_MS 2000u
 #define CALL_MS 3000u
 #define LOGIN_MS 10000u
@@ -28,6 +30,12 @@ static void add_url(struct remote *remote, const char *url)
         memcpy(remote->urls[remote->url_count++], url, strlen(url) + 1);
 }
 
+void remote_derive_secret(struct kv_bytes bytes, char secret[REMOTE_SECRET_BYTES])
+{
+    (void)snprintf(secret, REMOTE_SECRET_BYTES, "%016" PRIx64 "%016" PRIx64,
+                   checksum(bytes.data, bytes.size, 1), checksum(bytes.data, bytes.size, 2));
+}
+
 void remote_set_source(struct remote *remote, Decree__V1__MigrationSource *source)
 {
     if (remote->source != NULL && remote->source->key.len > 0)
@@ -39,6 +47,9 @@ void remote_set_source(struct remote *remote, Decree__V1__MigrationSource *sourc
     remote->url_count = remote->at = 0;
     remote->is_connected = remote->is_own_user = remote->lacks_own_user = false;
     explicit_bzero(remote->token, sizeof(remote->token));
+    explicit_bzero(remote->key_secret, sizeof(remote->key_secret));
+    if (source != NULL && source->key.len > 0)
+        remote_derive_secret(remote_kv_bytes(source->key), remote->key_secret);
     for (size_t i = 0; source != NULL && i < source->n_urls; i++)
         add_url(remote, source->urls[i]);
 }
@@ -60,6 +71,13 @@ void remote_free(void *response)
 bool remote_says(const struct remote *remote, const char *words)
 {
     return strstr(remote->text, words) != NULL;
+}
+
+bool remote_fail(struct remote *remote, const char *text)
+{
+    remote->status = GRPC_INTERNAL;
+    (void)snprintf(remote->text, sizeof(remote->text), "%s", text);
+    return false;
 }
 
 static bool fail_at(struct remote *remote, size_t index, enum grpc_status status, const char *what,
@@ -193,20 +211,49 @@ static bool is_switched_off(const struct remote_call *login)
     return strstr(login->wire.text, "authentication is not enabled") != NULL;
 }
 
+const char *remote_own_password(const struct remote *remote)
+{
+    if (remote->source->password[0] != '\0')
+        return remote->source->password;
+    if (remote->has_private_data && remote->key_secret[0] != '\0')
+        return remote->key_secret;
+    return remote->has_private_data && remote->secret[0] != '\0' ? remote->secret : REMOTE_OWN_USER;
+}
+
+/* The lock may stem from a time when another password applied. The release 0.3.0 always took decree's secret. */
+static struct remote_call authenticate_own_user(struct remote *remote)
+{
+    const char *present = remote_own_password(remote);
+    const char *const former[] = {remote->key_secret, remote->secret, REMOTE_OWN_USER};
+    struct remote_call call = authenticate(remote, REMOTE_OWN_USER, present);
+
+    remote->has_former_password = false;
+    for (size_t i = 0;
+         (remote->lacks_own_user = strstr(call.wire.text, "authentication failed") != NULL) &&
+         i < sizeof(former) / sizeof(former[0]);
+         i++) {
+        if (former[i][0] == '\0' || strcmp(former[i], present) == 0)
+            continue;
+        call = authenticate(remote, REMOTE_OWN_USER, former[i]);
+        remote->has_former_password = true;
+    }
+    return call;
+}
+
 static bool log_in(struct remote *remote)
 {
-    const char *user = remote->is_own_user ? REMOTE_OWN_USER : remote->source->user;
     struct remote_call call;
 
     remote->token[0] = '\0';
-    if (user[0] == '\0')
+    if (!remote->is_own_user && remote->source->user[0] == '\0')
         return true;
-    call = authenticate(remote, user,
-                        remote->is_own_user ? remote->secret : remote->source->password);
-    if (remote->is_own_user)
-        remote->lacks_own_user = strstr(call.wire.text, "authentication failed") != NULL;
-    if (call.response == NULL)
+    call = remote->is_own_user
+               ? authenticate_own_user(remote)
+               : authenticate(remote, remote->source->user, remote->source->password);
+    if (call.response == NULL) {
+        remote->has_former_password = true; /* Nothing has shown that the present one works. */
         return is_switched_off(&call) || note_failure(remote, &call);
+    }
     (void)snprintf(remote->token, sizeof(remote->token), "%s",
                    ((Etcdserverpb__AuthenticateResponse *)call.response)->token);
     remote_free(call.response);
@@ -215,13 +262,19 @@ static bool log_in(struct remote *remote)
 
 static bool log_in_again(struct remote *remote, bool changes_user)
 {
-    bool has_own_user = remote->secret[0] != '\0';
-
-    remote->is_own_user = has_own_user && remote->is_own_user != changes_user;
+    remote->is_own_user = remote->is_own_user != changes_user;
     if (log_in(remote))
         return true;
-    remote->is_own_user = has_own_user && !remote->is_own_user;
-    return has_own_user && remote->is_connected && log_in(remote);
+    remote->is_own_user = !remote->is_own_user;
+    return remote->is_connected && log_in(remote);
+}
+
+bool remote_become_own_user(struct remote *remote)
+{
+    if (!remote_connect(remote))
+        return false;
+    remote->is_own_user = true;
+    return log_in(remote);
 }
 
 static void note_doubt(struct remote *remote, const struct remote_call *calls, size_t count)
@@ -236,10 +289,11 @@ static void note_doubt(struct remote *remote, const struct remote_call *calls, s
 static bool exchange_here(struct remote *remote, struct remote_call *calls, size_t count, bool acts)
 {
     for (unsigned logins = 0;; logins++) {
-        const struct link_terms terms = {
-            remote->token,
-            remote_left_ms(remote, remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS),
-            acts ? remote->may_act : NULL, remote->actor};
+        uint64_t timeout_ms = remote->timeout_ms > 0 ? remote->timeout_ms : CALL_MS;
+        /* A change that is cut short would block all others for REMOTE_DOUBT_MS, so only may_act() minds the deadline. */
+        const struct link_terms terms = {remote->token,
+                                         acts ? timeout_ms : remote_left_ms(remote, timeout_ms),
+                                         acts ? remote->may_act : NULL, remote->actor};
         size_t first = 0;
 
         send_calls(remote, calls, count, &terms, logins > 0);
@@ -398,6 +452,18 @@ bool remote_revision(struct remote *remote, int64_t *ret_revision)
     if (response == NULL)
         return false;
     *ret_revision = response->header->revision;
+    remote_free(response);
+    return true;
+}
+
+bool remote_log_index(struct remote *remote, uint64_t *ret_index)
+{
+    Etcdserverpb__StatusRequest request = ETCDSERVERPB__STATUS_REQUEST__INIT;
+    Etcdserverpb__StatusResponse *response = remote_ask(remote, &request.base);
+
+    if (response == NULL)
+        return false;
+    *ret_index = response->raftindex;
     remote_free(response);
     return true;
 }

@@ -16,7 +16,9 @@
 #define REMOTE_TEXT_BYTES 800u
 #define REMOTE_TOKEN_BYTES 8192u
 #define REMOTE_SECRET_BYTES 33u
-#define REMOTE_OWN_USER "decree-migration" /* it has etcd to itself on the way back */
+#define REMOTE_OWN_USER "decree-migration" /* This user has a locked etcd to itself. */
+#define REMOTE_LOCK_ROLE \
+    REMOTE_OWN_USER "-" /* The role with a lock's record begins so; see etcd_lock.h. */
 #define REMOTE_BATCH 64u
 #define REMOTE_DOUBT_MS \
     3500u /* after which etcd has dropped a call of remote_act() that it had begun to count */
@@ -25,10 +27,11 @@ struct remote {
     struct link_port link;
     Decree__V1__MigrationSource *source; /* NULL: there is none */
     uint64_t wanted_id;                  /* of the cluster; 0: any */
-    char secret[REMOTE_SECRET_BYTES];    /* the password of the own user; empty: there is none */
-    uint64_t deadline_ms;                /* of all calls; 0: each has a time of its own */
-    uint64_t timeout_ms;                 /* that time; 0: the default */
-    bool (*may_act)(void *actor);        /* for remote_act() */
+    char secret[REMOTE_SECRET_BYTES]; /* Only decree knows this password; empty: there is none. */
+    bool has_private_data;        /* decree's authentication is on; see remote_own_password(). */
+    uint64_t deadline_ms;         /* of all calls; 0: each has a time of its own */
+    uint64_t timeout_ms;          /* that time; 0: the default */
+    bool (*may_act)(void *actor); /* for remote_act() */
     void *actor;
     uint64_t doubt_until_ms; /* so long a change without an answer may still reach etcd */
 
@@ -42,6 +45,12 @@ struct remote {
     char token[REMOTE_TOKEN_BYTES];
     bool is_own_user;
     bool lacks_own_user; /* its last login was refused */
+    bool
+        has_former_password; /* The own user has logged in with another password than remote_own_password(). */
+    char key_secret
+        [REMOTE_SECRET_BYTES]; /* It is derived from the source's private key; empty: there is none. */
+    uint64_t
+        users_changed; /* etcd has taken so many changes of users and roles from this remote. */
 
     enum grpc_status status; /* of the last failure */
     char text[REMOTE_TEXT_BYTES];
@@ -70,6 +79,15 @@ bool remote_connect(struct remote *remote);
 /* Connects to this one of the URLs alone. */
 bool remote_connect_to(struct remote *remote, size_t index);
 
+/* The own user has a password that the operator can find without decree: that of the source. A source without one gives a
+ * secret from its private key. If decree lets everybody in, the password is the user's name. */
+const char *remote_own_password(const struct remote *remote);
+void remote_derive_secret(struct kv_bytes bytes, char secret[REMOTE_SECRET_BYTES]);
+bool remote_become_own_user(struct remote *remote);
+
+/* Sets the reason, and returns false. */
+bool remote_fail(struct remote *remote, const char *text);
+
 /* The next call goes to another member. */
 void remote_leave(struct remote *remote);
 
@@ -91,6 +109,9 @@ bool remote_says(const struct remote *remote, const char *words);
 
 /* By a linearizable read. The member has applied that much afterwards. */
 bool remote_revision(struct remote *remote, int64_t *ret_revision);
+
+/* The length of etcd's log, as far as this member knows it. */
+bool remote_log_index(struct remote *remote, uint64_t *ret_index);
 
 /* Finds etcd's compacted revision between these two; `known` if it is not above that. */
 bool remote_compacted(struct remote *remote, int64_t known, int64_t revision,

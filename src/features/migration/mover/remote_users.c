@@ -8,6 +8,9 @@
 #include "kv_auth.h"
 #include "kv_build.h"
 
+#define LOCK_DIGITS 7u
+#define HASHING_MS 60000u /* etcd hashes the password of each new user. */
+
 static struct kv_bytes bytes_of(const char *text)
 {
     return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
@@ -30,12 +33,27 @@ static bool build(struct remote *remote, struct kv *kv, struct command_auth chan
     return false;
 }
 
+bool remote_users_is_lock(const char *role, uint64_t *ret_identity)
+{
+    size_t at = strlen(REMOTE_LOCK_ROLE);
+
+    if (strncmp(role, REMOTE_LOCK_ROLE, at) != 0 || strlen(role + at) != LOCK_DIGITS ||
+        strspn(role + at, "0123456789abcdef") != LOCK_DIGITS)
+        return false;
+    *ret_identity = strtoull(role + at, NULL, 16);
+    return true;
+}
+
 static bool take_role(struct remote *remote, struct kv *kv, const char *name,
                       const Etcdserverpb__AuthRoleGetResponse *role)
 {
     struct command_auth change = {.action = AUTH_ROLE_ADD, .role = bytes_of(name)};
-    bool is_taken = build(remote, kv, change);
+    uint64_t identity;
+    bool is_taken;
 
+    if (remote_users_is_lock(name, &identity))
+        return true;
+    is_taken = build(remote, kv, change);
     change.action = AUTH_ROLE_GRANT;
     /* etcd shows a permission for the role root that it does not store. */
     for (size_t i = 0; is_taken && i < role->n_perm && strcmp(name, "root") != 0; i++) {
@@ -104,6 +122,21 @@ bool remote_users_read(struct remote *remote, struct kv *kv)
     remote_free(roles);
     remote_free(users);
     return is_done;
+}
+
+bool remote_users_fetch(struct remote *remote, struct kv **ret_users)
+{
+    bool is_enabled = false;
+    uint64_t mark;
+
+    *ret_users = kv_new(NULL);
+    if (*ret_users == NULL)
+        return remote_fail(remote, "out of memory");
+    if (!remote_users_read(remote, *ret_users) || !remote_users_mark(remote, &mark, &is_enabled))
+        return false;
+    if (is_enabled)
+        (void)kv_build_auth(*ret_users, &(struct command_auth){.action = AUTH_ENABLE}, 0);
+    return true;
 }
 
 /* ---- changing ---- */
@@ -202,25 +235,58 @@ static void make_request(struct auth_request *request, const struct command_auth
         make_role_request(request, change);
 }
 
+static bool act(struct remote *remote, struct remote_call *calls, size_t count, bool adds_users)
+{
+    bool is_done;
+
+    remote->timeout_ms = adds_users ? HASHING_MS : 0;
+    is_done = remote_act(remote, calls, count);
+    remote->timeout_ms = 0;
+    for (size_t i = 0; i < count; i++)
+        remote->users_changed += calls[i].response != NULL;
+    remote_release(calls, count);
+    return is_done;
+}
+
 bool remote_users_change(struct remote *remote, const struct command_auth *changes, size_t count)
 {
     struct auth_request *requests = calloc(count, sizeof(*requests));
     struct remote_call calls[REMOTE_BATCH];
     bool is_done;
 
-    if (requests == NULL) {
-        (void)snprintf(remote->text, sizeof(remote->text), "out of memory");
-        return false;
-    }
+    if (requests == NULL)
+        return remote_fail(remote, "out of memory");
     for (size_t i = 0; i < count; i++) {
-        make_request(&requests[i], &changes[i], remote->secret);
+        make_request(&requests[i], &changes[i],
+                     remote->secret[0] != '\0' ? remote->secret
+                                               : (char *)(uintptr_t)remote_own_password(remote));
         calls[i].request = &requests[i].u.base;
     }
-    remote->timeout_ms = changes[0].action == AUTH_USER_ADD ? 60000
-                                                            : 0; /* etcd hashes each password */
-    is_done = remote_act(remote, calls, count);
-    remote->timeout_ms = 0;
-    remote_release(calls, count);
+    is_done = act(remote, calls, count, changes[0].action == AUTH_USER_ADD);
     free(requests);
     return is_done;
+}
+
+size_t remote_users_batch(const struct command_auth *changes, size_t count)
+{
+    size_t size = 1;
+
+    while (size < count && size < REMOTE_BATCH && changes[size].action == changes[0].action)
+        size++;
+    return size;
+}
+
+bool remote_users_set_password(struct remote *remote, const char *user, const char *password,
+                               bool is_new)
+{
+    Etcdserverpb__AuthUserChangePasswordRequest change =
+        ETCDSERVERPB__AUTH_USER_CHANGE_PASSWORD_REQUEST__INIT;
+    Etcdserverpb__AuthUserAddRequest addition = ETCDSERVERPB__AUTH_USER_ADD_REQUEST__INIT;
+    Authpb__UserAddOptions options = AUTHPB__USER_ADD_OPTIONS__INIT;
+    struct remote_call call = {.request = is_new ? &addition.base : &change.base};
+
+    addition.name = change.name = (char *)(uintptr_t)user;
+    addition.password = change.password = (char *)(uintptr_t)password;
+    addition.options = &options;
+    return act(remote, &call, 1, is_new);
 }

@@ -13,4 +13,17 @@ bool remote_users_read(struct remote *remote, struct kv *kv);
  * change of a password sets the hash, which etcd 3.4 cannot do. */
 bool remote_users_change(struct remote *remote, const struct command_auth *changes, size_t count);
 
+/* Returns how many of these changes can go in one call of remote_users_change(). */
+size_t remote_users_batch(const struct command_auth *changes, size_t count);
+
+/* Gives a user this password, or adds the user with it. */
+bool remote_users_set_password(struct remote *remote, const char *user, const char *password,
+                               bool is_new);
+
+/* Returns a new store with etcd's users and its switch of authentication. kv_free() has to follow, also after a failure. */
+bool remote_users_fetch(struct remote *remote, struct kv **ret_users);
+
+/* Returns true for the role that has a lock's record (etcd_lock.h). Reading the users leaves such roles out. */
+bool remote_users_is_lock(const char *role, uint64_t *ret_identity);
+
 #endif

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* return_users.c -- locks etcd's clients out during the way back, and then gives etcd the users of decree; see mover_inside.h.
  *
- * The fence would stop the mover too. So etcd is locked instead: its authentication is on, and only root and a user of the
- * mover's have a role. Each goal is a set of users, and the mover sends etcd the difference, so any try can be repeated.
+ * An alarm would stop the mover too, so etcd is locked (etcd_lock.h). Each
+ * goal is a set of users, and the mover sends etcd the difference, so any try can be repeated.
  */
 #include "array.h"
+#include "etcd_lock.h"
 #include "kv_build.h"
 #include "mover_inside.h"
 #include "remote_users.h"
@@ -16,7 +17,9 @@
 
 struct plan {
     struct mover *mover;
+    struct etcd_lock lock;
     struct kv *present, *wanted;
+    struct kv *open; /* These are the users that etcd is to have without the lock. */
     struct command_auth *changes;
     size_t count, room;
 };
@@ -87,9 +90,7 @@ static bool plan_send(struct plan *plan)
     for (size_t at = 0; at < plan->count; at += count) {
         uint64_t began_ms = mover_now_ms(plan->mover);
 
-        for (count = 1; at + count < plan->count && count < REMOTE_BATCH &&
-                        plan->changes[at + count].action == plan->changes[at].action;)
-            count++;
+        count = remote_users_batch(plan->changes + at, plan->count - at);
         if (!mover_may_act(plan->mover))
             return false;
         if (!remote_users_change(&plan->mover->remote, plan->changes + at, count))
@@ -131,8 +132,11 @@ static bool plan_passwords(struct plan *plan, enum users_goal goal)
     struct kv_user user, twin;
 
     for (size_t i = 0; plan->mover->remote.minor >= 5 && kv_user_at(plan->wanted, i, &user); i++) {
-        bool is_due = is_newer(plan, &user) || !kv_user(plan->present, user.name, &twin) ||
-                      (goal == USERS_LOCKED && is_name(user.name, ROOT));
+        bool is_due = is_newer(plan, &user) || !kv_user(plan->present, user.name, &twin);
+
+        if (is_name(user.name, ROOT))
+            is_due = etcd_lock_changes_root(&plan->lock) ? goal != USERS_LOCKED
+                                                         : is_due || goal == USERS_LOCKED;
 
         if (is_due && user.password_hash.size > 0 &&
             !plan_add(plan, (struct command_auth){.action = AUTH_USER_SET_PASSWORD,
@@ -143,46 +147,31 @@ static bool plan_passwords(struct plan *plan, enum users_goal goal)
     return true;
 }
 
-/* The lock takes the role of the operator's user too, so the mover's own comes first. It may be left from another migration. */
-static bool add_own_user(struct plan *plan)
+/* The lock takes the role of the operator's user too, so the mover's own comes first. */
+static bool begin_lock(struct plan *plan)
 {
-    Etcdserverpb__AuthUserChangePasswordRequest request =
-        ETCDSERVERPB__AUTH_USER_CHANGE_PASSWORD_REQUEST__INIT;
-    struct mover *mover = plan->mover;
-    struct kv_user user;
-    bool exists = kv_user(plan->present, OWN_USER, &user);
-
-    request.name = (char *)(uintptr_t)REMOTE_OWN_USER;
-    request.password = mover->remote.secret;
-    if (exists && !mover->remote.is_own_user && !mover_may_act(mover))
-        return false;
-    if (exists && !mover->remote.is_own_user && !remote_tell(&mover->remote, &request.base))
-        return mover_fail_remote(mover);
-    if (!exists &&
-        !plan_add(plan, (struct command_auth){.action = AUTH_USER_ADD, .user = OWN_USER}))
-        return false;
-    if ((!exists || user.role_count == 0) &&
-        !plan_add(plan, (struct command_auth){
-                            .action = AUTH_USER_GRANT_ROLE, .user = OWN_USER, .role = ROOT}))
-        return false;
+    if ((plan->lock.serial == 0 && !etcd_lock_record(&plan->lock, plan->present)) ||
+        !etcd_lock_add_own_user(&plan->lock, plan->present))
+        return mover_fail_remote(plan->mover);
     ensure_root_role(plan->present, OWN_USER);
     return true;
 }
 
+/* Only etcd 3.5 and later take the hash of root's password from decree. */
+static bool give_root_back(struct plan *plan)
+{
+    struct kv_user root;
+
+    return !kv_user(plan->present, ROOT, &root) ||
+           (plan->mover->remote.minor >= 5 && kv_user(plan->wanted, ROOT, &root) &&
+            root.password_hash.size > 0) ||
+           etcd_lock_set_root(&plan->lock, false) || mover_fail_remote(plan->mover);
+}
+
 static bool read_present(struct plan *plan)
 {
-    bool is_enabled = false;
-    uint64_t mark;
-
-    plan->present = kv_new(NULL);
-    if (plan->present == NULL)
-        return mover_fail_memory(plan->mover);
-    if (!remote_users_read(&plan->mover->remote, plan->present) ||
-        !remote_users_mark(&plan->mover->remote, &mark, &is_enabled))
-        return mover_fail_remote(plan->mover);
-    if (is_enabled)
-        edit(plan->present, AUTH_ENABLE, ROOT, ROOT);
-    return true;
+    return remote_users_fetch(&plan->mover->remote, &plan->present) ||
+           mover_fail_remote(plan->mover);
 }
 
 static uint64_t count_grants(const struct kv *kv, uint64_t *ret_users)
@@ -218,23 +207,25 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
     struct kv_user user;
 
     mover->remote.lacks_own_user = false;
-    if (!read_present(plan))
+    if (!read_present(plan) ||
+        !(etcd_lock_find(&mover->remote, &mover->owner, &plan->lock) || mover_fail_remote(mover)))
         return goal != USERS_LOCKED && mover_own_user_is_gone(mover);
     if (goal != USERS_LOCKED && !kv_user(plan->present, OWN_USER, &user))
-        return true;
+        return etcd_lock_remove_record(&plan->lock) || mover_fail_remote(mover);
     read_ms = mover_now_ms(mover) - began_ms;
     (void)count_grants(plan->present, &read_users);
     shape_wanted(plan, goal);
-    if (!(goal != USERS_LOCKED || add_own_user(plan)) || !delete_changed_users(plan) ||
+    if (!(goal == USERS_LOCKED ? begin_lock(plan) : give_root_back(plan)) ||
+        !delete_changed_users(plan) ||
         !users_difference(plan->present, plan->wanted, plan_difference, plan) ||
-        !plan_passwords(plan, goal))
+        !plan_passwords(plan, goal) || !plan_send(plan))
         return false;
     if (goal != USERS_LOCKED)
-        return plan_add(plan,
-                        (struct command_auth){.action = AUTH_USER_DELETE, .user = OWN_USER}) &&
-               plan_send(plan);
-    if (!plan_send(plan))
-        return false;
+        return (etcd_lock_remove_record(&plan->lock) &&
+                etcd_lock_remove_own_user(&mover->remote)) ||
+               mover_fail_remote(mover);
+    if (!etcd_lock_set_root(&plan->lock, true) || !etcd_lock_record(&plan->lock, plan->open))
+        return mover_fail_remote(mover);
     estimate_opening(&mover->work, read_ms, users, grants);
     mover->work.locked_revision = read_users >= users
                                       ? revision
@@ -247,8 +238,15 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
 bool return_users_set(struct mover *mover, enum users_goal goal)
 {
     struct plan plan = {.mover = mover, .wanted = mover_copy_users(mover)};
-    bool is_done = plan.wanted != NULL && reach_goal(&plan, goal);
+    bool is_done;
 
+    plan.open = kv_new(NULL);
+    if (plan.wanted != NULL && plan.open != NULL)
+        users_copy(plan.wanted, plan.open);
+    is_done = plan.wanted != NULL && (plan.open != NULL || mover_fail_memory(mover)) &&
+              reach_goal(&plan, goal);
+    etcd_lock_release(&plan.lock);
+    kv_free(plan.open);
     kv_free(plan.present);
     kv_free(plan.wanted);
     free(plan.changes);

@@ -9,6 +9,7 @@
 #include "remote_users.h"
 
 #define IDLE_MS 10000u
+#define PAUSE_MS 20u
 
 struct telling {
     struct mover *mover;
@@ -96,7 +97,14 @@ bool mover_tell_users(struct mover *mover)
     mover->attempt = mover->state.attempt;
     for (unsigned tries = 0; tries < MOVER_TRIES_MAX && telling.has_failed; tries++)
         telling.has_failed = !read_users(mover, &telling);
-    (void)mover_visit(mover, give_answer, &telling);
+    /* The users may have been those of a locked etcd. Calls wait during the pause anyway. */
+    if (mover_look(mover) &&
+        (mover->state.phase == MIGRATION_FENCED || mover->state.attempt != mover->attempt)) {
+        mover->work.told_mark = 0;
+        mover_rest(mover, PAUSE_MS);
+    } else {
+        (void)mover_visit(mover, give_answer, &telling);
+    }
     kv_free(telling.users);
     return !mover->is_stopping;
 }

@@ -13,6 +13,7 @@
 #define URLS_MAX 64u
 #define URL_BYTES_MAX 255u
 #define FAILURE_BYTES 1024u
+#define STAMP_BYTES 16u /* stamp_source() adds no more. */
 
 static char *loose(const char *text)
 {
@@ -122,7 +123,8 @@ static bool source_is_usable(const Decree__V1__MigrationSource *source)
         if (source->urls[i][0] == '\0' || strlen(source->urls[i]) > URL_BYTES_MAX)
             return false;
     return source->n_urls > 0 && source->n_urls <= URLS_MAX &&
-           decree__v1__migration_source__get_packed_size(source) <= MIGRATION_TEXT_BYTES_MAX;
+           decree__v1__migration_source__get_packed_size(source) <=
+               MIGRATION_TEXT_BYTES_MAX - STAMP_BYTES;
 }
 
 /* Returns false if the call was answered. */
@@ -153,6 +155,25 @@ _Static_assert((int)DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW == (int)MIGRATION_
                    (int)DECREE__V1__MIGRATION_ORDER__KIND__FINISH == (int)MIGRATION_FINISH,
                "orders have the same numbers in both");
 
+/* A migration keeps its identity when the operator corrects the access to etcd. */
+static void stamp_source(const struct grpc_call *call, Decree__V1__MigrationSource *source,
+                         bool keeps_release)
+{
+    struct backend *backend = call_backend(call);
+    const struct roster *roster = backend->ops->roster(backend);
+    struct kv_bytes bytes = kv_migration(call_kv(call))->source;
+    Decree__V1__MigrationSource *former =
+        bytes.size > 0 ? decree__v1__migration_source__unpack(NULL, bytes.size, bytes.data) : NULL;
+
+    source->fence_identity = former != NULL   ? former->fence_identity
+                             : roster != NULL ? roster->identity
+                                              : 0;
+    source->is_after_0_3 = former != NULL && former->is_after_0_3;
+    if (former == NULL || !keeps_release)
+        source->is_after_0_3 |= backend->ops->all_are_after_0_3(backend);
+    decree__v1__migration_source__free_unpacked(former, NULL);
+}
+
 int migration_order_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const Decree__V1__MigrationOrder *order = grpc_decode(
@@ -172,6 +193,8 @@ int migration_order_call(struct grpc_call *call, const uint8_t *message, size_t 
     numbers[2] = order->ignore_clients != 0;
     if (order->kind == DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW)
         numbers[0] = order->cluster_id;
+    if (order->source != NULL)
+        stamp_source(call, order->source, order->kind == DECREE__V1__MIGRATION_ORDER__KIND__BACK);
     bytes = order->source != NULL ? decree__v1__migration_source__get_packed_size(order->source)
                                   : 0;
     source = malloc(bytes + 1);

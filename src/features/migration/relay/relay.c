@@ -9,6 +9,7 @@
 #include "kv_propose.h"
 #include "migration.h"
 #include "protobuf_wire.h"
+#include "relay_fence.h"
 #include "relay_hearing.h"
 #include "relay_spools.h"
 #include "simple_token.h"
@@ -36,6 +37,8 @@ struct passage {
     bool is_busy;      /* the backend has a read or a command of it */
     bool is_confirmed; /* that has come back */
     bool is_sent;
+    uint64_t attempt;         /* The migration had this attempt when the call was sent. */
+    bool is_past_fence;       /* The answer holds; see relay_fence.h. */
     struct byte_buffer queue; /* etcd's messages, each after its prefix */
     struct relay_spools
         spools; /* large ones; in the queue of a stream, each has only a prefix that begins with 1 */
@@ -341,6 +344,7 @@ static void passage_send(struct passage *passage)
         return;
     }
     passage->is_sent = true;
+    passage->attempt = relay_migration(passage->relay)->attempt;
     grpc_lift_own_deadline(call);
     if (passage->is_stream)
         grpc_stream_resume(call);
@@ -430,12 +434,18 @@ static bool passage_adopt_token(struct passage *passage)
     return !passage->is_busy;
 }
 
+static void passage_fail_unknown(struct passage *passage)
+{
+    struct grpc_call *call = passage_release(passage);
+
+    if (call != NULL)
+        grpc_fail_unknown(call, "the store has moved from etcd to decree meanwhile");
+}
+
 /* A change of users that reached etcd late may have missed the last copy. Returns true if its answer holds. */
 static bool passage_settle_users(struct passage *passage)
 {
     const struct migration *migration = relay_migration(passage->relay);
-    struct grpc_call *call;
-
     if (!passage_confirm(passage))
         return false;
     if (migration_relays(migration))
@@ -444,9 +454,7 @@ static bool passage_settle_users(struct passage *passage)
         tasks_poll(passage_tasks(passage), &passage->task);
         return false;
     }
-    call = passage_release(passage);
-    if (call != NULL)
-        grpc_fail_unknown(call, "the store has moved from etcd to decree meanwhile");
+    passage_fail_unknown(passage);
     return false;
 }
 
@@ -512,11 +520,42 @@ static bool passage_change_proof(struct passage *passage)
     return true;
 }
 
+static enum relayed_verdict passage_judge(struct passage *passage)
+{
+    const struct kv *kv = call_kv(passage->call);
+    struct relayed_answer answer = {.path = call_method(passage->call)->path,
+                                    .is_write = call_method(passage->call)->metric == METHOD_WRITES,
+                                    .attempt = passage->attempt,
+                                    .refusal = passage->status != GRPC_OK ? passage->text : NULL,
+                                    .request = {passage->request.data, passage->request.size}};
+    enum relayed_verdict verdict;
+
+    if (etcd_says(passage, etcd_error_text(ETCD_CORRUPT)))
+        return RELAYED_REPEATS;
+    if (passage->is_past_fence || !relayed_answer_is_doubtful(&answer, kv))
+        return RELAYED_HOLDS;
+    if (!passage_confirm(passage))
+        return RELAYED_WAITS;
+    if (passage->queue.size > GRPC_ROOM_BYTES)
+        answer.response = (struct kv_bytes){passage->queue.data + GRPC_ROOM_BYTES,
+                                            passage->queue.size - GRPC_ROOM_BYTES};
+    verdict = relayed_answer_judge(&answer, kv);
+    if (verdict == RELAYED_WAITS)
+        tasks_poll(passage_tasks(passage), &passage->task);
+    passage->is_past_fence = verdict == RELAYED_HOLDS && answer.refusal == NULL;
+    return verdict;
+}
+
 static void passage_answer(struct passage *passage)
 {
     const struct method *method = call_method(passage->call);
+    enum relayed_verdict verdict = passage_judge(passage);
 
-    if (etcd_says(passage, etcd_error_text(ETCD_CORRUPT)) || passage_change_proof(passage)) {
+    if (verdict == RELAYED_WAITS)
+        return;
+    if (verdict == RELAYED_UNKNOWN) {
+        passage_fail_unknown(passage);
+    } else if (verdict == RELAYED_REPEATS || passage_change_proof(passage)) {
         passage_drop_queue(passage);
         relay_hearing_end(&passage->hearing);
         passage->is_sent = passage->has_end = false;

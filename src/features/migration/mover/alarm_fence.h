@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: MIT */
+/* alarm_fence.h -- the fence that is an alarm: etcd refuses all changes of keys and leases while any CORRUPT alarm is raised.
+ *
+ * The member id of a fence has 12 bits 0xdec, 28 bits of its owner's identity, and 24 bits of the attempt. Each attempt raises
+ * its own alarm, so a late call that lifts an earlier one does no harm.
+ *
+ * etcd 3.4 and 3.5 obey only the kind of alarm that began or ended last, and check no rights meanwhile. So an etcd of these
+ * versions that has users gets a lock instead (etcd_lock.h). Without users, it gets a NOSPACE alarm with the same id just before
+ * the CORRUPT one. Other alarms then neither begin nor end a kind.
+ *
+ * Functions that return false leave the reason in the remote.
+ */
+#ifndef DECREE_ETCD_ALARM_FENCE_H
+#define DECREE_ETCD_ALARM_FENCE_H
+
+#include "fence_owner.h"
+#include "remote.h"
+
+#define ALARM_FENCES_MAX 64u
+
+struct alarm_fences {
+    struct {
+        uint64_t id;
+        Etcdserverpb__AlarmType type;
+    } own[ALARM_FENCES_MAX];
+    size_t own_count;
+    bool has_foreign_fence; /* Another cluster of decree has raised it. */
+    bool has_other_alarm;   /* This includes foreign fences. */
+};
+
+bool alarm_fences_find(struct remote *remote, const struct fence_owner *owner,
+                       struct alarm_fences *ret_fences);
+
+/* Returns true if the CORRUPT alarm of this attempt is among them. */
+bool alarm_fences_have(const struct alarm_fences *fences, const struct fence_owner *owner,
+                       uint64_t attempt);
+
+/* Lifts the owner's fences up to this attempt. */
+bool alarm_fences_lift(struct remote *remote, const struct alarm_fences *fences,
+                       uint64_t attempt_max);
+
+bool alarm_fence_raise(struct remote *remote, const struct fence_owner *owner, uint64_t attempt,
+                       bool adds_nospace);
+
+/* Asks etcd for a change that cannot have an effect. An alarm in etcd's list does not prove that etcd obeys it. */
+bool alarm_fence_test(struct remote *remote, bool *ret_holds);
+
+#endif

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_lock.h -- the fence that takes rights away: etcd's authentication is on, and only the mover's own user has a role.
+ *
+ * etcd does not let the user root lose its role. If the operator has given root's password, the lock changes that too.
+ *
+ * Before it takes anything, the lock writes down in etcd how to give it back. So it can be opened without decree, with the
+ * access that the migration had. This record is the key of a permission of the role "decree-migration-" and 7 hexadecimal
+ * digits of the owner's identity. Nobody has that role. Of several records, the one with the highest serial counts.
+ *
+ *     RECORD   byte 1, varint serial, byte flags, and for each role of each user: BYTES user, BYTES role
+ *     flags    1 authentication is to be on, 2 the user root is to exist, 4 the lock changes root's password
+ *
+ * All changes pass remote_act(), and each function can be repeated. One that returns false leaves the reason in the remote.
+ */
+#ifndef DECREE_ETCD_ETCD_LOCK_H
+#define DECREE_ETCD_ETCD_LOCK_H
+
+#include "fence_owner.h"
+#include "remote.h"
+
+#define MINOR_WITH_RIGHTS \
+    6u /* From etcd 3.6 on, an alarm leaves the check of rights and other alarms alone. */
+
+struct etcd_lock {
+    struct remote *remote;
+    char role[32];
+    bool exists;     /* The owner's role exists. */
+    bool is_foreign; /* The role of another cluster of decree exists. */
+    uint64_t serial; /* 0: there is no record, and so nothing was taken. */
+    uint8_t flags;
+    struct byte_buffer grants;
+};
+
+/* Reads the record. etcd_lock_release() has to follow, also after a failure. */
+bool etcd_lock_find(struct remote *remote, const struct fence_owner *owner,
+                    struct etcd_lock *ret_lock);
+void etcd_lock_release(struct etcd_lock *lock);
+
+/* Writes down that these users are to have their roles, unless the record says so already. */
+bool etcd_lock_record(struct etcd_lock *lock, const struct kv *users);
+
+/* Gives etcd the mover's own user with the role root, and logs in as that user. `present` has etcd's users. */
+bool etcd_lock_add_own_user(struct etcd_lock *lock, const struct kv *present);
+
+bool etcd_lock_changes_root(const struct etcd_lock *lock);
+
+/* Gives root a password that no client has, or the operator's again. It does nothing unless the lock changes root. */
+bool etcd_lock_set_root(struct etcd_lock *lock, bool is_shut);
+
+/* Does all of the above, and takes the roles. */
+bool etcd_lock_close(struct etcd_lock *lock, const struct kv *present);
+bool etcd_lock_is_closed(const struct etcd_lock *lock, const struct kv *present);
+
+/* Gives back what the record names. The record and the own user stay. */
+bool etcd_lock_open(struct etcd_lock *lock, const struct kv *present);
+
+bool etcd_lock_remove_record(struct etcd_lock *lock);
+bool etcd_lock_remove_own_user(struct remote *remote);
+bool etcd_lock_has_own_user(struct remote *remote, bool *ret_has);
+
+#endif

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: MIT */
+/* fence.c -- chooses the fence that an etcd gets, raises and lifts it, and guards it while decree serves; see mover_inside.h. */
+#include <inttypes.h>
+
+#include "etcd_lock.h"
+#include "kv_auth.h"
+#include "mover_inside.h"
+#include "remote_users.h"
+
+#define GUARD_MS 1000u
+#define FOREIGN                                                                                                            \
+    "etcd has the fence of another cluster of decree, which may serve these data; if that cluster is gone for good, open " \
+    "etcd with `decree migrate --without decree`"
+
+/* While etcd is being upgraded, its oldest member counts. */
+bool fence_finds_old_etcd(struct mover *mover, bool *ret_is_old)
+{
+    struct remote *remote = &mover->remote;
+    struct metrics_page page;
+
+    if (!remote_connect(remote))
+        return mover_fail_remote(mover);
+    *ret_is_old = remote->minor < MINOR_WITH_RIGHTS ||
+                  (remote_metrics(remote, remote->at, &page) && page.cluster_minor != 0 &&
+                   page.cluster_minor < MINOR_WITH_RIGHTS);
+    return true;
+}
+
+bool fence_find_alarms(struct mover *mover, struct alarm_fences *ret_fences)
+{
+    return alarm_fences_find(&mover->remote, &mover->owner, ret_fences) || mover_fail_remote(mover);
+}
+
+bool fence_find_lock(struct mover *mover, bool *ret_is_own, bool *ret_is_foreign)
+{
+    struct etcd_lock lock;
+    bool is_done = etcd_lock_find(&mover->remote, &mover->owner, &lock);
+
+    *ret_is_own = lock.exists;
+    *ret_is_foreign = lock.is_foreign;
+    etcd_lock_release(&lock);
+    return is_done || mover_fail_remote(mover);
+}
+
+bool fence_refuse_foreign(struct mover *mover, enum mover_verdict verdict)
+{
+    struct alarm_fences fences;
+    bool is_own, is_foreign;
+
+    return fence_find_alarms(mover, &fences) && fence_find_lock(mover, &is_own, &is_foreign) &&
+           (!(is_foreign || fences.has_foreign_fence) || mover_fail(mover, verdict, FOREIGN));
+}
+
+/* ---- raising ---- */
+
+/* A member of the release 0.3.0 would neither lift a NOSPACE alarm, nor hide it from its clients. */
+bool fence_raise_alarm(struct mover *mover, bool is_old_etcd)
+{
+    return mover_may_act(mover) && (alarm_fence_raise(&mover->remote, &mover->owner, mover->attempt,
+                                                      is_old_etcd && mover_has_new_peers(mover)) ||
+                                    mover_fail_remote(mover));
+}
+
+bool fence_close_lock(struct mover *mover, const struct kv *present)
+{
+    struct etcd_lock lock;
+    bool is_done = etcd_lock_find(&mover->remote, &mover->owner, &lock) &&
+                   etcd_lock_close(&lock, present);
+
+    etcd_lock_release(&lock);
+    return is_done || mover_fail_remote(mover);
+}
+
+/* An alarm that etcd lists but does not obey has to end before another can take effect. */
+bool fence_raise(struct mover *mover)
+{
+    struct kv *present = NULL;
+    bool is_old = false, has_lock, is_foreign, holds;
+    bool is_done = fence_finds_old_etcd(mover, &is_old) &&
+                   fence_find_lock(mover, &has_lock, &is_foreign) &&
+                   (remote_users_fetch(&mover->remote, &present) || mover_fail_remote(mover));
+
+    if (is_done && (has_lock || (is_old && kv_auth_is_enabled(present))))
+        is_done = fence_close_lock(mover, present);
+    else if (is_done)
+        is_done = (alarm_fence_test(&mover->remote, &holds) || mover_fail_remote(mover)) &&
+                  (holds || fence_lift_alarms(mover)) && fence_raise_alarm(mover, is_old && !holds);
+    kv_free(present);
+    return is_done;
+}
+
+/* ---- lifting ---- */
+
+/* The attempt is proven after the list was read. So a fence of a later attempt stems from a history that `decree recover` has lost. */
+bool fence_lift_alarms(struct mover *mover)
+{
+    struct alarm_fences fences;
+
+    if (!fence_find_alarms(mover, &fences))
+        return false;
+    if (fences.own_count == 0)
+        return true;
+    mover->confirmed_ms = 0;
+    return mover_may_act(mover) &&
+           (alarm_fences_lift(&mover->remote, &fences, UINT64_MAX) || mover_fail_remote(mover));
+}
+
+/* A late call of another mover may still take a role, so the record stays until none can come any more. */
+bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
+{
+    struct remote *remote = &mover->remote;
+    bool removes = mover->work.alone_ms != 0 && mover_now_ms(mover) >= mover->work.alone_ms &&
+                   mover_now_ms(mover) >= remote->doubt_until_ms;
+    struct kv *present = NULL;
+    struct etcd_lock lock;
+    bool has_own_user = false;
+    bool is_done = etcd_lock_find(remote, &mover->owner, &lock) &&
+                   (lock.is_foreign || etcd_lock_has_own_user(remote, &has_own_user)) &&
+                   (!lock.exists ||
+                    (remote_users_fetch(remote, &present) && etcd_lock_open(&lock, present)));
+
+    if (is_done && removes)
+        is_done = etcd_lock_remove_record(&lock) &&
+                  (!has_own_user || etcd_lock_remove_own_user(remote));
+    *ret_is_gone = removes || !(lock.exists || has_own_user);
+    kv_free(present);
+    etcd_lock_release(&lock);
+    return is_done || mover_fail_remote(mover);
+}
+
+/* ---- guarding ---- */
+
+/* No call shows whether root has got a password again, so each change of the users closes the lock anew. */
+static bool check_lock(struct mover *mover, struct etcd_lock *lock, bool *ret_holds)
+{
+    struct remote *remote = &mover->remote;
+    struct kv *present = NULL;
+    bool is_enabled = true, is_done;
+    uint64_t mark, changed;
+
+    *ret_holds = true;
+    if (!remote_users_mark(remote, &mark, &is_enabled))
+        return false;
+    if (mark == mover->work.guarded_mark)
+        return true;
+    changed = remote->users_changed;
+    is_done = remote_users_fetch(remote, &present);
+    *ret_holds = !is_done || etcd_lock_is_closed(lock, present);
+    is_done = is_done && (!*ret_holds || etcd_lock_set_root(lock, true));
+    if (is_done && *ret_holds)
+        mover->work.guarded_mark = mark + remote->users_changed - changed;
+    kv_free(present);
+    return is_done;
+}
+
+static bool check_fence(struct mover *mover, bool *ret_holds)
+{
+    struct etcd_lock lock;
+    bool is_done = etcd_lock_find(&mover->remote, &mover->owner, &lock) &&
+                   (lock.exists ? check_lock(mover, &lock, ret_holds)
+                                : alarm_fence_test(&mover->remote, ret_holds));
+
+    etcd_lock_release(&lock);
+    return is_done;
+}
+
+static void look_at_note(void *argument, const struct member_view *view)
+{
+    Decree__V1__MigrationProgress *progress = argument;
+    struct kv_bytes bytes = kv_migration(view->kv)->note;
+    Decree__V1__MigrationProgress *note = decree__v1__migration_progress__unpack(NULL, bytes.size,
+                                                                                 bytes.data);
+
+    if (note == NULL)
+        return;
+    progress->equal_revision = note->equal_revision;
+    progress->equal_hash = note->equal_hash;
+    progress->paused_ms = note->paused_ms;
+    progress->fenced_index = note->fenced_index;
+    progress->fenced_revision = note->fenced_revision;
+    progress->fence_lifts = note->fence_lifts;
+    progress->stray_revisions = note->stray_revisions;
+    progress->etcd_is_replaced = note->etcd_is_replaced;
+    remote_free(note);
+}
+
+static void log_breach(void *argument, const struct member_view *view)
+{
+    const struct mover *mover = argument;
+
+    (void)view;
+    log_error(
+        mover->logger, "migration_fence_broken",
+        "lifts=%" PRIu64 " stray_revisions=%" PRId64 " hint=\"%s\"", mover->progress.fence_lifts,
+        mover->progress.stray_revisions,
+        "etcd was open although decree serves; decree fences it again; stop etcd, and see `decree migrate --status`");
+}
+
+/* An etcd that was made anew at the same addresses has the same cluster id, but a shorter log. It is not decree's to fence. */
+static bool guard(struct mover *mover)
+{
+    Decree__V1__MigrationProgress *progress = &mover->progress;
+    struct remote *remote = &mover->remote;
+    int64_t revision, stray;
+    uint64_t index;
+    bool holds;
+
+    if (!remote_revision(remote, &revision) || !remote_log_index(remote, &index))
+        return true; /* The operator has stopped etcd, as the manual says. */
+    progress->etcd_is_replaced = index < progress->fenced_index;
+    if (progress->etcd_is_replaced || !check_fence(mover, &holds))
+        return true;
+    if (progress->fenced_index == 0) {
+        progress->fenced_index = index;
+        progress->fenced_revision = revision;
+    }
+    stray = revision - progress->fenced_revision;
+    progress->fence_lifts += !holds && !progress->etcd_is_open;
+    if ((!holds && !progress->etcd_is_open) || stray > progress->stray_revisions) {
+        progress->stray_revisions = stray;
+        (void)mover_visit(mover, log_breach, mover);
+    }
+    progress->etcd_is_open = !holds;
+    if (!holds && !(fence_raise(mover) && (check_fence(mover, &holds) || mover_fail_remote(mover))))
+        return false;
+    progress->etcd_is_open = !holds;
+    return holds || mover_fail(mover, MOVER_TRIES_AGAIN,
+                               "etcd does not obey the alarm that fences it; stop etcd");
+}
+
+bool fence_guard(struct mover *mover)
+{
+    struct mover_work *work = &mover->work;
+
+    if (work->guarded_ms == 0 && !mover_visit(mover, look_at_note, &mover->progress))
+        return false;
+    if (mover->progress.etcd_is_replaced ||
+        (work->guarded_ms != 0 && mover_now_ms(mover) < work->guarded_ms + GUARD_MS))
+        return true;
+    work->guarded_ms = mover_now_ms(mover);
+    return guard(mover) && mover_note(mover, "");
+}

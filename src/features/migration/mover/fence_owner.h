@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: MIT */
+/* fence_owner.h -- tells the fences of this cluster of decree from those of another that has followed the same etcd. */
+#ifndef DECREE_ETCD_FENCE_OWNER_H
+#define DECREE_ETCD_FENCE_OWNER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define FENCE_IDENTITY_MASK ((UINT64_C(1) << 28) - 1)
+
+struct fence_owner {
+    uint64_t identity; /* New fences carry this one. */
+    /* A migration of the release 0.3.0 has not noted its identity, and `decree recover` changes the cluster's. 0 is none. */
+    uint64_t others[2];
+    bool is_anybody; /* The operator has given decree up, so every fence counts. */
+};
+
+static inline bool fence_owner_has(const struct fence_owner *owner, uint64_t identity)
+{
+    return owner->is_anybody || ((owner->identity ^ identity) & FENCE_IDENTITY_MASK) == 0 ||
+           (owner->others[0] != 0 && ((owner->others[0] ^ identity) & FENCE_IDENTITY_MASK) == 0) ||
+           (owner->others[1] != 0 && ((owner->others[1] ^ identity) & FENCE_IDENTITY_MASK) == 0);
+}
+
+#endif

@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: MIT
+"""test_migrate_fence.py -- the fence of a migration takes rights and gives none, with whichever real etcd the tests have."""
+import threading
+
+from nodes import DECREE
+from test_migrate import call, run, sides  # noqa: F401
+from wait import wait_until
+
+ROOT, ALICE, GUEST = (("--user", login) for login in ("root:secret", "alice:first", "guest:third"))
+
+
+def with_users(sides, **options):
+    sides.start(**options).start_etcd()
+    for line in ("put staff/a 1", "user add root:secret", "user grant-role root root", "user add alice:first", "role add staff",
+                 "role grant-permission staff readwrite staff/ --prefix", "user grant-role alice staff", "user add guest:third",
+                 "auth enable"):
+        sides.etcd(*line.split())
+    return sides
+
+
+def etcd_takes(sides, *words):
+    return sides.etcd(*words, status=None).returncode == 0
+
+
+def assert_nobody_has_gained(sides):
+    for words in (("user", "grant-role", "guest", "root", *GUEST), ("auth", "disable"), ("get", "staff/a", *GUEST),
+                  ("put", "staff/a", "2", *ALICE), ("put", "staff/a", "2", *ROOT)):
+        assert not etcd_takes(sides, *words), words
+
+
+def assert_etcd_is_as_before(sides):
+    sides.etcd("put", "staff/a", "3", *ALICE)
+    assert not etcd_takes(sides, "get", "staff/a", *GUEST)
+    assert sides.etcd("user", "list", *ROOT).stdout.split() == ["alice", "guest", "root"]
+    assert [role for role in sides.etcd("role", "list", *ROOT).stdout.split() if role != "root"] == ["staff"]
+
+
+def test_nobody_gains_a_right_and_writers_see_no_error(sides):
+    with_users(sides).migrate("--from", sides.url, *ROOT)
+    results, is_over = [], threading.Event()
+
+    def write():
+        while not is_over.is_set():
+            results.append(sides.decree("put", "staff/count", len(results), *ALICE, status=None))
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        sides.migrate("--cut-over", *ROOT)
+    finally:
+        is_over.set()
+        writer.join()
+    assert [result.stderr for result in results if result.returncode != 0] == []
+    assert f'"version":{len(results)},' in sides.decree("get", "staff/count", "-w", "json", *ALICE).stdout
+    assert_nobody_has_gained(sides)
+    assert sides.decree("user", "list", *ROOT).stdout.split() == ["alice", "guest", "root"]
+    sides.stop_etcd()
+    sides.start_etcd(is_locked=True)
+    wait_until(lambda: "user name" in sides.etcd("get", "x", status=None).stderr, 60,
+               "etcd answers")
+    assert_nobody_has_gained(sides)
+    sides.migrate("--back", *ROOT)
+    assert_etcd_is_as_before(sides)
+
+
+def test_a_try_that_is_taken_back_leaves_the_users_as_they_were(sides):
+    with_users(sides).migrate("--from", sides.url, *ROOT)
+    assert "--max-pause" in sides.migrate("--cut-over", "--max-pause", "1ms", *ROOT, status=1)
+    sides.migrate("--cancel", *ROOT)
+    assert_etcd_is_as_before(sides)
+
+
+def test_a_lifted_fence_is_raised_again_and_reported(sides):
+    sides.start().start_etcd()
+    sides.etcd_client.put(b"city", b"Rome")
+    sides.migrate("--from", sides.url, "--cut-over")
+    for action in (1, 2):
+        call(sides.etcd_client, "Maintenance", "Alarm", action=action, memberID=7, alarm=1)
+        assert "corrupt cluster" in sides.etcd("del", "city", status=1).stderr
+    assert "ALARM" not in sides.migrate("--status")
+    sides.etcd("alarm", "disarm")
+    wait_until(lambda: "fenced it again" in sides.migrate("--status"), 60, "decree reports it")
+    wait_until(lambda: "corrupt cluster" in sides.etcd("del", "nothing", status=None).stderr, 60, "etcd is fenced")
+    sides.migrate("--back")
+    sides.etcd_client.put(b"city", b"Oslo")
+    assert sides.etcd("alarm", "list").stdout == ""
+
+
+def test_a_lock_that_was_opened_is_closed_again(sides):
+    with_users(sides).migrate("--from", sides.url, "--cut-over", *ROOT)
+    if etcd_takes(sides, "user", "list", *ROOT):
+        sides.etcd("alarm", "disarm", *ROOT)
+    else:
+        sides.etcd("user", "grant-role", "alice", "staff", "--user", "decree-migration:secret")
+    wait_until(lambda: sides.state(*ROOT)["fence_lifts"] == 1, 60, "decree reports it")
+    assert_nobody_has_gained(sides)
+
+
+def test_a_recovered_cluster_knows_its_fence(sides):
+    sides.start().start_etcd()
+    sides.etcd_client.put(b"city", b"Rome")
+    sides.migrate("--from", sides.url, "--cut-over")
+    node = sides.cluster.nodes[0]
+    for _ in range(2):
+        node.kill()
+        run(DECREE, "recover", "--data", node.data)
+        sides.cluster.started()
+    sides.client.put(b"city", b"Oslo")
+    sides.migrate("--back")
+    sides.etcd_client.put(b"town", b"Bath")
+    assert sides.etcd_client.range(b"city").kvs[0].value == b"Oslo"
