@@ -11,7 +11,6 @@ from pathlib import Path
 from decree import __version__
 
 NAME = f"decree-{__version__}"
-WHEEL = b"Wheel-Version: 1.0\nGenerator: decree\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 
 
 def metadata() -> bytes:
@@ -30,9 +29,11 @@ def record_line(name: str, data: bytes) -> str:
     return f"{name},sha256={base64.urlsafe_b64encode(hashlib.sha256(data).digest()).decode().rstrip('=')},{len(data)}\n"
 
 
-def write_wheel(wheel_directory: str, contents: dict[str, bytes]) -> str:
-    info, path = f"{NAME}.dist-info", Path(wheel_directory, f"{NAME}-py3-none-any.whl")
-    files = {**contents, f"{info}/METADATA": metadata(), f"{info}/WHEEL": WHEEL}
+def write_wheel(wheel_directory: str, contents: dict[str, bytes], platform: str = "any") -> str:
+    tag, is_pure = f"py3-none-{platform}", str(platform == "any").lower()
+    info, path = f"{NAME}.dist-info", Path(wheel_directory, f"{NAME}-{tag}.whl")
+    description = f"Wheel-Version: 1.0\nGenerator: decree\nRoot-Is-Purelib: {is_pure}\nTag: {tag}\n"
+    files = {**contents, f"{info}/METADATA": metadata(), f"{info}/WHEEL": description.encode()}
     files[f"{info}/RECORD"] = ("".join(record_line(*file) for file in files.items()) + f"{info}/RECORD,,\n").encode()
     with zipfile.ZipFile(path, "w") as wheel:
         for name, data in files.items():
@@ -51,11 +52,15 @@ def build_editable(wheel_directory: str, config_settings: object = None, metadat
     return write_wheel(wheel_directory, {"decree.pth": bytes(Path.cwd()) + b"\n"})
 
 
-def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
+def write_sdist(sdist_directory: str, contents: dict[str, bytes]) -> str:
     path = Path(sdist_directory, f"{NAME}.tar.gz")
     with tarfile.open(path, "w:gz") as archive:
-        for name, data in {**read_files("pyproject.toml", "pip_backend.py"), "PKG-INFO": metadata()}.items():
+        for name, data in {**contents, "PKG-INFO": metadata()}.items():
             entry = tarfile.TarInfo(f"{NAME}/{name}")
             entry.size = len(data)
             archive.addfile(entry, io.BytesIO(data))
     return path.name
+
+
+def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
+    return write_sdist(sdist_directory, read_files("pyproject.toml", "pip_backend.py"))

@@ -29,7 +29,7 @@ WORDING = {
 
 def library_folders() -> list[str]:
     """Returns the folders that come before the search of the dynamic linker."""
-    folders = []
+    folders = [PACKAGE]  # pip puts the library there when it installs the whole repository.
     record = os.path.join(PACKAGE, "libdir.txt")  # Meson writes the way from the package to its library there.
     if os.path.exists(record):
         with open(record, "rb") as file:

@@ -11,12 +11,19 @@
  * node. Versions of one symbol (.symver) would serve only finished programs: the linker gives the
  * newest version to an old source that is linked again, and so does dlsym().
  *
+ * A binding that is written by hand may call the plain name with the present structs. entry_check() notices that where it can.
+ *
  * The structs here never change. tests/compat/ runs programs against the headers of the release.
  */
 #include <assert.h>
+#include <stdio.h>
+#include <string.h>
 
 #include <decree/broadcast.h>
 #include <decree/log.h>
+
+#include "logger_stderr.h"
+#include "sentence.h"
 
 struct released_machine {
     void *context;
@@ -85,12 +92,46 @@ static struct decree_node_options convert_node_options(const struct released_nod
     };
 }
 
+/* Later options have the machine's seven functions for saving where these have their numbers. So a later struct shows here
+ * either addresses, which are refused, or only zeros, which a program of release 0.1.0 may also pass. Its bytes
+ * behind the end of this struct, with the options of TLS among them, must not be read. So zeros get a warning. */
+static int entry_check(const struct released_node_options *given, const char *kind,
+                       char **ret_error_text)
+{
+    uint32_t quorums = given->prepare_quorum | given->vote_quorum;
+    bool has_numbers = (quorums | given->heartbeat_ms | given->election_ms |
+                        given->value_bytes_max) != 0 ||
+                       given->register_versions != 0 || given->log_level != 0;
+    bool has_addresses = given->hub == NULL && given->transport == NULL && given->cluster != NULL &&
+                         strchr(given->cluster, ':') != NULL;
+    char sentence[SENTENCE_BYTES];
+    struct logger_stderr warnings;
+
+    snprintf(
+        sentence, sizeof(sentence),
+        "the symbol decree_%s_open takes the options of release 0.1.0, which have no TLS and no saved states; "
+        "a binding with later options must call decree_%s_open_with",
+        kind, kind);
+    if (quorums > UINT16_MAX && given->register_versions != 0 && given->log != NULL) {
+        if (ret_error_text != NULL)
+            *ret_error_text = strdup(sentence);
+        return DECREE_INVALID;
+    }
+    if (has_addresses && !has_numbers && given->log == NULL) {
+        logger_stderr_init(&warnings, DECREE_LOG_WARN, LOG_FORMAT_TEXT);
+        log_warn(&warnings.logger, "old_entry_used", "advice=\"%s\"", sentence);
+    }
+    return 0;
+}
+
 int released_node_open(struct decree_node **ret_node, const struct released_node_options *options,
                        char **ret_error_text)
 {
     struct decree_node_options node;
 
     assert(options != NULL);
+    if (entry_check(options, "node", ret_error_text) != 0)
+        return DECREE_INVALID;
     node = convert_node_options(options);
     return decree_node_open(ret_node, &node, ret_error_text);
 }
@@ -101,6 +142,8 @@ int released_log_open(struct decree_log **ret_log, const struct released_log_opt
     struct decree_log_options log = {0};
 
     assert(options != NULL);
+    if (entry_check(&options->node, "log", ret_error_text) != 0)
+        return DECREE_INVALID;
     log.node = convert_node_options(&options->node);
     return decree_log_open(ret_log, &log, ret_error_text);
 }
@@ -111,6 +154,8 @@ int released_broadcast_open(struct decree_broadcast **ret_broadcast,
     struct decree_broadcast_options broadcast = {0};
 
     assert(options != NULL);
+    if (entry_check(&options->node, "broadcast", ret_error_text) != 0)
+        return DECREE_INVALID;
     broadcast.node = convert_node_options(&options->node);
     broadcast.deliver = options->deliver;
     broadcast.context = options->context;

@@ -31,3 +31,18 @@ def needed(path):
 def exported(library):
     listing = run("nm", "-g" if library.suffix == ".a" else "-D", "--defined-only", library)
     return set(re.findall(r"^\S+ [B-Z] (\w+)", listing, re.MULTILINE))
+
+
+def make_repository(folder):
+    """It has the sources as they are now, committed or not."""
+    git = ["git", f"--git-dir={folder}", f"--work-tree={SOURCE}", "-c", "user.name=test", "-c", "user.email=test@example.org",
+           "-c", "commit.gpgsign=false", "-c", "core.compression=0"]
+    run("git", "init", "--bare", folder)
+    run(*git, "add", "src", "packaging", "include", "scripts", "meson.build", "meson_options.txt", "decree.map",
+        "CMakeLists.txt", "LICENSE", "pyproject.toml", "python", cwd=SOURCE)
+    run(*git, "commit", "-m", "sources", cwd=SOURCE)
+
+
+def ask(member, line):
+    print(line, file=member.stdin, flush=True)
+    return member.stdout.readline().strip()

@@ -2,11 +2,16 @@
 # Builds as users make them. Their programs have no sanitizer, so they cannot load a library that has one.
 link_member = executable('member', 'parent/member.c', dependencies: [decree_shared_dep, thread_dep])
 
-# The thorough ones need a compiler of C++, CMake or git.
+# The thorough ones need a compiler of C++ or Go, CMake, git or pip, or they compile the whole library.
 foreach name, part : {
   'headers': ['test_headers.py', '', true],
   'installed': ['test_installed.py', 'not cpp and not cmake', false],
   'installed-cpp-cmake': ['test_installed.py', 'cpp or cmake', true],
+  'plain': ['test_from_sources.py', 'plain', true],
+  'fetch-content': ['test_from_sources.py', 'fetch_content', true],
+  'pip': ['test_from_sources.py', 'pip', true],
+  'bindings': ['test_bindings.py', 'not go', false],
+  'bindings-go': ['test_bindings.py', 'go', true],
   'subproject': ['test_subproject.py', '', true],
 }
   test('link-' + name, import('python').find_installation(), timeout: 600,

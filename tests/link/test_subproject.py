@@ -9,17 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from linking import BUILD, HEADERS, HERE, SOURCE, exported, needed, run
+from linking import BUILD, HEADERS, HERE, SOURCE, ask, exported, make_repository, needed, run
 from ports import free_ports
-
-
-def make_repository(folder):
-    """It has the sources as they are now, committed or not."""
-    git = ["git", f"--git-dir={folder}", f"--work-tree={SOURCE}", "-c", "user.name=test", "-c", "user.email=test@example.org",
-           "-c", "commit.gpgsign=false", "-c", "core.compression=0"]
-    run("git", "init", "--bare", folder)
-    run(*git, "add", "src", "packaging", "include", "scripts", "meson.build", "meson_options.txt", "decree.map", cwd=SOURCE)
-    run(*git, "commit", "-m", "sources", cwd=SOURCE)
 
 
 def every_function():
@@ -66,6 +57,15 @@ def test_the_parent_gets_only_the_library(build):
             assert set(re.findall(r"subprojects/decree\S*", entry["command"])) == {"subprojects/decree/include"}
 
 
+def test_the_plain_sources_are_those_that_meson_compiles(build, tmp_path):
+    run(SOURCE / "scripts/plain-sources", tmp_path, "--sim")
+    files = [Path(entry["file"]) for entry in json.loads((build / "compile_commands.json").read_text())]
+    # Meson also describes the code of --auto-join and of `decree synod`, which only the program links.
+    compiled = {f"{path.parent.name}-{path.name}" for path in files
+                if "subprojects" in path.parts and not re.search("replicas|origins|synod_host", str(path))}
+    assert {path.name for path in tmp_path.glob("*.c")} - {"os-os_posix.c"} == compiled
+
+
 @pytest.mark.parametrize("name", ["libdecree.so", "libdecree.a"])
 def test_the_functions_are_those_of_a_whole_build(build, name):
     assert exported(build / "subprojects/decree" / name) == exported(BUILD / "libdecree.so")
@@ -84,11 +84,6 @@ def test_asserts_stay_in_every_layer(build):
 def test_a_missing_part_is_refused_before_a_folder_is_made(build, scheme, word, option, tmp_path):
     assert option in run(build / "member", "n1", f"n1={scheme}127.0.0.1:{free_ports(1)[0]}", word, status=1, cwd=tmp_path)
     assert not list(tmp_path.iterdir())
-
-
-def ask(member, line):
-    print(line, file=member.stdin, flush=True)
-    return member.stdout.readline().strip()
 
 
 def test_small_members_found_and_join_a_cluster_with_a_whole_one(build, tmp_path):

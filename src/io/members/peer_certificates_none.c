@@ -6,7 +6,8 @@
 #include "sentence.h"
 
 const char peer_certificates_advice[] =
-    "this libdecree is built without TLS, so build it with Meson's option -Dtls=enabled";
+    "this libdecree is built without TLS, so build it with Meson's option -Dtls=enabled, with "
+    "CMake's DECREE_TLS, with --tls of plain-sources, or by pip after installing libssl-dev";
 
 int peer_certificates_open(struct peer_certificates *certificates, uv_loop_t *loop,
                            const struct decree_tls_options *options, const struct logger *logger,

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: MIT
+"""The build backend (PEP 517) for the whole repository: it compiles the C library, and puts it into the wheel.
+
+The library has the transport tcp and the simulator. It has TLS if OpenSSL's headers are installed.
+The build uses the variables CC, CFLAGS and LDFLAGS.
+"""
+import contextlib
+import os
+import shlex
+import subprocess
+import sys
+import sysconfig
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pip_backend
+from decree._library import SONAME
+
+SOURCE = Path(__file__).resolve().parents[1]
+NEEDS = """decree's C library needs a C compiler and the headers of libuv and xxHash.
+On Debian: apt install gcc libuv1-dev libxxhash-dev"""
+
+
+def compiler() -> list[str]:
+    return [*shlex.split(os.environ.get("CC", "cc")), "-O2", "-fPIC", "-w", *shlex.split(os.environ.get("CFLAGS", ""))]
+
+
+def compiles(text: str) -> bool:
+    command = [*compiler(), "-fsyntax-only", "-x", "c", "-"]
+    try:
+        return subprocess.run(command, input=text.encode(), capture_output=True).returncode == 0
+    except OSError:
+        return False
+
+
+def build_library(folder: Path) -> bytes:
+    if not compiles("#include <uv.h>\n#include <xxhash.h>\n"):
+        sys.exit(NEEDS)
+    has_tls = compiles("#include <openssl/ssl.h>\n#if OPENSSL_VERSION_MAJOR < 3\n#error\n#endif\n")
+    if not has_tls:
+        print("decree is built without TLS, because the headers of OpenSSL 3 are missing (libssl-dev).", file=sys.stderr)
+    subprocess.run([sys.executable, SOURCE / "scripts/plain-sources", folder, "--sim", "--cc", shlex.join(compiler()),
+                    *(["--tls"] if has_tls else [])], check=True)
+
+    def compile_one(source: Path) -> str:
+        subprocess.run([*compiler(), "-c", source.name], cwd=folder, check=True)
+        return source.with_suffix(".o").name
+
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        objects = list(pool.map(compile_one, sorted(folder.glob("*.c"))))
+    # The library is never unloaded, because OpenSSL keeps a callback into it.
+    rules = [] if sys.platform == "darwin" else ["-Wl,-z,nodelete", "-Xlinker", f"--version-script={SOURCE}/decree.map"]
+    subprocess.run([*compiler(), "-shared", "-o", SONAME, *objects, *rules, *shlex.split(os.environ.get("LDFLAGS", "")),
+                    "-luv", "-pthread", *(["-lssl", "-lcrypto"] if has_tls else [])], cwd=folder, check=True)
+    return (folder / SONAME).read_bytes()
+
+
+def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
+    with tempfile.TemporaryDirectory() as folder:
+        library = build_library(Path(folder))
+    platform = sysconfig.get_platform().replace("-", "_").replace(".", "_")
+    wheel_directory = os.path.abspath(wheel_directory)
+    with contextlib.chdir(SOURCE / "python"):
+        return pip_backend.write_wheel(wheel_directory, {**pip_backend.read_files(), f"decree/{SONAME}": library}, platform)
+
+
+def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
+    patterns = ["LICENSE", "decree.map", "pyproject.toml", "scripts/plain-sources", "include/decree/*.h", "src/**/*.[ch]",
+                "python/pyproject.toml", "python/pip_*.py", "python/decree/*.py", "python/decree/py.typed"]
+    files = {str(path.relative_to(SOURCE)): path.read_bytes() for pattern in patterns for path in sorted(SOURCE.glob(pattern))}
+    sdist_directory = os.path.abspath(sdist_directory)
+    with contextlib.chdir(SOURCE / "python"):
+        return pip_backend.write_sdist(sdist_directory, files)
