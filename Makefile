@@ -106,6 +106,11 @@ model:
 	python3 tests/model/replay.py $(BUILD) --seeds 1..300 --wipe 0 --damage 0 --old-copy 0
 	python3 tests/model/test_replay.py $(BUILD) . --all
 
+# Random small bugs measure the tests: docs/internals/tests.md. MUTATION_OPTIONS=--help lists the options.
+mutation:
+	scripts/install-deps build test thorough
+	python3 -B tests/mutation/run.py --folder $(BUILD)-mutation $(MUTATION_OPTIONS)
+
 # Other processors, musl, and the headers of macOS and FreeBSD: docs/embedding/linking.md.
 cross: CROSS ?= headers powerpc posix aarch64 armhf s390x musl
 cross: CROSS_GROUP = cross
@@ -190,7 +195,7 @@ format:
 	scripts/format
 
 clean:
-	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-cross
+	rm -rf $(BUILD) $(BUILD)-asan $(BUILD)-tsan $(BUILD)-fuzz $(BUILD)-release $(BUILD)-deb $(BUILD)-cross $(BUILD)-mutation
 	rm -rf build-ci build-ci-*
 	rm -f decree_*.deb libdecree*.deb python3-decree_*.deb
 
@@ -198,4 +203,4 @@ clean:
 $(BUILD)/build.ninja:
 	CFLAGS="-g1 $(CFLAGS)" meson setup $(BUILD) -Ddebug=false --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
 
-.PHONY: all demo lab test test-all slow model cross cross-quick asan tsan fuzz fuzz-setup bench soak install install-steps uninstall deb deb-check lint format clean
+.PHONY: all demo lab test test-all slow model mutation cross cross-quick asan tsan fuzz fuzz-setup bench soak install install-steps uninstall deb deb-check lint format clean

@@ -21,3 +21,4 @@ endforeach
 test('mutants-sample', mutants_python, suite: 'mutants', timeout: 600, depends: [simulate, simulate_main],
   args: [files('run.py'), mutants_folders, files('mutants.txt'), '1..1000', 'skip_sync_before_p2b', 'count_vote_twice'])
 test('mutants-affected', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('test_affected.py')])
+test('mutants-changes', mutants_python, suite: 'mutants', timeout: 60, args: ['-B', files('../mutation/test_changes.py')])
