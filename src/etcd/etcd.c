@@ -8,7 +8,6 @@
 #include "auth_state.h"
 #include "auto_compactor.h"
 #include "grpc_counters.h"
-#include "insight.h"
 #include "kept_call.h"
 #include "kv_mend.h"
 #include "lessor.h"
@@ -16,7 +15,6 @@
 #include "members_service.h"
 #include "publisher.h"
 #include "register_load.h"
-#include "relay.h"
 #include "rights.h"
 #include "services.h"
 #include "snapshot_service.h"
@@ -41,7 +39,6 @@ struct etcd {
     struct snapshot_pump snapshots;
     struct members_observers members_observers;
     struct register_load register_load;
-    struct relay relay;
     struct publisher publisher;
     struct auto_compactor compactor;
     struct task leader_check;
@@ -50,10 +47,6 @@ struct etcd {
     uint64_t leaderless_logged_ms; /* when the log last had it; 0: never */
     bool is_draining;
 };
-
-#define UNARY(path, name, ...) {path, name, NULL},
-#define STREAM(path, name, ...) {path, NULL, &name},
-static const struct grpc_route ROUTES[] = {METHOD_TABLE(UNARY, STREAM){0}};
 
 /* ---- times without a leader ---- */
 
@@ -134,7 +127,7 @@ static void spoil(struct grpc_call *call)
 /* Every call passes here before its handler. */
 static bool admit(struct grpc_call *call)
 {
-    struct relay *relay = call_services(call)->relay;
+    const struct service_hooks *hooks = &call_services(call)->hooks;
 
     if (call->bad_version) {
         etcd_fail(call, ETCD_API_VERSION);
@@ -150,10 +143,12 @@ static bool admit(struct grpc_call *call)
         kept_call_fail(call, ETCD_DAMAGED);
         return false;
     }
-    if (relay->is_active && relay_takes(relay, call))
-        return true;
-    if (relay->is_active && relay_refuses_snapshot(relay, call))
-        return false;
+    if (hooks->admit != NULL) {
+        enum admit_verdict admission = hooks->admit(call);
+
+        if (admission != ADMISSION_GOES_ON)
+            return admission == ADMISSION_TAKEN;
+    }
     return call_identify(call) && rights_admit(call);
 }
 
@@ -175,7 +170,6 @@ static void fill_services(struct etcd *etcd)
         .large_answers = &etcd->large_answers,
         .members_observers = &etcd->members_observers,
         .register_load = &etcd->register_load,
-        .relay = &etcd->relay,
         .shared_flags = options->shared_flags,
         .lease_seconds_min = options->lease_seconds_min > 0 ? options->lease_seconds_min
                                                             : LEASE_SECONDS_MIN,
@@ -227,7 +221,7 @@ static int make_calls(struct etcd *etcd)
     const struct grpc_options options = {
         .context = &etcd->services,
         .services = method_services,
-        .routes = ROUTES,
+        .routes = method_routes,
         .admit = admit,
         .spoils = etcd->options.backend->spoiled_reads,
         .spoil = spoil,
@@ -238,6 +232,21 @@ static int make_calls(struct etcd *etcd)
         .stream_unsent_bytes_max = etcd->options.stream_unsent_bytes_max};
 
     return grpc_server_new(&etcd->calls, &etcd->tasks, &options);
+}
+
+static int open_features(struct etcd *etcd)
+{
+    struct service_parts parts = {.services = &etcd->services,
+                                  .hooks = &etcd->services.hooks,
+                                  .calls = etcd->calls,
+                                  .logger = etcd->options.logger};
+    int error = 0;
+
+    for (size_t i = 0; service_features[i] != NULL && error == 0; i++) {
+        parts.port = etcd->options.feature_ports[i];
+        error = service_features[i]->open(&parts, &etcd->services.features[i]);
+    }
+    return error;
 }
 
 int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
@@ -256,13 +265,7 @@ int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options)
     if (error == 0)
         error = make_calls(etcd);
     if (error == 0)
-        error = relay_init(&etcd->relay, &etcd->services, etcd->calls, &options->relay);
-    if (error == 0 && options->insight.read_node != NULL) {
-        etcd->services.insight = insight_new(&etcd->services, etcd->calls, &options->insight,
-                                             options->logger);
-        etcd->services.on_deletion = insight_note_deletion;
-        error = etcd->services.insight == NULL ? DECREE_NOMEM : 0;
-    }
+        error = open_features(etcd);
     if (error != 0) {
         tasks_stop(&etcd->tasks);
         etcd_free(etcd);
@@ -310,7 +313,9 @@ static void stop_if_lessor_is_closed(struct etcd *etcd)
 {
     if (!lessor_is_closed(etcd->services.lessor))
         return;
-    relay_stop(&etcd->relay);
+    for (size_t i = 0; service_features[i] != NULL; i++)
+        if (etcd->services.features[i] != NULL && service_features[i]->stop != NULL)
+            service_features[i]->stop(etcd->services.features[i]);
     tasks_stop(&etcd->tasks);
     rights_barrier_close(&etcd->rights.barrier);
     watch_hub_stop(etcd->services.watch_hub);
@@ -320,7 +325,8 @@ void etcd_follow(struct etcd *etcd)
 {
     if (etcd_has_stopped(etcd))
         return;
-    relay_turn(&etcd->relay);
+    if (etcd->services.hooks.follow != NULL)
+        etcd->services.hooks.follow(etcd->services.hooks.follower);
     watch_hub_turn(etcd->services.watch_hub);
     lessor_turn(etcd->services.lessor);
     members_observers_turn(&etcd->services);
@@ -377,7 +383,9 @@ void etcd_free(struct etcd *etcd)
     assert(etcd_has_stopped(etcd));
     assert(list_alone(&etcd->contenders.all) && etcd->snapshots.count == 0);
     grpc_server_free(etcd->calls);
-    insight_free(etcd->services.insight);
+    for (size_t i = 0; service_features[i] != NULL; i++)
+        if (etcd->services.features[i] != NULL)
+            service_features[i]->free(etcd->services.features[i]);
     watch_hub_free(etcd->services.watch_hub);
     lessor_free(etcd->services.lessor);
     auth_state_release(&etcd->auth);

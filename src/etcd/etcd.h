@@ -27,9 +27,8 @@
 #include "backend.h"
 #include "etcd_ports.h"
 #include "grpc_local.h"
-#include "insight_port.h"
 #include "logger.h"
-#include "relay_port.h"
+#include "service_feature.h"
 #include "setting_table.h"
 
 struct etcd;
@@ -38,8 +37,8 @@ struct services;
 struct etcd_options { /* copied; what they point to is borrowed until etcd_free() */
     struct backend *backend;
     struct etcd_ports ports;
-    struct relay_port relay;     /* all zero: the member cannot migrate */
-    struct insight_port insight; /* all zero: nothing watches over the member */
+    /* For each feature, what it needs of the driver, or NULL. These are borrowed only for etcd_new(). */
+    const void *feature_ports[SERVICE_FEATURES_MAX];
     struct settings
         settings; /* begins as {SETTINGS_DEFAULTS}; the files that it names are the driver's matter */
     const struct logger *logger;    /* NULL: silent */

@@ -96,8 +96,8 @@ enum etcd_error etcd_error_of_kv(enum kv_error error)
         return ETCD_TOO_MANY_PERMISSIONS;
     case KV_AUTH_FULL:
         return ETCD_AUTH_FULL;
-    case KV_MIGRATING:
-        return ETCD_MIGRATING;
+    case KV_NOT_MASTER:
+        return ETCD_NOT_MASTER;
     case KV_OUT_OF_TURN:
         return ETCD_OUT_OF_TURN;
     case KV_DAMAGED:

@@ -101,7 +101,7 @@
     X(DOWNGRADE_TARGET, GRPC_INVALID_ARGUMENT, "etcdserver: invalid downgrade target version")   \
     X(NO_DOWNGRADE, GRPC_FAILED_PRECONDITION, "etcdserver: no inflight downgrade job")           \
     X(UNKNOWN_METHOD, GRPC_UNKNOWN, "etcdserver: unknown method")                                \
-    X(MIGRATING, GRPC_UNAVAILABLE,                                                               \
+    X(NOT_MASTER, GRPC_UNAVAILABLE,                                                              \
       "decree: this cluster migrates, and cannot serve now; see `decree migrate --status`")      \
     X(OUT_OF_TURN, GRPC_FAILED_PRECONDITION,                                                     \
       "decree: the order does not fit the phase of the migration, or the store is not empty")    \

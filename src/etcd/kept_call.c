@@ -5,7 +5,6 @@
 #include <assert.h>
 
 #include "kv_mend.h"
-#include "migration.h"
 #include "services.h"
 
 #define QUORUM_MS_DEFAULT 5000u
@@ -73,13 +72,13 @@ int kept_call_offered_change(struct grpc_call *call, int error)
 
 bool kept_call_follows_store(struct grpc_call *call)
 {
-    if (migration_serves(kv_migration(call_kv(call))) || call->is_own ||
+    if (!kv_custody(call_kv(call))->has_other_master || call->is_own ||
         !method_moves_with_store(call_method(call)))
         return false;
     if (call_method(call)->stream == NULL)
         grpc_offer_again(call);
     else
-        etcd_fail(call, ETCD_MIGRATING);
+        etcd_fail(call, ETCD_NOT_MASTER);
     return true;
 }
 

@@ -46,7 +46,7 @@ int kept_call_read(struct grpc_call *call, kept_call_then *then);
  * was answered with the error. */
 bool kept_call_resume(struct grpc_call *call, int error);
 
-/* For a resumed call that has changed nothing. Returns true if a migration has closed the store meanwhile: the call then passes
+/* For a resumed call that has changed nothing. Returns true if the store has got another master meanwhile: the call then passes
  * admit() again, which sends it to the side that serves. */
 bool kept_call_follows_store(struct grpc_call *call);
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* method_table.h -- all methods of the client port, with one row for each.
+/* method_table.h -- the methods of the client port, with one row for each.
  *
  * A row has the method's path, its handler, and the fields of struct method that differ from zero. It also
  * declares the handler. The rows are in the order of the .proto files, so a call finds its row by the
- * number of its method. CONTRIBUTING.md shows how to add one.
+ * number of its method. CONTRIBUTING.md shows how to add one. A feature has its rows in its own folder, and
+ * src/features/feature_list.h joins all of them.
  *
+ *     SERVICE    names the descriptor of the service whose methods follow
  *     UNARY      a function gets the one request; it may answer with several messages, in pieces
  *     STREAM     a struct grpc_stream_handler gets the events of the call
  */
@@ -19,6 +21,7 @@
 #define METHOD_JSON_PATHS_MAX 2u
 
 struct grpc_call;
+struct grpc_route;
 struct grpc_stream_handler;
 struct ProtobufCServiceDescriptor;
 
@@ -65,7 +68,20 @@ enum method_alone { ALONE_NEVER = 0, ALONE_IF_STALE_LOGINS, ALONE_ALWAYS };
  * damaged value ends the calls with SHOWS_VALUES. */
 enum method_shows { SHOWS_VALUES = 0, SHOWS_KEYS, SHOWS_NO_KEYS };
 
-/* The part of a live migration's state that the method works on. */
+/* Whether the method checks a password and issues a token. Without a leader, LOGIN_ALSO_ALONE skips the read and the log. */
+enum method_login { METHOD_IS_NO_LOGIN = 0, LOGIN_WITH_QUORUM, LOGIN_ALSO_ALONE };
+
+/* A few methods have a histogram of their own among etcd's metrics. */
+enum method_timed {
+    METHOD_IS_NOT_TIMED = 0,
+    TIMED_RANGE,
+    TIMED_HASH,
+    TIMED_HASH_KV,
+    TIMED_SNAPSHOT,
+    TIMED_DEFRAGMENT
+};
+
+/* The part of the store that the method works on. Whoever is the master of the store (kv.h) answers such a method. */
 enum method_moves { METHOD_STAYS = 0, MOVES_WITH_DATA, MOVES_WITH_USERS };
 
 struct method {
@@ -84,43 +100,53 @@ struct method {
     enum method_alone alone;
     enum method_shows shows;
     enum method_moves moves;
+    enum method_login login;
+    enum method_timed timed;
+    bool copies_store; /* it answers with all of this member's store */
     bool observes; /* tools call it to see the load, so only a flood of calls is a part of that */
-    const char *audit; /* its event in the audit log; NULL: it has none */
+    const char *audit;        /* its event in the audit log; NULL: it has none */
+    const char *request_type; /* its label in etcd's metrics of requests; NULL: they leave it out */
 };
 
-/* Whether etcd answers the method while it has the data of a migration. */
 static inline bool method_moves_with_store(const struct method *method)
 {
     return method->moves != METHOD_STAYS;
 }
 
 /* clang-format off */
-#define METHOD_TABLE(UNARY, STREAM)                                                                \
+#define ETCD_METHODS(SERVICE, UNARY, STREAM)                                                       \
+    SERVICE(etcdserverpb__kv__descriptor)                                                          \
     UNARY("/etcdserverpb.KV/Range", kv_range_call, .need = RIGHTS_KEYS, .on_learner = true,        \
         .json = {"kv/range"}, .metric = METHOD_READS,                                              \
-        .keys = METHOD_HAS_RANGE, .alone = ALONE_IF_STALE_LOGINS, .moves = MOVES_WITH_DATA)        \
+        .keys = METHOD_HAS_RANGE, .alone = ALONE_IF_STALE_LOGINS, .moves = MOVES_WITH_DATA,        \
+        .request_type = "Range", .timed = TIMED_RANGE)                                             \
     UNARY("/etcdserverpb.KV/RangeStream", kv_range_stream_call, .need = RIGHTS_KEYS,               \
         .on_learner = true, .metric = METHOD_READS, .keys = METHOD_HAS_RANGE,                      \
         .moves = MOVES_WITH_DATA)                                                                  \
     UNARY("/etcdserverpb.KV/Put", kv_put_call, .need = RIGHTS_KEYS, .json = {"kv/put"},            \
-        .metric = METHOD_WRITES, .keys = METHOD_HAS_KEY, .moves = MOVES_WITH_DATA)                 \
+        .metric = METHOD_WRITES, .keys = METHOD_HAS_KEY, .moves = MOVES_WITH_DATA,                 \
+        .request_type = "Put")                                                                     \
     UNARY("/etcdserverpb.KV/DeleteRange", kv_delete_range_call, .need = RIGHTS_KEYS,               \
         .json = {"kv/deleterange"}, .metric = METHOD_WRITES, .keys = METHOD_HAS_RANGE,             \
-        .moves = MOVES_WITH_DATA)                                                                  \
+        .moves = MOVES_WITH_DATA, .request_type = "DeleteRange")                                   \
     UNARY("/etcdserverpb.KV/Txn", kv_txn_call, .need = RIGHTS_KEYS, .json = {"kv/txn"},            \
-        .metric = METHOD_WRITES, .keys = METHOD_HAS_TXN, .moves = MOVES_WITH_DATA)                 \
+        .metric = METHOD_WRITES, .keys = METHOD_HAS_TXN, .moves = MOVES_WITH_DATA,                 \
+        .request_type = "Txn")                                                                     \
     UNARY("/etcdserverpb.KV/Compact", kv_compact_call, .need = RIGHTS_ROOT,                        \
-        .json = {"kv/compaction"}, .metric = METHOD_WRITES, .moves = MOVES_WITH_DATA)              \
+        .json = {"kv/compaction"}, .metric = METHOD_WRITES, .moves = MOVES_WITH_DATA,              \
+        .request_type = "Compaction")                                                              \
                                                                                                    \
+    SERVICE(etcdserverpb__watch__descriptor)                                                       \
     STREAM("/etcdserverpb.Watch/Watch", watch_handler, .need = RIGHTS_BY_HANDLER,                  \
         .json = {"watch"}, .moves = MOVES_WITH_DATA)                                               \
                                                                                                    \
+    SERVICE(etcdserverpb__lease__descriptor)                                                       \
     UNARY("/etcdserverpb.Lease/LeaseGrant", lease_grant_call, .need = RIGHTS_USER,                 \
         .json = {"lease/grant"}, .metric = METHOD_WRITES, .shows = SHOWS_KEYS,                     \
-        .moves = MOVES_WITH_DATA)                                                                  \
+        .moves = MOVES_WITH_DATA, .request_type = "LeaseGrant")                                    \
     UNARY("/etcdserverpb.Lease/LeaseRevoke", lease_revoke_call, .need = RIGHTS_KEYS,               \
         .json = {"lease/revoke", "kv/lease/revoke"}, .metric = METHOD_WRITES, .shows = SHOWS_KEYS, \
-        .moves = MOVES_WITH_DATA)                                                                  \
+        .moves = MOVES_WITH_DATA, .request_type = "LeaseRevoke")                                   \
     STREAM("/etcdserverpb.Lease/LeaseKeepAlive", lease_keep_alive_handler, .need = RIGHTS_USER,    \
         .json = {"lease/keepalive"}, .metric = METHOD_RENEWALS, .shows = SHOWS_KEYS,               \
         .moves = MOVES_WITH_DATA)                                                                  \
@@ -131,6 +157,7 @@ static inline bool method_moves_with_store(const struct method *method)
         .json = {"lease/leases", "kv/lease/leases"}, .shows = SHOWS_KEYS,                          \
         .moves = MOVES_WITH_DATA)                                                                  \
                                                                                                    \
+    SERVICE(etcdserverpb__cluster__descriptor)                                                     \
     UNARY("/etcdserverpb.Cluster/MemberAdd", cluster_member_add_call, .need = RIGHTS_ROOT,         \
         .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/add"}, .shows = SHOWS_NO_KEYS)       \
     UNARY("/etcdserverpb.Cluster/MemberRemove", cluster_member_remove_call, .need = RIGHTS_ROOT,   \
@@ -144,85 +171,98 @@ static inline bool method_moves_with_store(const struct method *method)
         .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_HEALTHY, .json = {"cluster/member/promote"},      \
         .shows = SHOWS_NO_KEYS)                                                                    \
                                                                                                    \
+    SERVICE(etcdserverpb__maintenance__descriptor)                                                 \
     /* Raising and disarming an alarm need root. */                                                \
     UNARY("/etcdserverpb.Maintenance/Alarm", maintenance_alarm_call, .need = RIGHTS_USER,          \
-        .json = {"maintenance/alarm"}, .metric = METHOD_WRITES, .shows = SHOWS_NO_KEYS)            \
+        .json = {"maintenance/alarm"}, .metric = METHOD_WRITES, .shows = SHOWS_NO_KEYS,            \
+        .request_type = "Alarm")                                                                   \
     UNARY("/etcdserverpb.Maintenance/Status", maintenance_status_call, .need = RIGHTS_USER,        \
         .on_learner = true, .json = {"maintenance/status"}, .alone = ALONE_ALWAYS,                 \
         .shows = SHOWS_NO_KEYS, .observes = true)                                                  \
     UNARY("/etcdserverpb.Maintenance/Defragment", maintenance_defragment_call,                     \
-        .need = RIGHTS_ROOT, .on_learner = true, .json = {"maintenance/defragment"})               \
+        .need = RIGHTS_ROOT, .on_learner = true, .json = {"maintenance/defragment"},               \
+        .timed = TIMED_DEFRAGMENT)                                                                 \
     UNARY("/etcdserverpb.Maintenance/Hash", maintenance_hash_call, .need = RIGHTS_ROOT,            \
-        .wait = RIGHTS_WAIT_OR_ALONE, .json = {"maintenance/hash"})                                \
+        .wait = RIGHTS_WAIT_OR_ALONE, .json = {"maintenance/hash"}, .timed = TIMED_HASH)           \
     UNARY("/etcdserverpb.Maintenance/HashKV", maintenance_hash_kv_call, .need = RIGHTS_ROOT,       \
-        .wait = RIGHTS_WAIT_OR_ALONE, .json = {"maintenance/hashkv"})                              \
+        .wait = RIGHTS_WAIT_OR_ALONE, .json = {"maintenance/hashkv"}, .timed = TIMED_HASH_KV)      \
     STREAM("/etcdserverpb.Maintenance/Snapshot", maintenance_snapshot_handler,                     \
         .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_OR_ALONE, .wording = RIGHTS_RAW,                  \
-        .on_learner = true, .json = {"maintenance/snapshot"})                                      \
+        .on_learner = true, .json = {"maintenance/snapshot"},                                      \
+        .timed = TIMED_SNAPSHOT, .copies_store = true)                                             \
     UNARY("/etcdserverpb.Maintenance/MoveLeader", maintenance_move_leader_call,                    \
         .need = RIGHTS_ROOT, .wait = RIGHTS_WAIT_OR_ALONE,                                         \
         .json = {"maintenance/transfer-leadership"}, .shows = SHOWS_NO_KEYS)                       \
     UNARY("/etcdserverpb.Maintenance/Downgrade", maintenance_downgrade_call, .need = RIGHTS_ROOT,  \
         .json = {"maintenance/downgrade"})                                                         \
                                                                                                    \
+    SERVICE(etcdserverpb__auth__descriptor)                                                        \
     /* Root, or a user that gets itself or its own role. The handlers audit refusals. */           \
     UNARY("/etcdserverpb.Auth/AuthEnable", auth_enable_call, .need = RIGHTS_BY_HANDLER,            \
         .reads_first = true, .json = {"auth/enable"}, .audit = "auth_enable",                      \
-        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthEnable")           \
     UNARY("/etcdserverpb.Auth/AuthDisable", auth_disable_call, .need = RIGHTS_BY_HANDLER,          \
         .reads_first = true, .json = {"auth/disable"}, .audit = "auth_disable",                    \
-        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthDisable")          \
     UNARY("/etcdserverpb.Auth/AuthStatus", auth_status_call, .need = RIGHTS_NOBODY,                \
         .reads_first = true, .json = {"auth/status"}, .shows = SHOWS_NO_KEYS,                      \
-        .moves = MOVES_WITH_USERS)                                                                 \
+        .moves = MOVES_WITH_USERS, .request_type = "AuthStatus")                                   \
     UNARY("/etcdserverpb.Auth/Authenticate", auth_authenticate_call, .need = RIGHTS_NOBODY,        \
         .on_learner = true, .reads_first = true, .json = {"auth/authenticate"}, .audit = "login",  \
-        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS,                                         \
+        .request_type = "Authenticate", .login = LOGIN_WITH_QUORUM)                                \
     UNARY("/etcdserverpb.Auth/UserAdd", auth_user_add_call, .need = RIGHTS_BY_HANDLER,             \
         .reads_first = true, .json = {"auth/user/add"}, .audit = "user_add",                       \
-        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthUserAdd")          \
     UNARY("/etcdserverpb.Auth/UserGet", auth_user_get_call, .need = RIGHTS_BY_HANDLER,             \
         .reads_first = true, .json = {"auth/user/get"}, .shows = SHOWS_NO_KEYS,                    \
-        .moves = MOVES_WITH_USERS)                                                                 \
+        .moves = MOVES_WITH_USERS, .request_type = "AuthUserGet")                                  \
     UNARY("/etcdserverpb.Auth/UserList", auth_user_list_call, .need = RIGHTS_BY_HANDLER,           \
         .reads_first = true, .json = {"auth/user/list"}, .shows = SHOWS_NO_KEYS,                   \
-        .moves = MOVES_WITH_USERS)                                                                 \
+        .moves = MOVES_WITH_USERS, .request_type = "AuthUserList")                                 \
     UNARY("/etcdserverpb.Auth/UserDelete", auth_user_delete_call, .need = RIGHTS_BY_HANDLER,       \
         .reads_first = true, .json = {"auth/user/delete"}, .audit = "user_delete",                 \
-        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthUserDelete")       \
     UNARY("/etcdserverpb.Auth/UserChangePassword", auth_user_change_password_call,                 \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/user/changepw"},            \
-        .audit = "user_change_password", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)        \
+        .audit = "user_change_password", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS,        \
+        .request_type = "AuthUserChangePassword")                                                  \
     UNARY("/etcdserverpb.Auth/UserGrantRole", auth_user_grant_role_call,                           \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/user/grant"},               \
-        .audit = "user_grant_role", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)             \
+        .audit = "user_grant_role", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS,             \
+        .request_type = "AuthUserGrantRole")                                                       \
     UNARY("/etcdserverpb.Auth/UserRevokeRole", auth_user_revoke_role_call,                         \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/user/revoke"},              \
-        .audit = "user_revoke_role", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)            \
+        .audit = "user_revoke_role", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS,            \
+        .request_type = "AuthUserRevokeRole")                                                      \
     UNARY("/etcdserverpb.Auth/RoleAdd", auth_role_add_call, .need = RIGHTS_BY_HANDLER,             \
         .reads_first = true, .json = {"auth/role/add"}, .audit = "role_add",                       \
-        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthRoleAdd")          \
     UNARY("/etcdserverpb.Auth/RoleGet", auth_role_get_call, .need = RIGHTS_BY_HANDLER,             \
         .reads_first = true, .json = {"auth/role/get"}, .shows = SHOWS_NO_KEYS,                    \
-        .moves = MOVES_WITH_USERS)                                                                 \
+        .moves = MOVES_WITH_USERS, .request_type = "AuthRoleGet")                                  \
     UNARY("/etcdserverpb.Auth/RoleList", auth_role_list_call, .need = RIGHTS_BY_HANDLER,           \
         .reads_first = true, .json = {"auth/role/list"}, .shows = SHOWS_NO_KEYS,                   \
-        .moves = MOVES_WITH_USERS)                                                                 \
+        .moves = MOVES_WITH_USERS, .request_type = "AuthRoleList")                                 \
     UNARY("/etcdserverpb.Auth/RoleDelete", auth_role_delete_call, .need = RIGHTS_BY_HANDLER,       \
         .reads_first = true, .json = {"auth/role/delete"}, .audit = "role_delete",                 \
-        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)                                         \
+        .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthRoleDelete")       \
     UNARY("/etcdserverpb.Auth/RoleGrantPermission", auth_role_grant_permission_call,               \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/role/grant"},               \
-        .audit = "role_grant_permission", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)       \
+        .audit = "role_grant_permission", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS,       \
+        .request_type = "AuthRoleGrantPermission")                                                 \
     UNARY("/etcdserverpb.Auth/RoleRevokePermission", auth_role_revoke_permission_call,             \
         .need = RIGHTS_BY_HANDLER, .reads_first = true, .json = {"auth/role/revoke"},              \
-        .audit = "role_revoke_permission", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS)      \
+        .audit = "role_revoke_permission", .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS,      \
+        .request_type = "AuthRoleRevokePermission")                                                \
                                                                                                    \
+    SERVICE(v3lockpb__lock__descriptor)                                                            \
     STREAM("/v3lockpb.Lock/Lock", lock_handler, .need = RIGHTS_KEYS, .wording = RIGHTS_BARE,       \
         .json = {"lock/lock"}, .shows = SHOWS_KEYS, .moves = MOVES_WITH_DATA)                      \
     UNARY("/v3lockpb.Lock/Unlock", lock_unlock_call, .need = RIGHTS_KEYS, .wording = RIGHTS_BARE,  \
         .json = {"lock/unlock"}, .shows = SHOWS_KEYS, .moves = MOVES_WITH_DATA)                    \
                                                                                                    \
+    SERVICE(v3electionpb__election__descriptor)                                                    \
     STREAM("/v3electionpb.Election/Campaign", election_campaign_handler, .need = RIGHTS_KEYS,      \
         .wording = RIGHTS_BARE, .json = {"election/campaign"}, .moves = MOVES_WITH_DATA)           \
     UNARY("/v3electionpb.Election/Proclaim", election_proclaim_call, .need = RIGHTS_KEYS,          \
@@ -232,11 +272,10 @@ static inline bool method_moves_with_store(const struct method *method)
     STREAM("/v3electionpb.Election/Observe", election_observe_handler, .need = RIGHTS_KEYS,        \
         .wording = RIGHTS_BARE, .json = {"election/observe"}, .moves = MOVES_WITH_DATA)            \
     UNARY("/v3electionpb.Election/Resign", election_resign_call, .need = RIGHTS_KEYS,              \
-        .wording = RIGHTS_BARE, .json = {"election/resign"}, .moves = MOVES_WITH_DATA)             \
-                                                                                                   \
-    STREAM("/decree.v1.Backup/Follow", backup_follow_handler, .need = RIGHTS_ROOT,                 \
-        .wait = RIGHTS_WAIT_READ)                                                                  \
-                                                                                                   \
+        .wording = RIGHTS_BARE, .json = {"election/resign"}, .moves = MOVES_WITH_DATA)
+
+#define MEMBERS_METHODS(SERVICE, UNARY, STREAM)                                                    \
+    SERVICE(decree__v1__members__descriptor)                                                       \
     UNARY("/decree.v1.Members/Status", members_status_call, .need = RIGHTS_USER,                   \
         .on_learner = true, .json = {"members/status"}, .alone = ALONE_ALWAYS,                     \
         .shows = SHOWS_NO_KEYS, .observes = true)                                                  \
@@ -253,34 +292,10 @@ static inline bool method_moves_with_store(const struct method *method)
         .json = {"members/set"}, .shows = SHOWS_NO_KEYS)                                           \
     UNARY("/decree.v1.Members/Settle", members_settle_call, .need = RIGHTS_ROOT,                   \
         .wait = RIGHTS_WAIT_HEALTHY, .wording = RIGHTS_OWN, .on_learner = true,                    \
-        .json = {"members/settle"}, .shows = SHOWS_NO_KEYS)                                        \
-                                                                                                   \
-    UNARY("/decree.v1.Insight/Diagnose", insight_diagnose_call, .need = RIGHTS_NOBODY,             \
-        .on_learner = true, .is_probe = true, .alone = ALONE_ALWAYS, .observes = true,             \
-        .json = {"insight/diagnose"}, .shows = SHOWS_NO_KEYS)                                      \
-    UNARY("/decree.v1.Insight/Load", insight_load_call, .need = RIGHTS_ROOT, .on_learner = true,   \
-        .alone = ALONE_ALWAYS, .observes = true, .json = {"insight/load"}, .shows = SHOWS_NO_KEYS) \
-    UNARY("/decree.v1.Insight/Events", insight_events_call, .need = RIGHTS_ROOT,                   \
-        .on_learner = true, .alone = ALONE_ALWAYS, .observes = true, .json = {"insight/events"},   \
-        .shows = SHOWS_NO_KEYS)                                                                    \
-    UNARY("/decree.v1.Insight/Usage", insight_usage_call, .need = RIGHTS_KEYS,                     \
-        .on_learner = true, .alone = ALONE_IF_STALE_LOGINS, .keys = METHOD_HAS_KEY,                \
-        .json = {"insight/usage"}, .observes = true)                                               \
-    UNARY("/decree.v1.Insight/Login", insight_login_call, .need = RIGHTS_NOBODY,                   \
-        .on_learner = true, .reads_first = true, .observes = true, .json = {"insight/login"},      \
-        .audit = "login", .shows = SHOWS_NO_KEYS)                                                  \
-    UNARY("/decree.v1.Insight/Judge", insight_judge_call, .need = RIGHTS_NOBODY,                   \
-        .on_learner = true, .is_probe = true, .alone = ALONE_ALWAYS, .observes = true,             \
-        .json = {"insight/judge"}, .shows = SHOWS_NO_KEYS)                                         \
-    UNARY("/decree.v1.Insight/Probe", insight_probe_call, .need = RIGHTS_USER, .observes = true,   \
-        .json = {"insight/probe"}, .shows = SHOWS_NO_KEYS)                                         \
-                                                                                                   \
-    UNARY("/decree.v1.Migration/Order", migration_order_call, .need = RIGHTS_ROOT)                 \
-    UNARY("/decree.v1.Migration/Status", migration_status_call, .need = RIGHTS_ROOT,               \
-        .on_learner = true, .shows = SHOWS_NO_KEYS)                                                \
-    UNARY("/decree.v1.Migration/Login", migration_login_call, .need = RIGHTS_NOBODY,               \
-        .on_learner = true, .reads_first = true, .audit = "login", .shows = SHOWS_NO_KEYS)         \
-                                                                                                   \
+        .json = {"members/settle"}, .shows = SHOWS_NO_KEYS)
+
+#define REGISTER_METHODS(SERVICE, UNARY, STREAM)                                                   \
+    SERVICE(decree__v1__register__descriptor)                                                      \
     UNARY("/decree.v1.Register/Set", register_set_call, .need = RIGHTS_KEYS,                       \
         .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
     UNARY("/decree.v1.Register/Get", register_get_call, .need = RIGHTS_KEYS,                       \
@@ -292,14 +307,10 @@ static inline bool method_moves_with_store(const struct method *method)
     UNARY("/decree.v1.Register/Compact", register_compact_call, .need = RIGHTS_KEYS,               \
         .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
     UNARY("/decree.v1.Register/Delete", register_delete_call, .need = RIGHTS_KEYS,                 \
-        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)                                        \
-                                                                                                   \
-    /* A false vote can break the agreement on a register, so no permission on keys is enough. */  \
-    UNARY("/paxoskv.PaxosKV/Prepare", paxoskv_prepare_call, .need = RIGHTS_ROOT,                   \
-        .wait = RIGHTS_WAIT_VOTE)                                                                  \
-    UNARY("/paxoskv.PaxosKV/Accept", paxoskv_accept_call, .need = RIGHTS_ROOT,                     \
-        .wait = RIGHTS_WAIT_VOTE)                                                                  \
-                                                                                                   \
+        .wait = RIGHTS_WAIT_QUORUM, .keys = METHOD_HAS_KEY)
+
+#define ABOUT_METHODS(SERVICE, UNARY, STREAM)                                                      \
+    SERVICE(grpc__health__v1__health__descriptor)                                                  \
     UNARY("/grpc.health.v1.Health/Check", health_check_call, .need = RIGHTS_NOBODY,                \
         .on_learner = true, .is_probe = true, .shows = SHOWS_NO_KEYS)                              \
     UNARY("/grpc.health.v1.Health/List", health_list_call, .need = RIGHTS_NOBODY,                  \
@@ -307,9 +318,11 @@ static inline bool method_moves_with_store(const struct method *method)
     STREAM("/grpc.health.v1.Health/Watch", health_watch_handler, .need = RIGHTS_NOBODY,            \
         .on_learner = true, .is_probe = true, .shows = SHOWS_NO_KEYS)                              \
                                                                                                    \
+    SERVICE(grpc__reflection__v1__server_reflection__descriptor)                                   \
     /* Reflection shows only the public .proto files, which tools need to log in. */               \
     STREAM("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", reflection_handler,        \
         .need = RIGHTS_NOBODY, .on_learner = true, .shows = SHOWS_NO_KEYS)                         \
+    SERVICE(grpc__reflection__v1alpha__server_reflection__descriptor)                              \
     STREAM("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", reflection_handler,   \
         .need = RIGHTS_NOBODY, .on_learner = true, .shows = SHOWS_NO_KEYS)
 /* clang-format on */
@@ -317,9 +330,16 @@ static inline bool method_moves_with_store(const struct method *method)
 #define METHOD_DECLARE_UNARY(path, name, ...) \
     int name(struct grpc_call *call, const uint8_t *message, size_t size);
 #define METHOD_DECLARE_STREAM(path, name, ...) extern const struct grpc_stream_handler name;
-METHOD_TABLE(METHOD_DECLARE_UNARY, METHOD_DECLARE_STREAM)
+#define METHOD_SKIP(...)
+#define METHODS_DECLARE(ROWS) ROWS(METHOD_SKIP, METHOD_DECLARE_UNARY, METHOD_DECLARE_STREAM)
+
+METHODS_DECLARE(ETCD_METHODS)
+METHODS_DECLARE(MEMBERS_METHODS)
+METHODS_DECLARE(REGISTER_METHODS)
+METHODS_DECLARE(ABOUT_METHODS)
 
 extern const struct method method_table[];                               /* ends with a NULL path */
+extern const struct grpc_route *const method_routes;                     /* likewise */
 extern const struct ProtobufCServiceDescriptor *const method_services[]; /* ends with NULL */
 
 /* Whether a path is one of keys, watches, leases or locks. It may be that of a service: "/package.Service/". */

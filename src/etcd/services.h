@@ -8,6 +8,7 @@
 #include "etcd_ports.h"
 #include "grpc.h"
 #include "method_table.h"
+#include "service_feature.h"
 #include "setting_table.h"
 
 struct auth_state;
@@ -18,8 +19,6 @@ struct snapshot_pump;
 struct lock_contenders;
 struct large_answers;
 struct members_observers;
-struct relay;
-struct insight;
 
 struct services {
     struct backend *backend;
@@ -34,11 +33,9 @@ struct services {
     struct lock_contenders *contenders;
     struct large_answers *large_answers;
     struct members_observers *members_observers;
-    struct relay *relay;
-    struct insight *insight; /* NULL: the driver has no port for it */
-    /* Hears of each deletion that a client's call has caused, before its answer. NULL: nobody listens. */
-    void (*on_deletion)(const struct grpc_call *call, int64_t revision, uint64_t keys);
-    const char *shared_flags; /* see etcd.h */
+    struct service_hooks hooks;
+    void *features[SERVICE_FEATURES_MAX]; /* their states: see service_feature.h */
+    const char *shared_flags;             /* see etcd.h */
     int64_t lease_seconds_min;
     struct register_load *register_load;
     uint32_t request_timeout_ms;

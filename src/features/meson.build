@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
 # Each feature adds its sources, its rooms and its needs to these lists. The layer that a list names compiles them with its own.
-features_store = [] # src/machines/kv/
+features_store = files('features_of_store.c') # src/machines/kv/
 features_store_rooms = []
-features_services = [] # src/etcd/
+features_services = files('features_of_services.c') # src/etcd/
 features_services_rooms = []
-features_server = [] # src/server/
+features_server = files('features_of_server.c') # src/server/
 features_server_rooms = []
 features_server_needs = []
 features_cmd = [] # src/cmd/

@@ -7,11 +7,10 @@
 #include <unistd.h>
 
 #include "grpc_port.h"
-#include "host_metrics.h"
 #include "memory_budget.h"
-#include "migration_host.h"
 #include "request_inflate.h"
 #include "sentence.h"
+#include "server_feature.h"
 #include "system_ports.h"
 #include "task_loop.h"
 #include "web.h"
@@ -24,7 +23,7 @@ struct etcd_front {
     struct etcd *etcd;
     struct task_loop task_loop;
     struct system_ports system;
-    struct migration_host migration;
+    struct front_features features;
     struct grpc_port *grpc;
     struct web web;
     unsigned closing_ports;
@@ -49,68 +48,19 @@ static void bound_connections(struct http2_limits *limits, uint32_t taken)
     limits->connections_max = most < CONNECTIONS_MAX ? (uint32_t)most : CONNECTIONS_MAX;
 }
 
-static bool read_node(struct backend *backend, struct node_figures *ret_figures)
-{
-    const struct roster *roster = backend->ops->roster(backend);
-    struct host_metrics node;
-
-    if (backend->metrics == NULL || !backend->metrics(backend, &node))
-        return false;
-    *ret_figures = (struct node_figures){
-        .syncs = histogram_count(&node.journal.sync_ns),
-        .sync_ns = node.journal.sync_ns.sum,
-        .long_syncs = histogram_above(&node.journal.sync_ns, NODE_LONG_SYNC_MS * UINT64_C(1000000)),
-        .durable = node.status.persisted,
-        .waits_for_disk = node.status.held > 0,
-        .decided = node.status.decided,
-        .has_proposals = node.status.proposals > 0,
-        .leader_changes = node.leader_changes};
-    for (uint32_t i = 0; i < node.member_count; i++)
-        ret_figures->links[roster_seat(roster->members[i].id)] = (struct link_figures){
-            node.traffic[i].bytes_received, histogram_count(&node.round_trips[i]),
-            node.round_trips[i].sum};
-    return true;
-}
-
-static struct certificate_figures read_ending(struct tls_ending ending)
-{
-    return (struct certificate_figures){ending.end, ending.due, ending.name, ending.path};
-}
-
-static struct tls_figures read_tls(const struct tls_context *context)
-{
-    struct tls_status status = {0};
-
-    if (context != NULL)
-        tls_context_status(context, &status);
-    return (struct tls_figures){{read_ending(status.leaf), read_ending(status.chain),
-                                 read_ending(status.ca), read_ending(status.crl)},
-                                status.is_refusing};
-}
-
-static void read_machine(void *machine, struct machine_figures *figures)
-{
-    const struct web *web = machine;
-
-    (void)space_meter_read(web->space, &figures->disk_bytes, &figures->disk_free_bytes);
-    figures->tls[CERTIFICATE_FOR_CLIENTS] = read_tls(web->client_tls);
-    figures->tls[CERTIFICATE_FOR_PEERS] = read_tls(web->peer_tls);
-}
-
 static int make_services(struct etcd_front *front, uv_loop_t *loop,
                          const struct etcd_front_options *options, char *error_text)
 {
     const struct member_memory *memory = options->etcd.backend->memory;
+    const struct front_parts parts = {loop, options->data_dir, &front->web};
     struct etcd_options etcd = options->etcd;
     int error;
 
     etcd.ports.clock = task_loop_init(&front->task_loop, loop);
     etcd.stream_unsent_bytes_max = memory != NULL ? (size_t)memory->budget.stream_answers : 0;
-    etcd.insight.read_node = read_node;
-    etcd.insight.read_machine = read_machine;
-    etcd.insight.machine = &front->web;
-    etcd.relay = migration_host_init(&front->migration, loop, etcd.backend, options->data_dir,
-                                     etcd.logger);
+    error = front_features_init(&front->features, options->features, &parts, &etcd);
+    if (error != 0)
+        return sentence_explain(error_text, error);
     error = system_ports_init(&front->system, loop, &etcd, error_text);
     if (error != 0)
         return error;
@@ -130,7 +80,7 @@ static void free_services(struct etcd_front *front)
         etcd_stop(front->etcd, ETCD_STOP_AT_ONCE);
     etcd_free(front->etcd);
     system_ports_release(&front->system);
-    migration_host_release(&front->migration);
+    front_features_release(&front->features);
 }
 
 /* Called for a front that did not open. */
@@ -177,7 +127,7 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
      * each turn, and the ports write last, when the services have answered. */
     task_loop_start(&front->task_loop, etcd_tasks(front->etcd), turn_services, front->etcd);
     system_ports_start(&front->system, loop, &front->task_loop.part);
-    migration_host_start(&front->migration);
+    front_features_start(&front->features);
     web_serve(&front->web, front->etcd, front->grpc, &front->system);
     *ret_front = front;
     return 0;
@@ -221,7 +171,7 @@ static void await_services(struct task *task)
         return;
     }
     system_ports_close(&front->system);
-    migration_host_close(&front->migration, front->closed, front->closed_context);
+    front_features_close(&front->features, front->closed, front->closed_context);
 }
 
 static void on_port_closed(void *context)

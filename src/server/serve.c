@@ -16,7 +16,6 @@
 #include <string.h>
 
 #include "base_annex.h"
-#include "chronicle_file.h"
 #include "console.h"
 #include "data_files.h"
 #include "etcd_front.h"
@@ -221,7 +220,7 @@ static struct host_memory member_node_memory(const struct member_memory *memory)
 
 static void on_journal_failed(void *context, const char *sentence)
 {
-    chronicle_file_note_end(context, sentence);
+    process_features_on_sudden_end(context, sentence);
     failed_journal_exit(NULL, sentence);
 }
 
@@ -259,7 +258,7 @@ static int member_open_node(struct member *member, char *error_text)
         .peers_poll = options->settings.spin_us > 0,
         .cached_writes = options->settings.cached_writes,
         .journal_failed = on_journal_failed,
-        .journal_failed_context = member->chronicle,
+        .journal_failed_context = member->features,
         .memory = member_node_memory(&member->memory),
         .failpoints = member->failpoints,
         .logger = options->logger,
@@ -273,7 +272,7 @@ static int member_open_node(struct member *member, char *error_text)
 
     if (error != 0)
         return host_store_explain(&member->store, error, error_text);
-    chronicle_file_begin(member->chronicle);
+    process_features_on_folder_locked(member->features);
     member->store.backend.upkeep = member_upkeep;
     host_store_attach(&member->store, member->host, etcd_front_services(member->front),
                       member_rules(options));
@@ -353,10 +352,10 @@ static int open_front(struct member *member, char *error_text)
         .peer_tls = member->tls.peers.context,
         .console = options->console,
         .data_dir = options->data_dir,
+        .features = member->features,
     };
     int error;
 
-    chronicle_file_fill_port(member->chronicle, &front.etcd.insight);
     error = etcd_front_open(&member->front, &member->loop, &front, error_text);
     return error != 0 || options->settings.check_at_start ? error
                                                           : member_listen(member, error_text);
@@ -538,7 +537,7 @@ static int open_store(struct member *member, char *error_text)
 }
 
 /* *is_outdated: the member has stopped only because its next start repairs it. */
-static int serve_once(const struct serve_options *options, struct chronicle_file *chronicle,
+static int serve_once(const struct serve_options *options, struct process_features *features,
                       bool *is_outdated, char *error_text)
 {
     struct member *member = calloc(1, sizeof(*member));
@@ -551,7 +550,7 @@ static int serve_once(const struct serve_options *options, struct chronicle_file
     signal(SIGPIPE, SIG_IGN);
     (void)etcd_front_raise_descriptors();
     member->options = options;
-    member->chronicle = chronicle;
+    member->features = features;
     member->learners.view = options->etcd_members;
     error = init_loop(member, error_text);
     if (error != 0)
@@ -581,16 +580,15 @@ out:
     return error;
 }
 
-static int serve_and_repair(const struct serve_options *options, struct chronicle_file *chronicle,
+static int serve_and_repair(const struct serve_options *options, struct process_features *features,
                             char *error_text)
 {
     struct repair_limit limit = {.count = 0};
     struct serve_options present = *options;
 
-    present.logger = chronicle_file_logger(chronicle);
     for (;;) {
         bool is_outdated = false;
-        int error = serve_once(&present, chronicle, &is_outdated, error_text);
+        int error = serve_once(&present, features, &is_outdated, error_text);
 
         if (!is_outdated)
             return error;
@@ -607,12 +605,13 @@ static int serve_and_repair(const struct serve_options *options, struct chronicl
 
 int serve_run(const struct serve_options *options, char *error_text)
 {
-    struct chronicle_file *chronicle = chronicle_file_open(options->data_dir, options->logger);
-    int error;
+    struct process_features features = {{NULL}};
+    struct serve_options logged = *options;
+    int error = sentence_explain(
+        error_text, process_features_open(&features, options->data_dir, &logged.logger));
 
-    if (chronicle == NULL)
-        return sentence_explain(error_text, DECREE_NOMEM);
-    error = serve_and_repair(options, chronicle, error_text);
-    chronicle_file_close(chronicle, error != 0 ? error_text : NULL);
+    if (error == 0)
+        error = serve_and_repair(&logged, &features, error_text);
+    process_features_close(&features, error != 0 ? error_text : NULL);
     return error;
 }

@@ -8,7 +8,6 @@
 #ifndef DECREE_SERVER_SERVE_PARTS_H
 #define DECREE_SERVER_SERVE_PARTS_H
 
-#include "chronicle_file.h"
 #include "etcd_front.h"
 #include "failpoint_port.h"
 #include "host_store.h"
@@ -19,6 +18,7 @@
 #include "replica_admit.h"
 #include "serve_learners.h"
 #include "serve_listen.h"
+#include "server_feature.h"
 #include "snapshot_file.h"
 #include "spinner.h"
 #include "start_report.h"
@@ -45,7 +45,7 @@ struct member {
     struct replica_admitter admitter;
     struct start_report start_report;
     const struct serve_options *options;
-    struct chronicle_file *chronicle;
+    struct process_features *features;
     uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
     uint16_t log_port;
     bool stopping, has_signal;

@@ -2,6 +2,7 @@
 """test_rights.py -- the rights that calls need while authentication is on."""
 import contextlib
 import json
+import glob
 import os
 import queue
 import re
@@ -84,7 +85,8 @@ def source_text(path):
 
 
 def gateway_routes():
-    text = source_text("etcd/method_table.h")
+    features = glob.glob(os.path.join(os.environ["DECREE_SOURCE"], "src/features/*/*/*_methods.h"))
+    text = "".join(map(source_text, ["etcd/method_table.h", *map(os.path.abspath, features)]))
     rows = re.findall(r'\("/\S+\.(\w+/\w+)",[^()]*\.json = \{(.*?)\}', text)
     return [(path, method) for method, paths in rows for path in re.findall(r'"(\S+)"', paths)]
 

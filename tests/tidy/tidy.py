@@ -365,7 +365,7 @@ def check_dead(root):
         if not re.search(r"['/]" + re.escape(name) + "'", builds) and f"'{stem}'" not in builds:
             yield f"{path}: no meson.build names it"
     for path in sources(root, ".h"):
-        if not re.search(r'#\s*include\s+["<](decree/)?' + re.escape(os.path.basename(path)) + '[">]', code):
+        if not re.search(r'#\s*include\s+["<](\w+/)*' + re.escape(os.path.basename(path)) + '[">]', code):
             yield f"{path}: nobody includes it"
 
 

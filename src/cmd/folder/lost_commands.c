@@ -7,6 +7,7 @@
 
 #include "arithmetic.h"
 #include "command.h"
+#include "kv_extension.h"
 #include "shown.h"
 
 static const char *const OP_NAMES[] = {[COMMAND_PUT] = "put",
@@ -22,8 +23,7 @@ static const char *const OP_NAMES[] = {[COMMAND_PUT] = "put",
                                        [COMMAND_MEMBER] = "addresses of a member",
                                        [COMMAND_LEASE_RENEWALS] = "lease keep-alive",
                                        [COMMAND_LEASE_QUESTION] = "lease timetolive",
-                                       [COMMAND_AUTH] = "change of users or roles",
-                                       [COMMAND_MIGRATION] = "migrate"};
+                                       [COMMAND_AUTH] = "change of users or roles"};
 
 static const char *const AUTH_NAMES[] = {[AUTH_ENABLE] = "auth enable",
                                          [AUTH_DISABLE] = "auth disable",
@@ -112,10 +112,12 @@ static struct field field_of_lease(const struct command *command)
 /* Returns NULL if the bytes do not begin like a command of the store. */
 static const char *name_of(const struct decree_value *value)
 {
-    return value->size > 1 && value->data[0] == COMMAND_MACHINE_KV &&
-                   value->data[1] < sizeof(OP_NAMES) / sizeof(OP_NAMES[0])
-               ? OP_NAMES[value->data[1]]
-               : NULL;
+    if (value->size <= 1 || value->data[0] != COMMAND_MACHINE_KV)
+        return NULL;
+    if (value->data[1] == COMMAND_EXTENSION && kv_extension != NULL)
+        return kv_extension->command_word;
+    return value->data[1] < sizeof(OP_NAMES) / sizeof(OP_NAMES[0]) ? OP_NAMES[value->data[1]]
+                                                                   : NULL;
 }
 
 static void log_damaged(const struct place *place, const struct decree_value *value)

@@ -21,7 +21,6 @@
 
 #define REVISION_BYTES 17u
 #define NUMBER_MAX ((int64_t)1 << 61)
-#define LEASE_SECONDS_MAX INT64_C(9000000000)
 #define ALARMS_MAX 1024u
 #define NAME_SHOWN_BYTES 64u
 
@@ -207,7 +206,7 @@ static int take_lease(struct reading *reading, struct kv_bytes key, struct kv_by
 
     if (key.size != 8 || !read_two_numbers(value, &lease) || lease.first == 0 ||
         (uint64_t)lease.first != big_endian(key.data) || lease.second < 0 ||
-        lease.second > LEASE_SECONDS_MAX)
+        lease.second > KV_LEASE_SECONDS_MAX)
         return malformed(reading, "a lease makes no sense");
     reading->database->lease_count++;
     if (reading->kv != NULL)
@@ -461,7 +460,7 @@ int etcd_database_read(struct bolt_file file, const struct etcd_database_options
         return error;
     if (kv != NULL) {
         kv_build_set_revisions(kv, database->revision, reading.auth_revision);
-        database->missing_leases = kv_build_attach_leases(kv, LEASE_SECONDS_MAX);
+        database->missing_leases = kv_build_attach_leases(kv, KV_LEASE_SECONDS_MAX);
     } else {
         database->hash = reading.crc.sum;
         database->key_count = database->version[0] != '\0' ? reading.keys.existing

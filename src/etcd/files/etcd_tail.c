@@ -13,8 +13,6 @@
 #include "kv_auth.h"
 #include "protobuf_wire.h"
 
-#define LEASE_SECONDS_MAX INT64_C(9000000000)
-
 enum request_field {
     REQUEST_PUT = 4,
     REQUEST_DELETE,
@@ -115,14 +113,14 @@ static enum outcome try_attaching(const struct trial *trial, int64_t id)
     if (!kv_lease(trial->kv, id, &lease))
         return OUTCOME_FAILURE;
     /* The longest time is that of a lease that only its keys name. */
-    return (behind != NULL && behind->is_grant) || lease.granted == LEASE_SECONDS_MAX
+    return (behind != NULL && behind->is_grant) || lease.granted == KV_LEASE_SECONDS_MAX
                ? OUTCOME_UNKNOWN
                : OUTCOME_CHANGE;
 }
 
 static bool grant_is_possible(struct kv_bytes grant)
 {
-    return (int64_t)etcd_field_number(grant, 1) <= LEASE_SECONDS_MAX;
+    return (int64_t)etcd_field_number(grant, 1) <= KV_LEASE_SECONDS_MAX;
 }
 
 /* Of the events of a lease, only the last one must show in the database. */
@@ -151,7 +149,7 @@ static enum outcome try_revoke(const struct trial *trial, struct kv_bytes revoke
 
     if (!kv_lease(trial->kv, id, &lease))
         return OUTCOME_NOTHING;
-    if (lease.granted == LEASE_SECONDS_MAX)
+    if (lease.granted == KV_LEASE_SECONDS_MAX)
         return OUTCOME_UNKNOWN;
     kv_lease_keys(trial->kv, id, note_key, &has_keys);
     return has_keys || find_event(trial, id, true) == NULL ? OUTCOME_CHANGE : OUTCOME_NOTHING;

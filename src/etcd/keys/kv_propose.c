@@ -173,8 +173,8 @@ void kv_report_deletion(const struct grpc_call *call, int error, const struct kv
         else if (result->ops[i].op == COMMAND_TXN)
             count += result->ops[i].op_count;
     }
-    if (keys > 0 && call_services(call)->on_deletion != NULL)
-        call_services(call)->on_deletion(call, result->revision, keys);
+    if (keys > 0 && call_services(call)->hooks.on_deletion != NULL)
+        call_services(call)->hooks.on_deletion(call, result->revision, keys);
 }
 
 static void kv_on_deletion_applied(void *call, int error, decree_slot slot, void *result)
@@ -197,7 +197,7 @@ const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *res
         return NULL;
     if (outcome->error == KV_OK)
         return outcome;
-    if (outcome->error == KV_MIGRATING && kept_call_follows_store(call))
+    if (outcome->error == KV_NOT_MASTER && kept_call_follows_store(call))
         return NULL;
     if (call_method(call)->wording == RIGHTS_BARE)
         etcd_fail_bare(call, etcd_error_of_kv(outcome->error));

@@ -33,7 +33,7 @@ int kv_propose(struct grpc_call *call, const struct command *command, kv_applied
 /* The same for a command that deletes keys, which it reports with kv_report_deletion(). */
 int kv_propose_deletion(struct grpc_call *call, const struct command *command, kv_applied *then);
 
-/* For the done() of kv_ask(), before kv_proposed(): passes the deletions of the result on to services.on_deletion. */
+/* For the done() of kv_ask(), before kv_proposed(): passes the deletions of the result on to the hook on_deletion. */
 void kv_report_deletion(const struct grpc_call *call, int error, const struct kv_result *result);
 
 /* For the done() of kv_ask(). Returns the outcome if the call is to be answered with it now; NULL if its

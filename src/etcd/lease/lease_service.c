@@ -11,8 +11,6 @@
 #include "rights.h"
 #include "rpc.pb-c.h"
 
-#define LEASE_SECONDS_MAX INT64_C(9000000000)
-
 /* ---- LeaseGrant ---- */
 
 struct grant { /* in the state of the call */
@@ -47,7 +45,7 @@ int lease_grant_call(struct grpc_call *call, const uint8_t *message, size_t size
     if (request == NULL)
         return 0;
     seconds = request->ttl;
-    if (seconds > LEASE_SECONDS_MAX) {
+    if (seconds > KV_LEASE_SECONDS_MAX) {
         etcd_fail(call, ETCD_LEASE_TTL_TOO_LARGE);
         return 0;
     }

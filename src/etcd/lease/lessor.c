@@ -7,7 +7,6 @@
 
 #include "kv_propose.h"
 #include "lessor_inside.h"
-#include "migration.h"
 
 /* ---- the state ----
  *
@@ -151,8 +150,8 @@ static void lessor_update_state(struct lessor *lessor)
     bool leads = is_leader(lessor, &term);
 
     check_store(lessor);
-    /* A migration brings leases without events, and nothing may end them before it serves. */
-    if (!migration_serves(kv_migration(lessor_kv(lessor)))) {
+    /* The leases of another master come without events, and only that master may end them. */
+    if (kv_custody(lessor_kv(lessor))->has_other_master) {
         lessor->entries_missing = true;
         leads = false;
     }

@@ -63,7 +63,7 @@ static void on_batch_applied(void *argument, int error, decree_slot slot, void *
     const struct kv_result *outcome = result;
 
     (void)slot;
-    finish_batch(argument, error == 0 && outcome->error == KV_MIGRATING ? DECREE_LOST : error);
+    finish_batch(argument, error == 0 && outcome->error == KV_NOT_MASTER ? DECREE_LOST : error);
 }
 
 /* Takes as many renewals as a command may have. Returns NULL when out of memory. */

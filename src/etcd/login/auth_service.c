@@ -295,7 +295,7 @@ static enum deferred_state auth_task_hash(struct auth_task *task)
  *
  *     begin -> the cache, or a hasher -> issue -> the log (simple), or the signer (JWT) -> answer
  *
- * The login begins again if its user changes on the way. Insight/Login is the same, but a member without a leader
+ * The login begins again if its user changes on the way. With LOGIN_ALSO_ALONE, a member without a leader
  * skips the read and the log. It may lack a new password then, so its token opens little (enum method_alone).
  */
 
@@ -791,7 +791,7 @@ static bool login_is_alone(const struct grpc_call *call)
     struct backend *backend = call_backend(call);
     struct backend_status status;
 
-    if (call_method(call)->handle != insight_login_call)
+    if (call_method(call)->login != LOGIN_ALSO_ALONE)
         return false;
     backend->ops->status(backend, &status);
     return status.leader_id == 0 && !rights_barrier_is_rebuilding(backend);
@@ -823,7 +823,6 @@ static int auth_handle(struct grpc_call *call, const struct auth_method *method,
     }
 
 AUTH_HANDLER(auth_authenticate_call, auth_login_begin, AUTH_LOGIN, BYTES(user), BYTES(password))
-AUTH_HANDLER(insight_login_call, auth_login_begin, AUTH_LOGIN, BYTES(user), BYTES(password))
 AUTH_HANDLER(auth_status_call, auth_list_status, 0, {0})
 AUTH_HANDLER(auth_enable_call, auth_change_begin, AUTH_ENABLE, {0})
 AUTH_HANDLER(auth_disable_call, auth_change_begin, AUTH_DISABLE, {0})

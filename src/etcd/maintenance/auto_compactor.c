@@ -9,7 +9,6 @@
 #include <decree/error.h>
 
 #include "kv_propose.h"
-#include "migration.h"
 #include "rights.h"
 
 /* ---- the rule ---- */
@@ -167,7 +166,7 @@ static void check_compaction(struct task *task)
         &compactor->compaction, tasks_now_ms(compactor->tasks),
         kv_revision(backend->ops->kv(backend)),
         leads(compactor) && compactor->revision == 0 &&
-            migration_serves(kv_migration(backend->ops->kv(backend))));
+            !kv_custody(backend->ops->kv(backend))->has_other_master);
 
     tasks_add_in(compactor->tasks, task, auto_compaction_interval_ms(&compactor->compaction));
     if (revision > 0)

@@ -3,7 +3,6 @@
 #include "auth_tokens.h"
 
 #include "checksum.h"
-#include "migration.h"
 #include "simple_token.h"
 
 #define SIMPLE_TOKENS_MAX 131072u
@@ -51,7 +50,7 @@ static enum etcd_error tokens_find_simple(struct auth_tokens *tokens, const stru
     tokens_follow_store(tokens);
     token = simple_token_use(&tokens->table, tokens->ports->crypto, text, tokens_uptime_ms(tokens),
                              tokens->life_ms);
-    if (token == NULL && kv_migration(kv)->attempt != 0)
+    if (token == NULL && kv_custody(kv)->era != 0)
         token = simple_token_use_adopted(&tokens->table, tokens->ports->crypto, text,
                                          tokens_uptime_ms(tokens), tokens->life_ms);
     if (token == NULL ||
@@ -183,7 +182,7 @@ bool auth_tokens_may_learn(const struct auth_tokens *tokens, struct kv_bytes tex
     const struct known_token *token;
 
     if (!auth_tokens_are_jwts(tokens))
-        return simple_token_has_form(text) || migration_relays(kv_migration(kv));
+        return simple_token_has_form(text) || kv_custody(kv)->master_answers;
     if (!tokens->ports->jwt.has_form(text))
         return false;
     token = tokens_cached_jwt(tokens, text);

@@ -35,7 +35,7 @@ void simple_token_note(struct token_table *table, const struct command *login, u
 struct known_token *simple_token_use(struct token_table *table, const struct etcd_crypto *crypto,
                                      struct kv_bytes text, uint64_t uptime_ms, uint64_t life_ms);
 
-/* The same two for a token that etcd has issued during a migration. Its digest is that of its whole text. */
+/* The same two for a token that another master of the store has issued. Its digest is that of its whole text. */
 bool simple_token_adopt(const struct etcd_ports *ports, struct kv_bytes text,
                         uint8_t ret_record[SIMPLE_TOKEN_RECORD_BYTES]);
 struct known_token *simple_token_use_adopted(struct token_table *table,

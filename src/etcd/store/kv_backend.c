@@ -16,10 +16,10 @@
 #include "arithmetic.h"
 #include "image.h"
 #include "kv_digest.h"
+#include "kv_extension.h"
 #include "kv_files.h"
 #include "kv_mend.h"
 #include "memory_budget.h"
-#include "migration.h"
 #include "slab_folder.h"
 #include "snapshot.h"
 
@@ -285,9 +285,9 @@ static void note_skipped(struct kv_backend *backend, decree_slot slot)
 static void renew_store(struct kv_backend *backend)
 {
     if (kv_stores_renew(&backend->stores) != 0) {
-        log_error(
-            backend->stores.logger, "out_of_memory",
-            "reason=\"there is no room for the new store of a migration; the member must stop\"");
+        log_error(backend->stores.logger, "out_of_memory",
+                  "reason=\"there is no room for the new store of a %s; the member must stop\"",
+                  kv_extension->name);
         abort();
     }
     backend->result = (struct kv_result){.revision = kv_revision(backend->stores.kv)};
@@ -353,7 +353,7 @@ static void *apply_to_store(void *context, decree_slot slot, const uint8_t *data
         stop_at_damage(backend);
     if (backend->result.error == KV_MALFORMED)
         note_skipped(backend, slot);
-    if (size > 1 && data[1] == COMMAND_MIGRATION && kv_migration(backend->stores.kv)->needs_store)
+    if (size > 1 && data[1] == COMMAND_EXTENSION && kv_custody(backend->stores.kv)->needs_store)
         renew_store(backend);
     backend_report_leases(&backend->base, data, size, &backend->result);
     return &backend->result;

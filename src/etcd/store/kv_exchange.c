@@ -59,7 +59,7 @@ static bool read_base(const struct exchange_hint *hint, struct delta_base *base)
         return false;
     base->revision = (int64_t)read_u64(&reader);
     base->compacted = (int64_t)read_u64(&reader);
-    base->migration = read_u64(&reader);
+    base->extension = read_u64(&reader);
     return reader_done(&reader);
 }
 
@@ -176,7 +176,7 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
     if (taking->has_base) {
         write_u64(&writer, (uint64_t)base.revision);
         write_u64(&writer, (uint64_t)base.compacted);
-        write_u64(&writer, base.migration);
+        write_u64(&writer, base.extension);
     }
     hint->size = (size_t)(writer.at - hint->bytes);
     return taking;

@@ -8,7 +8,7 @@
 #include <decree/error.h>
 
 #include "image.h"
-#include "migration.h"
+#include "kv_extension.h"
 
 struct kv_old_store {
     struct kv_old_store *next;
@@ -82,7 +82,7 @@ int kv_stores_renew(struct kv_stores *stores)
         free(old);
         return DECREE_NOMEM;
     }
-    migration_pass_on(stores->kv, fresh);
+    kv_extension_pass_on(stores->kv, fresh);
     kv_continue_counters(fresh, stores->kv);
     retire(stores, old, stores->kv);
     stores->kv = fresh;
@@ -139,11 +139,11 @@ int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, co
 }
 
 /* Watches and other readers hold revisions of the present store, so no older one may take its
- * place. A migration has ended all readers before it begins a new copy. */
+ * place. All readers have ended before a new era begins another copy. */
 static int check_revision(const struct kv_stores *stores, const struct kv *kv)
 {
     if (kv_revision(kv) >= kv_revision(stores->kv) ||
-        kv_migration(kv)->attempt > kv_migration(stores->kv)->attempt)
+        kv_custody(kv)->era > kv_custody(stores->kv)->era)
         return 0;
     log_error(stores->logger, "image_refused",
               "revision=%" PRId64 " present=%" PRId64 " reason=\"it is older than the store\"",

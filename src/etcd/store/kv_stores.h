@@ -39,7 +39,7 @@ void kv_stores_release(struct kv_stores *stores);
 /* Frees a slice of old stores. Returns true if there is more to free now. */
 bool kv_stores_free_some(struct kv_stores *stores);
 
-/* For a store whose migration needs a new one: that takes its place, as after loading. Errors: NOMEM. */
+/* For a store whose custody needs a new one: that takes its place, as after loading. Errors: NOMEM. */
 int kv_stores_renew(struct kv_stores *stores);
 
 /* See struct decree_machine. After kv_stores_load_end() has returned 0 with accept, stores->kv is

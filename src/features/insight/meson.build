@@ -11,7 +11,7 @@ features_services += files(
   'service/request_keys.c', 'service/usage_scan.c', 'service/vitals.c')
 features_server_rooms += include_directories('threads')
 features_server += files(
-  'threads/chronicle_file.c')
+  'threads/chronicle_file.c', 'threads/insight_server.c')
 features_cmd_rooms += include_directories('cmd')
 features_cmd += files(
   'cmd/cmd_diagnose.c', 'cmd/cmd_du.c', 'cmd/cmd_events.c', 'cmd/cmd_top.c', 'cmd/judgement_print.c', 'cmd/load_view.c',

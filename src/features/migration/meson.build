@@ -12,7 +12,8 @@ features_services += files(
   'relay/migration_service.c', 'relay/relay.c', 'relay/relay_hearing.c', 'relay/relay_rights.c', 'relay/relay_spools.c')
 features_server_rooms += include_directories('threads')
 features_server += files(
-  'threads/etcd_link.c', 'threads/migration_host.c', 'threads/mover_thread.c', 'threads/source_tls.c')
+  'threads/etcd_link.c', 'threads/migration_host.c', 'threads/mover_thread.c', 'threads/source_tls.c',
+  'threads/migration_server.c')
 features_cmd_rooms += include_directories('cmd')
 features_cmd += files(
   'cmd/cmd_migrate.c', 'cmd/migrate_arguments.c', 'cmd/migrate_print.c')

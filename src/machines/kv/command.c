@@ -66,12 +66,12 @@ static size_t auth_size(const struct command_auth *auth)
            span_size(auth->permission.key, auth->permission.range_end);
 }
 
-static size_t migration_size(const struct command_migration *migration)
+static size_t extension_size(const struct command_extension *extension)
 {
-    size_t size = 1 + varint_bytes(migration->attempt) + sized_bytes_size(migration->data);
+    size_t size = 1 + varint_bytes(extension->attempt) + sized_bytes_size(extension->data);
 
-    for (size_t i = 0; i < COMMAND_MIGRATION_NUMBERS; i++)
-        size += varint_bytes(migration->numbers[i]);
+    for (size_t i = 0; i < COMMAND_EXTENSION_NUMBERS; i++)
+        size += varint_bytes(extension->numbers[i]);
     return size;
 }
 
@@ -118,8 +118,8 @@ static size_t body_size(const struct command *op)
         return varint_bytes(op->u.lease_ids.id_count) + op->u.lease_ids.id_count * NUMBER_BYTES;
     case COMMAND_AUTH:
         return auth_size(&op->u.auth);
-    case COMMAND_MIGRATION:
-        return migration_size(&op->u.migration);
+    case COMMAND_EXTENSION:
+        return extension_size(&op->u.extension);
     }
     assert(false);
     return 0;
@@ -174,7 +174,7 @@ static unsigned flags_of(const struct command *op)
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
     case COMMAND_AUTH:
-    case COMMAND_MIGRATION:
+    case COMMAND_EXTENSION:
         return 0;
     }
     assert(false);
@@ -274,13 +274,13 @@ static void write_auth(struct writer *writer, const struct command_auth *auth)
     write_sized_bytes(writer, auth->permission.range_end);
 }
 
-static void write_migration(struct writer *writer, const struct command_migration *migration)
+static void write_extension(struct writer *writer, const struct command_extension *extension)
 {
-    write_u8(writer, migration->kind);
-    write_varint(writer, migration->attempt);
-    for (size_t i = 0; i < COMMAND_MIGRATION_NUMBERS; i++)
-        write_varint(writer, migration->numbers[i]);
-    write_sized_bytes(writer, migration->data);
+    write_u8(writer, extension->kind);
+    write_varint(writer, extension->attempt);
+    for (size_t i = 0; i < COMMAND_EXTENSION_NUMBERS; i++)
+        write_varint(writer, extension->numbers[i]);
+    write_sized_bytes(writer, extension->data);
 }
 
 static void write_caller(struct writer *writer, const struct command_caller *caller)
@@ -344,8 +344,8 @@ static void write_op(struct writer *writer, const struct command *op, unsigned d
     case COMMAND_AUTH:
         write_auth(writer, &op->u.auth);
         break;
-    case COMMAND_MIGRATION:
-        write_migration(writer, &op->u.migration);
+    case COMMAND_EXTENSION:
+        write_extension(writer, &op->u.extension);
         break;
     }
     if (has_caller)

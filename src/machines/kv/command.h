@@ -27,7 +27,7 @@
  *   auth           byte enum auth_action, BYTES user, BYTES role, BYTES secret, byte no_password (0, 1),
  *                  byte enum auth_access or 0, BYTES key, BYTES range_end; any BYTES may be empty, and an
  *                  action ignores the fields that it does not use
- *   migration      byte kind, varint attempt, 3 varints, BYTES data; see migration.h
+ *   extension      byte kind, varint attempt, 3 varints, BYTES data; see kv_extension.h
  *
  *   CALLER     byte enum command_caller_kind, not 0; for a user: BYTES name, varint revision
  *   COMPARE    byte enum compare_target, byte enum compare_result, BYTES key, BYTES range_end, and
@@ -68,7 +68,7 @@ enum command_op {
     COMMAND_LEASE_RENEWALS,
     COMMAND_LEASE_QUESTION,
     COMMAND_AUTH,
-    COMMAND_MIGRATION
+    COMMAND_EXTENSION
 };
 
 enum command_flag {
@@ -232,12 +232,13 @@ struct command_auth {
     struct auth_permission permission;
 };
 
-#define COMMAND_MIGRATION_NUMBERS 3u
+#define COMMAND_EXTENSION_NUMBERS 3u
 
-struct command_migration {
-    uint8_t kind; /* enum migration_kind */
+/* Only the extension knows what the fields mean. */
+struct command_extension {
+    uint8_t kind;
     uint64_t attempt;
-    uint64_t numbers[COMMAND_MIGRATION_NUMBERS];
+    uint64_t numbers[COMMAND_EXTENSION_NUMBERS];
     struct kv_bytes data;
 };
 
@@ -267,7 +268,7 @@ struct command {
         struct command_lease_expire lease_expire;
         struct command_member member;
         struct command_auth auth;
-        struct command_migration migration;
+        struct command_extension extension;
         struct command_ids lease_ids; /* renewals, question */
     } u;
 };

@@ -176,13 +176,13 @@ static void read_auth(struct reader *reader, struct command_auth *ret_auth)
         reader->failed = true;
 }
 
-static void read_migration(struct reader *reader, struct command_migration *ret_migration)
+static void read_extension(struct reader *reader, struct command_extension *ret_extension)
 {
-    ret_migration->kind = read_u8(reader);
-    ret_migration->attempt = read_varint(reader);
-    for (size_t i = 0; i < COMMAND_MIGRATION_NUMBERS; i++)
-        ret_migration->numbers[i] = read_varint(reader);
-    ret_migration->data = read_sized_bytes(reader);
+    ret_extension->kind = read_u8(reader);
+    ret_extension->attempt = read_varint(reader);
+    for (size_t i = 0; i < COMMAND_EXTENSION_NUMBERS; i++)
+        ret_extension->numbers[i] = read_varint(reader);
+    ret_extension->data = read_sized_bytes(reader);
 }
 
 static void read_caller(struct reader *reader, struct command_caller *ret_caller)
@@ -275,8 +275,8 @@ static struct command read_op(struct reader *reader, unsigned depth)
     case COMMAND_AUTH:
         read_auth(reader, &command.u.auth);
         break;
-    case COMMAND_MIGRATION:
-        read_migration(reader, &command.u.migration);
+    case COMMAND_EXTENSION:
+        read_extension(reader, &command.u.extension);
         break;
     default: /* no op of ours */
         reader->failed = true;

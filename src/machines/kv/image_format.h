@@ -12,7 +12,7 @@
 
 #define IMAGE_MAGIC "decreeI\n"
 #define IMAGE_VERSION 1u
-#define IMAGE_VERSION_WITH_MIGRATION 2u
+#define IMAGE_VERSION_WITH_EXTENSION 2u
 #define IMAGE_VERSION_LIST 3u
 #define IMAGE_VERSION_WITH_DAMAGE 4u
 #define IMAGE_SUM_BYTES 24u /* of an entry behind the size of a slab */
@@ -32,7 +32,7 @@ enum image_kind {
     IMAGE_RECORDS,
     IMAGE_LEAVES,
     IMAGE_END,
-    IMAGE_MIGRATION,
+    IMAGE_EXTENSION,
     IMAGE_LIST
 };
 

@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "kv_extension.h"
 #include "kv_inside.h"
 #include "store_files.h"
 
@@ -31,6 +32,7 @@ static void *libc_resize(void *context, void *memory, size_t size)
 struct kv *kv_new(const struct kv_options *options)
 {
     struct allocator allocator = {.resize = libc_resize};
+    size_t extension_bytes = kv_extension_state_bytes();
     struct kv *kv;
 
     if (options != NULL) {
@@ -38,10 +40,11 @@ struct kv *kv_new(const struct kv_options *options)
         allocator.resize = options->resize != NULL ? options->resize : libc_resize;
         allocator.out_of_memory = options->out_of_memory;
     }
-    kv = allocator.resize(allocator.context, NULL, sizeof(*kv));
+    kv = allocator.resize(allocator.context, NULL, sizeof(*kv) + extension_bytes);
     if (kv == NULL)
         return NULL;
     *kv = (struct kv){.allocator = allocator, .revision = 1, .compacted = -1, .forgotten = -1};
+    memset(kv->extension, 0, extension_bytes);
     kv->allocator.bytes = sizeof(*kv);
     kv->deletions_end = &kv->deletions;
     kv->keys_per_step = KEYS_PER_STEP;
@@ -82,7 +85,7 @@ void kv_free(struct kv *kv)
     kv_forget_deletions(kv);
     kv_reindex_release(kv);
     allocator_free(&kv->allocator, kv->alarms, kv->alarm_capacity * sizeof(kv->alarms[0]));
-    migration_release(kv);
+    kv_extension_release(kv);
     accounts_release(&kv->accounts);
     members_release(&kv->members);
     leases_release(&kv->leases);
@@ -193,12 +196,20 @@ static enum kv_error perform(struct kv *kv, const struct command *command,
         return KV_OK;
     case COMMAND_AUTH:
         return accounts_change(&kv->accounts, &command->u.auth);
-    case COMMAND_MIGRATION:
-        return migration_apply(kv, &command->u.migration);
+    case COMMAND_EXTENSION:
+        return kv_extension_apply(kv, &command->u.extension);
     case COMMAND_RANGE:
         break;
     }
     return KV_MALFORMED;
+}
+
+/* A store that is not its own master still keeps its members, its alarms and the tokens of logins. */
+static bool needs_custody(const struct command *command)
+{
+    return command->op != COMMAND_EXTENSION && command->op != COMMAND_MEMBER &&
+           command->op != COMMAND_ALARM &&
+           (command->op != COMMAND_AUTH || command->u.auth.action != AUTH_LOGIN);
 }
 
 void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result *ret_result)
@@ -211,8 +222,8 @@ void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
         ret_result->error = KV_DAMAGED;
     } else if (command_decode(data, size, &command)) {
         ret_result->error = kv_check_alarms(kv, &command);
-        if (kv->migration.phase != MIGRATION_NONE && !migration_allows(kv, &command))
-            ret_result->error = KV_MIGRATING;
+        if (kv->custody.has_other_master && needs_custody(&command))
+            ret_result->error = KV_NOT_MASTER;
         if (ret_result->error == KV_OK && kv->accounts.is_enabled)
             ret_result->error = kv_judge(kv, &command);
         if (ret_result->error == KV_OK)

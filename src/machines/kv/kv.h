@@ -19,7 +19,7 @@
  *     compaction    removes the past, in slices                         compaction.c
  *     members       the addresses where clients reach each member       member_list.c
  *     auth          users, roles, and the judgement of commands         kv_auth.h
- *     migration     the live migration from etcd and back               migration.h
+ *     extension     the hooks for a feature with replicated state       kv_extension.h
  *     index         an ordered B+-tree from keys to their key_index     index.c
  *     key_index     one key's revisions, as positions in the store      key_index.c
  *     store         all changes as records, in slabs of memory          store.c
@@ -41,6 +41,8 @@
 #include <stdint.h>
 
 #include "command.h"
+
+#define KV_LEASE_SECONDS_MAX INT64_C(9000000000) /* as in etcd */
 
 struct slab_folder;
 
@@ -73,7 +75,7 @@ struct slab_folder;
     X(TOO_MANY_ROLES, -25, "limit of 256 roles for a user is reached; revoke some")        \
     X(TOO_MANY_PERMISSIONS, -26, "limit of 10000 permissions for a role is reached")       \
     X(AUTH_FULL, -27, "limit of 8 MiB for all grants is reached; revoke some")             \
-    X(MIGRATING, -28, "the store does not serve during this phase of a migration")         \
+    X(NOT_MASTER, -28, "the store does not serve during this phase of a migration")        \
     X(OUT_OF_TURN, -29, "the migration is in another phase")                               \
     X(DAMAGED, -30, "the command needs damaged records") /* see kv_mend.h */
 
@@ -386,5 +388,34 @@ void kv_continue_counters(struct kv *kv, const struct kv *before);
 
 /* etcd's text for the error, without "etcdserver: ". Static. */
 const char *kv_error_text(enum kv_error error);
+
+/* ---- custody ---- */
+
+/* A store is usually the master of its data, and all of this is zero. An extension (kv_extension.h) can make it the copy of a
+ * store elsewhere for a while. */
+struct kv_custody {
+    /* The store is not its own master. It refuses the commands of clients, and nothing may end its leases or compact it. */
+    bool has_other_master;
+    /* The other master answers the calls of clients now, so their tokens may be of any form. */
+    bool master_answers;
+    /* Data are on their way between the two, so a delta cannot bring a member up to date. */
+    bool is_in_transit;
+    /* The owner must replace the store with a new one, before the next command: see kv_extension_pass_on(). */
+    bool needs_store;
+    /* Compactions free nothing above the floor, which is a revision. */
+    bool holds_history;
+    int64_t floor;
+    /* The era grows whenever the custody enters another stage. It is 0 if the store has always been its own master. */
+    uint64_t era, stage;
+};
+
+/* It is valid as long as the store, and changes with kv_apply(). */
+const struct kv_custody *kv_custody(const struct kv *kv);
+
+/* The store has every change after this revision, also those that a compaction hides from clients. */
+int64_t kv_forgotten(const struct kv *kv);
+
+/* Returns true if keys are attached to the lease. It visits none of them. */
+bool kv_lease_has_keys(const struct kv *kv, int64_t id);
 
 #endif

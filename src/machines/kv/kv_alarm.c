@@ -39,13 +39,13 @@ static bool is_raised(const struct kv *kv, enum alarm_type type)
     return false;
 }
 
-/* These commands change no key, now or later; one of them disarms alarms, which may need a login. A migration
- * must be able to reach its end. */
+/* These commands change no key, now or later; one of them disarms alarms, which may need a login. A change of the
+ * custody must be able to reach its end. */
 static bool is_always_allowed(enum command_op op)
 {
     return op == COMMAND_ALARM || op == COMMAND_LEASE_RENEW || op == COMMAND_LEASE_RENEWALS ||
            op == COMMAND_LEASE_QUESTION || op == COMMAND_MEMBER || op == COMMAND_AUTH ||
-           op == COMMAND_MIGRATION;
+           op == COMMAND_EXTENSION;
 }
 
 enum kv_error kv_check_alarms(const struct kv *kv, const struct command *command)

@@ -3,7 +3,7 @@
  *
  *     kv.c                            takes a command apart, and calls the others
  *       kv_auth.c                     judges it by the rights of its caller
- *       migration.c   migration_copy.c       the state of a migration; copies from etcd
+ *       kv_extension.c                passes it to a feature
  *       txn.c   kv_lease.c   kv_alarm.c      a txn; leases; alarms
  *         change.c                    puts and deletions of keys
  *           range.c   compaction.c    reads; removal of the past
@@ -24,7 +24,6 @@
 #include "kv.h"
 #include "lease.h"
 #include "member_list.h"
-#include "migration.h"
 #include "slab_sums.h"
 #include "store.h"
 
@@ -70,7 +69,7 @@ struct kv {
     int64_t revision;      /* main, of the last command that changed something */
     int64_t sub;           /* changes made by the current command */
     int64_t compacted; /* main; older revisions cannot be read; -1 before the first compaction */
-    int64_t forgotten; /* main; memory is freed up to here; below compacted only in a migration */
+    int64_t forgotten; /* main; memory is freed up to here; below compacted if history is held */
     int64_t keyless;   /* see kv_keyless() */
     int64_t trimmed;   /* main; compaction has cleaned the index of older records */
     uint64_t trim_at;  /* if trim_begun: the position of the next record to trim */
@@ -89,7 +88,7 @@ struct kv {
     size_t alarm_count, alarm_capacity;
     struct members members;
     struct accounts accounts;
-    struct migration migration;
+    struct kv_custody custody;
     struct kv_counters counters;
     struct kv_scrub scrub;
     struct kv_shown shown;
@@ -102,6 +101,7 @@ struct kv {
     size_t op_count, op_capacity;
     uint8_t *path; /* for each txn, nested ones too, in order: whether its compares hold */
     size_t path_count, path_capacity;
+    max_align_t extension[]; /* see kv_extension.h */
 };
 
 /* The position before which a reader finds the present state. */
@@ -125,21 +125,6 @@ static inline bool kv_present_put(const struct kv *kv, struct key_index key_inde
 
 /* Whether the caller of a decoded command has the rights for all of it. */
 enum kv_error kv_judge(const struct kv *kv, const struct command *command);
-
-/* ---- migration.c, migration_copy.c ---- */
-
-enum kv_error migration_apply(struct kv *kv, const struct command_migration *command);
-bool migration_allows(const struct kv *kv, const struct command *command);
-void migration_release(struct kv *kv);
-
-/* The size is an upper bound. Loading returns false if the bytes make no sense. */
-size_t migration_image_bytes(const struct migration *migration);
-void migration_write_image(struct writer *writer, const struct migration *migration);
-bool migration_load_image(struct kv *kv, const uint8_t *data, size_t size);
-
-enum kv_error migration_copy_changes(struct kv *kv, const struct command_migration *step);
-enum kv_error migration_copy_leases(struct kv *kv, const struct command_migration *step);
-enum kv_error migration_copy_users(struct kv *kv, const struct command_migration *step);
 
 /* ---- txn.c ---- */
 
@@ -288,7 +273,7 @@ bool kv_sum_kept(const struct kv *kv, uint64_t *ret_sum);
 void kv_add_note(struct kv *kv, int64_t compacted, uint64_t removed_sum);
 void kv_note_compaction(struct kv *kv);
 
-/* Lets kv_tidy() free what is compacted, as far as a migration allows. */
+/* Lets kv_tidy() free what is compacted, as far as the custody allows. */
 void kv_forget(struct kv *kv);
 
 /* The number of the key's oldest records that nobody can read after a compaction to this

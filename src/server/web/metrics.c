@@ -16,7 +16,6 @@
 #include "auth_state.h"
 #include "etcd_version.h"
 #include "grpc_port.h"
-#include "insight.h"
 #include "kv_files.h"
 #include "member_memory.h"
 #include "metrics_inside.h"
@@ -324,7 +323,7 @@ struct sample {
       "Total number of bytes received from gRPC clients.")                                         \
     X(etcd_network_client_grpc_sent_bytes_total, counter, sample->bytes_sent,                      \
       "Total number of bytes sent to gRPC clients.")                                               \
-    X(decree_slow_requests_total, counter, insight_slow_requests(web->insight),                    \
+    X(decree_slow_requests_total, counter, count_slow_requests(web->services),                     \
       "Total number of slow requests, whether they were logged or not.")                           \
     X(decree_round, gauge, sample->status.term, "Round of the leader's ballot.")                   \
     X(decree_store_changes, gauge, sample->store.changes,                                          \
@@ -391,6 +390,11 @@ static void put_space(const struct web *web, struct byte_buffer *out)
                    free_bytes);
 }
 
+static uint64_t count_slow_requests(const struct services *services)
+{
+    return services->hooks.slow_requests != NULL ? services->hooks.slow_requests(services) : 0;
+}
+
 static void put_numbers(struct web *web, struct byte_buffer *out)
 {
     const struct backend *backend = web->backend;
@@ -436,7 +440,7 @@ void metrics(struct http_call *call)
     put_version_metrics(&out, web->backend->member_id);
     metrics_auth_put(web->auth, web->system, &out);
     metrics_members_put(web->backend, &out);
-    metrics_node_put(web->backend, web->insight, &out);
+    metrics_node_put(web->services, &out);
     metrics_memory_put(web->backend->memory, &out);
     put_space(web, &out);
     metrics_grpc_put(&web->calls, web->grpc, is_brief, &out);

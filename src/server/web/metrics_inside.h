@@ -13,10 +13,9 @@
 
 #include "backend.h"
 #include "grpc_counters.h"
-#include "insight.h"
-#include "method_table.h"
 #include "metrics.h"
 #include "metrics_text.h"
+#include "services.h"
 
 /* Writes the families of gRPC; if is_brief, only the durations. */
 void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_server *grpc,
@@ -27,8 +26,7 @@ void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum);
 
 void metrics_requests_put(const struct grpc_server *grpc, struct byte_buffer *out);
-void metrics_node_put(struct backend *backend, const struct insight *insight,
-                      struct byte_buffer *out);
+void metrics_node_put(const struct services *services, struct byte_buffer *out);
 void metrics_process_put(struct byte_buffer *out);
 
 #endif

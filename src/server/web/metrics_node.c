@@ -159,9 +159,10 @@ struct peer {
     uint64_t breaks;
 };
 
-static size_t list_peers(struct backend *backend, const struct insight *insight,
-                         const struct host_metrics *node, struct peer *ret_peers)
+static size_t list_peers(const struct services *services, const struct host_metrics *node,
+                         struct peer *ret_peers)
 {
+    const struct backend *backend = services->backend;
     size_t count = 0;
 
     for (size_t i = 0; i < node->member_count; i++) {
@@ -176,7 +177,8 @@ static size_t list_peers(struct backend *backend, const struct insight *insight,
                        "Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"", backend->member_id, id);
         peer->traffic = &node->traffic[i];
         peer->round_trips = &node->round_trips[i];
-        peer->breaks = insight_link_breaks(insight, id);
+        if (services->hooks.link_breaks != NULL)
+            peer->breaks = services->hooks.link_breaks(services, id);
         count++;
     }
     return count;
@@ -221,9 +223,9 @@ static void put_peers(const struct peer *peers, size_t count, struct byte_buffer
                           peers[i].round_trips, NS_PER_SECOND);
 }
 
-void metrics_node_put(struct backend *backend, const struct insight *insight,
-                      struct byte_buffer *out)
+void metrics_node_put(const struct services *services, struct byte_buffer *out)
 {
+    struct backend *backend = services->backend;
     struct host_metrics *node = malloc(sizeof(*node));
     struct peer *peers = calloc(DECREE_MEMBERS_MAX, sizeof(*peers));
 
@@ -237,7 +239,7 @@ void metrics_node_put(struct backend *backend, const struct insight *insight,
         metrics_histogram(out, "decree_turn_seconds", NULL, &node->turn_ns, NS_PER_SECOND);
         if (node->has_journal)
             put_disk(&node->journal, out);
-        put_peers(peers, list_peers(backend, insight, node, peers), out);
+        put_peers(peers, list_peers(services, node, peers), out);
     }
     free(node);
     free(peers);

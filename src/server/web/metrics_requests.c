@@ -13,42 +13,16 @@
 
 /* Families of one maintenance method each, without labels. */
 static const struct {
-    const char *path, *name, *help;
+    enum method_timed timed;
+    const char *name, *help;
 } MAINTENANCE[] = {
-    {"/etcdserverpb.Maintenance/Hash", "etcd_mvcc_hash_duration_seconds",
-     "Durations of Hash calls."},
-    {"/etcdserverpb.Maintenance/HashKV", "etcd_mvcc_hash_rev_duration_seconds",
-     "Durations of HashKV calls."},
-    {"/etcdserverpb.Maintenance/Snapshot", "etcd_disk_backend_snapshot_duration_seconds",
+    {TIMED_HASH, "etcd_mvcc_hash_duration_seconds", "Durations of Hash calls."},
+    {TIMED_HASH_KV, "etcd_mvcc_hash_rev_duration_seconds", "Durations of HashKV calls."},
+    {TIMED_SNAPSHOT, "etcd_disk_backend_snapshot_duration_seconds",
      "Durations of snapshots that clients have saved."},
-    {"/etcdserverpb.Maintenance/Defragment", "etcd_disk_backend_defrag_duration_seconds",
+    {TIMED_DEFRAGMENT, "etcd_disk_backend_defrag_duration_seconds",
      "Durations of Defragment calls."},
 };
-
-static bool text_begins_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
-/* Returns false unless etcd counts the method as a request to its store. */
-static bool request_name(const char *path, char ret_name[static NAME_BYTES])
-{
-    static const char *const others[] = {"Range",      "Put",         "DeleteRange", "Txn",
-                                         "LeaseGrant", "LeaseRevoke", "Alarm"};
-    const char *method = strrchr(path, '/') + 1;
-
-    if (!text_begins_with(path, "/etcdserverpb."))
-        return false;
-    if (text_begins_with(path, "/etcdserverpb.Auth/"))
-        return snprintf(ret_name, NAME_BYTES, "%s%s",
-                        text_begins_with(method, "Auth") ? "" : "Auth", method) > 0;
-    if (strcmp(method, "Compact") == 0)
-        return snprintf(ret_name, NAME_BYTES, "Compaction") > 0;
-    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-        if (strcmp(method, others[i]) == 0)
-            return snprintf(ret_name, NAME_BYTES, "%s", method) > 0;
-    return false;
-}
 
 static struct histogram times_of_successes(const struct grpc_method_counters *counters)
 {
@@ -78,14 +52,14 @@ static void put_requests(const struct grpc_server *grpc, struct byte_buffer *out
 {
     static const char NAME[] = "etcd_server_request_duration_seconds";
     const struct grpc_method_counters *counters;
-    char request[NAME_BYTES], labels[2 * NAME_BYTES];
+    char labels[2 * NAME_BYTES];
 
     metrics_family(out, NAME, "histogram",
                    "Durations of the requests of this member's clients, by type.");
     for (size_t i = 0; (counters = grpc_method_counters(grpc, i)) != NULL; i++) {
-        if (!request_name(counters->path, request))
+        if (method_table[i].request_type == NULL)
             continue;
-        (void)snprintf(labels, sizeof(labels), "type=\"%s\",", request);
+        (void)snprintf(labels, sizeof(labels), "type=\"%s\",", method_table[i].request_type);
         put_by_success(out, NAME, labels, counters);
     }
 }
@@ -95,30 +69,29 @@ static void put_applies(const struct grpc_server *grpc, struct byte_buffer *out)
 {
     static const char NAME[] = "etcd_server_apply_duration_seconds";
     const struct grpc_method_counters *counters;
-    char request[NAME_BYTES], labels[2 * NAME_BYTES];
+    char labels[2 * NAME_BYTES];
 
     metrics_family(
         out, NAME, "histogram",
         "Durations of the writes of this member's clients, from their arrival until they are applied.");
     for (size_t i = 0; (counters = grpc_method_counters(grpc, i)) != NULL; i++) {
-        if (!request_name(counters->path, request) || strcmp(request, "Range") == 0)
+        if (method_table[i].request_type == NULL || method_table[i].timed == TIMED_RANGE)
             continue;
-        (void)snprintf(labels, sizeof(labels), "op=\"%s\",version=\"v3\",", request);
+        (void)snprintf(labels, sizeof(labels), "op=\"%s\",version=\"v3\",",
+                       method_table[i].request_type);
         put_by_success(out, NAME, labels, counters);
     }
 }
 
-static const struct grpc_method_counters *counters_of_path(const struct grpc_server *grpc,
-                                                           const char *path)
+static const struct grpc_method_counters *counters_of(const struct grpc_server *grpc,
+                                                      enum method_timed timed)
 {
-    const struct grpc_method_counters *counters;
     size_t i = 0;
 
-    do
-        counters = grpc_method_counters(grpc, i++);
-    while (counters != NULL && strcmp(counters->path, path) != 0);
-    assert(counters != NULL);
-    return counters;
+    while (method_table[i].path != NULL && method_table[i].timed != timed)
+        i++;
+    assert(method_table[i].path != NULL);
+    return grpc_method_counters(grpc, i);
 }
 
 void metrics_requests_put(const struct grpc_server *grpc, struct byte_buffer *out)
@@ -128,9 +101,9 @@ void metrics_requests_put(const struct grpc_server *grpc, struct byte_buffer *ou
     put_requests(grpc, out);
     put_applies(grpc, out);
     metrics_family(out, RANGES, "histogram", "Durations of Range calls.");
-    put_by_success(out, RANGES, "", counters_of_path(grpc, "/etcdserverpb.KV/Range"));
+    put_by_success(out, RANGES, "", counters_of(grpc, TIMED_RANGE));
     for (size_t i = 0; i < sizeof(MAINTENANCE) / sizeof(MAINTENANCE[0]); i++) {
-        struct histogram times = times_of_successes(counters_of_path(grpc, MAINTENANCE[i].path));
+        struct histogram times = times_of_successes(counters_of(grpc, MAINTENANCE[i].timed));
 
         metrics_family(out, MAINTENANCE[i].name, "histogram", MAINTENANCE[i].help);
         metrics_histogram(out, MAINTENANCE[i].name, NULL, &times, MS_PER_SECOND);

@@ -178,7 +178,7 @@ void web_serve(struct web *web, struct etcd *etcd, struct grpc_port *port,
     web->grpc = etcd_calls(etcd);
     web->auth = etcd_services(etcd)->auth;
     web->watch_hub = etcd_services(etcd)->watch_hub;
-    web->insight = etcd_services(etcd)->insight;
+    web->services = etcd_services(etcd);
     web->port = port;
     web->system = system;
     gateway_init(&web->gateway, web->loop, web->grpc, web->backend);

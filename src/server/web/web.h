@@ -24,7 +24,7 @@
 struct auth_state;
 struct etcd;
 struct grpc_port;
-struct insight;
+struct services;
 struct system_ports;
 struct watch_hub;
 
@@ -42,8 +42,8 @@ struct web {
     uv_loop_t *loop;
     const struct logger *logger;
     struct gateway gateway;
-    struct watch_hub *watch_hub;   /* borrowed */
-    const struct insight *insight; /* likewise */
+    struct watch_hub *watch_hub;     /* borrowed */
+    const struct services *services; /* likewise */
     struct metrics_grpc calls;
     struct space_meter *space;
     struct web_access access;

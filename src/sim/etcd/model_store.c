@@ -508,7 +508,7 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
         break;
     case COMMAND_ALARM:
     case COMMAND_MEMBER:
-    case COMMAND_MIGRATION:
+    case COMMAND_EXTENSION:
         break;
     }
     return KV_OK;

@@ -14,6 +14,7 @@
 #include "etcd_fakes.h"
 #include "image.h"
 #include "kv_auth.h"
+#include "kv_extension.h"
 #include "memory_backend.h"
 #include "migration.h"
 #include "mover.h"
@@ -134,9 +135,9 @@ static enum kv_error order(enum migration_kind kind)
 {
     Decree__V1__MigrationSource source = DECREE__V1__MIGRATION_SOURCE__INIT;
     struct command command = {
-        .op = COMMAND_MIGRATION,
+        .op = COMMAND_EXTENSION,
         .caller.kind = CALLER_SERVER,
-        .u.migration = {(uint8_t)kind, 0, {1500, 300, kind == MIGRATION_BACK}, {0}}};
+        .u.extension = {(uint8_t)kind, 0, {1500, 300, kind == MIGRATION_BACK}, {0}}};
     char url[] = "http://etcd:2379", *urls = url;
     uint8_t bytes[64];
 
@@ -144,9 +145,9 @@ static enum kv_error order(enum migration_kind kind)
     source.n_urls = 1;
     source.skip_verify = world.has_new_access;
     if (kind == MIGRATION_FOLLOW)
-        command.u.migration.numbers[0] = world.backend.base.cluster_id;
+        command.u.extension.numbers[0] = world.backend.base.cluster_id;
     if (kind == MIGRATION_FOLLOW || (kind == MIGRATION_BACK && world.has_new_access)) {
-        command.u.migration.data = (struct kv_bytes){
+        command.u.extension.data = (struct kv_bytes){
             bytes, decree__v1__migration_source__pack(&source, bytes)};
     }
     return apply_to(world.decree, &command);
@@ -501,7 +502,7 @@ static int member_propose(void *context, const struct command *command, enum kv_
     *ret_error = apply_to(old, command);
     if (kv_migration(old)->needs_store) {
         world.decree = kv_new(NULL);
-        migration_pass_on(old, world.decree);
+        kv_extension_pass_on(old, world.decree);
         kv_free(old);
     }
     return is_lost ? DECREE_LOST : 0;
@@ -713,8 +714,8 @@ static enum kv_error enter(uint64_t attempt, enum migration_phase next)
 {
     return apply_to(
         world.decree,
-        &(struct command){.op = COMMAND_MIGRATION,
-                          .u.migration = {MIGRATION_ENTER, attempt, {next, 1, 0}, {0}}});
+        &(struct command){.op = COMMAND_EXTENSION,
+                          .u.extension = {MIGRATION_ENTER, attempt, {next, 1, 0}, {0}}});
 }
 
 /* etcd was open in between, so the first mover's knowledge is old. */

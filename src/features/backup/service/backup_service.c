@@ -10,11 +10,13 @@
 #include <decree/error.h>
 
 #include "backup.pb-c.h"
+#include "backup_methods.h"
 #include "change_feed.h"
 #include "kv_mend.h"
-#include "migration.h"
 #include "rights.h"
 #include "services.h"
+
+METHODS_DECLARE(BACKUP_METHODS)
 
 #define STREAMS_MAX 4u
 #define CHECK_MS 1000u
@@ -110,7 +112,7 @@ static bool backup_may_go_on(struct backup_stream *stream)
 
     if (!backup_has_its_store(stream)) {
         backup_end(stream, GRPC_UNAVAILABLE, "decree: the member has loaded another state");
-    } else if (!migration_serves(kv_migration(call_kv(call)))) {
+    } else if (kv_custody(call_kv(call))->has_other_master) {
         backup_end(stream, GRPC_UNAVAILABLE,
                    "decree: this cluster migrates, and does not serve its own store now");
     } else if (rights_on_root(call) != ETCD_OK) {

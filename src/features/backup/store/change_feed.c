@@ -2,6 +2,7 @@
 /* change_feed.c -- the feed of change_feed.h. */
 #include "change_feed.h"
 
+#include "change_bytes.h"
 #include "checksum.h"
 #include "kv_inside.h"
 #include "snapshot_format.h"
@@ -16,7 +17,7 @@
 /* Returns the entry's checksum if it is the first of its revision, which is never 0. */
 static uint64_t feed_add_change(struct byte_buffer *out, const struct kv_change *change)
 {
-    size_t size = 1 + migration_change_bytes_max(change);
+    size_t size = 1 + kv_change_bytes_max(change);
     uint8_t *room = byte_buffer_reserve(out, size);
     struct writer writer;
 
@@ -24,7 +25,7 @@ static uint64_t feed_add_change(struct byte_buffer *out, const struct kv_change 
         return 0;
     writer_init(&writer, room, size);
     write_u8(&writer, FEED_KEY);
-    migration_write_change(&writer, change);
+    kv_change_write(&writer, change);
     size = (size_t)(writer.at - room);
     byte_buffer_grew(out, size);
     return change->sub == 0 ? checksum(room, size, 0) | 1 : 0;

@@ -8,7 +8,7 @@
  *
  * An entry is a byte for its kind, and then the following. Numbers are as in snapshot.h, and BYTES as in command.h.
  *
- *     1 KEY      a CHANGE of migration.h
+ *     1 KEY      a CHANGE of change_bytes.h
  *     2 LEASE    8 bytes id, varint granted seconds, varint remaining seconds or 0
  *     3 ENDED    8 bytes id of a lease
  *     4 RESET    varint auth revision. No lease, user or role is left

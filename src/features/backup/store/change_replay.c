@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* change_replay.c -- the reading and the replay of change_feed.h. Leases get their keys only at the end. */
+#include "change_bytes.h"
 #include "change_feed.h"
 #include "kv_build.h"
 #include "kv_inside.h"
@@ -16,9 +17,8 @@ static bool entry_read_lease(struct reader *reader, struct feed_entry *entry)
     }
     entry->lease.granted = (int64_t)granted;
     entry->lease.remaining = (int64_t)remaining;
-    return !reader->failed && entry->lease.id != 0 &&
-           granted <= (uint64_t)MIGRATION_ENDLESS_SECONDS &&
-           remaining <= (uint64_t)MIGRATION_ENDLESS_SECONDS;
+    return !reader->failed && entry->lease.id != 0 && granted <= (uint64_t)KV_LEASE_SECONDS_MAX &&
+           remaining <= (uint64_t)KV_LEASE_SECONDS_MAX;
 }
 
 static bool entry_read_auth(struct reader *reader, struct feed_entry *entry)
@@ -41,7 +41,7 @@ bool feed_entry_read(struct reader *reader, struct feed_entry *ret_entry)
         return false;
     ret_entry->kind = (enum feed_kind)kind;
     if (kind == FEED_KEY)
-        return migration_read_change(reader, &ret_entry->change);
+        return kv_change_read(reader, &ret_entry->change);
     if (kind == FEED_LEASE || kind == FEED_ENDED)
         return entry_read_lease(reader, ret_entry);
     if (kind == FEED_USER)

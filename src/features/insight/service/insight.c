@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* insight.c -- see insight.h.
+/* insight.c -- watches over a member, for the service decree.v1.Insight: its load, the growth of its store, its links
+ * and its disk. A new trouble goes to the log and to the chronicle. It takes less than a MiB.
  *
  * An idle member writes nothing. So figures are stored only along with an event or with writes of the journal, and
  * the chronicle does not record the end of a load.
  */
-#include "insight.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -34,9 +33,9 @@ static void insight_record(struct insight *insight, const struct chronicle_news 
 
 /* If the client has left before the answer, its address and its request are no longer known. Events with the same subject are
  * merged, so each deletion has its revision as the subject. */
-void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint64_t keys)
+static void insight_note_deletion(const struct grpc_call *call, int64_t revision, uint64_t keys)
 {
-    struct insight *insight = call_services(call)->insight;
+    struct insight *insight = insight_of(call_services(call));
     char subject[24], text[4 * SHOWN_BYTES];
     struct kv_bytes request = {0};
     struct shown user, key = {""};
@@ -410,11 +409,12 @@ static bool insight_hint(const struct grpc_call *call, const char *text,
     _Static_assert(GROWTH_TEXT_BYTES <= GRPC_HINT_BYTES, "a hint has room for the sentence");
     return strcmp(text, etcd_error_text(ETCD_NO_SPACE)) == 0 && rights_on_root(call) == ETCD_OK &&
            (hint_at_disk(call_services(call)->backend, ret_hint) ||
-            growth_name_culprit(&call_services(call)->insight->growth, ret_hint));
+            growth_name_culprit(&insight_of(call_services(call))->growth, ret_hint));
 }
 
-struct insight *insight_new(const struct services *services, struct grpc_server *calls,
-                            const struct insight_port *port, const struct logger *logger)
+/* Returns NULL when out of memory. */
+static struct insight *insight_new(const struct services *services, struct grpc_server *calls,
+                                   const struct insight_port *port, const struct logger *logger)
 {
     uint64_t now_ms = tasks_now_ms(services->tasks);
     struct insight *insight;
@@ -447,20 +447,21 @@ struct insight *insight_new(const struct services *services, struct grpc_server 
     return insight;
 }
 
-void insight_free(struct insight *insight)
+static void insight_free(void *context)
 {
-    if (insight == NULL)
-        return;
+    struct insight *insight = context;
+
     assert(insight->scans == 0 && !task_is_queued(&insight->tick));
     growth_release(&insight->growth);
     free(insight->own_chronicle);
     free(insight);
 }
 
-uint64_t insight_link_breaks(const struct insight *insight, uint64_t member_id)
+/* Returns how often the link to this member has broken, in the sense of vitals.h. */
+static uint64_t insight_link_breaks(const struct services *services, uint64_t member_id)
 {
-    const struct roster_member *member =
-        insight != NULL ? backend_find_member(insight->services->backend, member_id) : NULL;
+    const struct insight *insight = insight_of(services);
+    const struct roster_member *member = backend_find_member(services->backend, member_id);
     const struct peer_vitals *peer = member != NULL
                                          ? &insight->vitals.peers[roster_seat(member->id)]
                                          : NULL;
@@ -468,7 +469,22 @@ uint64_t insight_link_breaks(const struct insight *insight, uint64_t member_id)
     return peer != NULL && peer->id == member->id ? peer->breaks.count : 0;
 }
 
-uint64_t insight_slow_requests(const struct insight *insight)
+static uint64_t insight_slow_requests(const struct services *services)
 {
-    return insight->meter.slow_count;
+    return insight_of(services)->meter.slow_count;
 }
+
+static int insight_open(const struct service_parts *parts, void **ret_insight)
+{
+    if (parts->port == NULL)
+        return 0;
+    *ret_insight = insight_new(parts->services, parts->calls, parts->port, parts->logger);
+    if (*ret_insight == NULL)
+        return DECREE_NOMEM;
+    parts->hooks->on_deletion = insight_note_deletion;
+    parts->hooks->slow_requests = insight_slow_requests;
+    parts->hooks->link_breaks = insight_link_breaks;
+    return 0;
+}
+
+const struct service_feature insight_services = {.open = insight_open, .free = insight_free};

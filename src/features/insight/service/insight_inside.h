@@ -17,7 +17,9 @@
 #include "call_failures.h"
 #include "chronicle.h"
 #include "growth.h"
+#include "insight_port.h"
 #include "load_meter.h"
+#include "logger.h"
 #include "services.h"
 #include "vitals.h"
 
@@ -133,5 +135,11 @@ void findings_of_upkeep(struct findings *findings, const struct backend_status *
 __attribute__((format(printf, 3, 4))) void findings_add(struct findings *findings,
                                                         const struct finding *head,
                                                         const char *format, ...);
+
+/* Returns NULL if the member lacks the service. */
+static inline struct insight *insight_of(const struct services *services)
+{
+    return services->features[service_feature_place(&insight_services)];
+}
 
 #endif

@@ -5,6 +5,7 @@
 #define DECREE_ETCD_INSIGHT_PORT_H
 
 #include "roster.h"
+#include "service_feature.h"
 
 #define NODE_LONG_SYNC_MS 256u
 
@@ -48,8 +49,11 @@ struct machine_figures {
     } tls[CERTIFICATE_SIDES];
 };
 
+/* A driver gives this port to insight_services, in etcd_options.feature_ports. Without it, the member lacks the service. */
+extern const struct service_feature insight_services;
+
 struct insight_port {
-    /* Returns false if there is no node now. NULL: the member does not have the service. */
+    /* Returns false if there is no node now. */
     bool (*read_node)(struct backend *backend, struct node_figures *ret_figures);
     /* Fills in the figures, which are all zero before. It never waits for a disk. May be NULL. */
     void (*read_machine)(void *machine, struct machine_figures *figures);

@@ -9,6 +9,7 @@
 #include "auth_state.h"
 #include "insight.pb-c.h"
 #include "insight_inside.h"
+#include "insight_methods.h"
 #include "judgement.h"
 #include "kept_call.h"
 #include "kv_messages.h"
@@ -16,6 +17,8 @@
 #include "publisher.h"
 #include "rights.h"
 #include "watch_lag.h"
+
+METHODS_DECLARE(INSIGHT_METHODS)
 
 #define LOAD_SECONDS_DEFAULT 10u
 #define FIGURES_KEPT_MS 3600000u
@@ -47,7 +50,7 @@ static const void *insight_request(struct grpc_call *call,
                                    const ProtobufCMessageDescriptor *descriptor,
                                    const uint8_t *message, size_t size)
 {
-    if (call_services(call)->insight != NULL)
+    if (insight_of(call_services(call)) != NULL)
         return grpc_decode(call, descriptor, message, size);
     grpc_fail(call, GRPC_UNIMPLEMENTED, "decree: this member does not have the service Insight");
     return NULL;
@@ -146,7 +149,7 @@ static void diagnosis_reply(struct grpc_call *call)
 {
     static const char *const AUDIENCES[] = {
         [AUDIENCE_STRANGER] = "stranger", [AUDIENCE_USER] = "user", [AUDIENCE_ROOT] = "root"};
-    struct insight *insight = call_services(call)->insight;
+    struct insight *insight = insight_of(call_services(call));
     struct backend *backend = call_backend(call);
     const struct roster *roster = backend->ops->roster(backend);
     struct byte_buffer *out = grpc_reply_begin(call);
@@ -275,7 +278,7 @@ static void insight_on_probed(void *argument, int error, decree_slot slot, void 
     (void)slot;
     (void)result;
     if (error == 0)
-        call_services(call)->insight->vitals.probe_ms = 0;
+        insight_of(call_services(call))->vitals.probe_ms = 0;
     if (!kept_call_resume(call, error))
         return;
     (void)grpc_reply_begin(call);
@@ -286,7 +289,7 @@ static void insight_on_probed(void *argument, int error, decree_slot slot, void 
 int insight_probe_call(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     const struct command revoke = {.op = COMMAND_LEASE_REVOKE};
-    struct insight *insight = call_services(call)->insight;
+    struct insight *insight = insight_of(call_services(call));
 
     if (insight_request(call, &decree__v1__probe_request__descriptor, message, size) == NULL)
         return 0;
@@ -368,7 +371,7 @@ int insight_load_call(struct grpc_call *call, const uint8_t *message, size_t siz
 {
     const Decree__V1__LoadRequest *request = insight_request(
         call, &decree__v1__load_request__descriptor, message, size);
-    struct insight *insight = call_services(call)->insight;
+    struct insight *insight = insight_of(call_services(call));
     struct byte_buffer *out;
     uint32_t periods;
     bool shows_keys;
@@ -455,7 +458,7 @@ int insight_events_call(struct grpc_call *call, const uint8_t *message, size_t s
 {
     const Decree__V1__EventsRequest *request = insight_request(
         call, &decree__v1__events_request__descriptor, message, size);
-    struct insight *insight = call_services(call)->insight;
+    struct insight *insight = insight_of(call_services(call));
     const struct chronicle *chronicle;
     struct byte_buffer *out;
     enum audience audience;
@@ -539,7 +542,7 @@ static enum deferred_state usage_step(struct deferred_call *deferred, bool stop)
     for (unsigned steps = 1; !stop && usage_scan_step(scan, call_kv(call)); steps++)
         if (steps == 16 || !tasks_spend(call_tasks(call)))
             return DEFERRED_WORKS;
-    call_services(call)->insight->scans--;
+    insight_of(call_services(call))->scans--;
     if (deferred_call_resume(deferred, stop))
         usage_reply(call, scan);
     usage_scan_free(scan);
@@ -549,7 +552,7 @@ static enum deferred_state usage_step(struct deferred_call *deferred, bool stop)
 static void usage_begin(struct grpc_call *call, const struct usage_options *options)
 {
     struct usage_call *usage = (struct usage_call *)(void *)call->state;
-    struct insight *insight = call_services(call)->insight;
+    struct insight *insight = insight_of(call_services(call));
     struct usage_scan *scan = usage_scan_new(options);
 
     _Static_assert(sizeof(*usage) <= GRPC_STATE_BYTES, "a call has room for it");

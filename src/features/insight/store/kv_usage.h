@@ -32,7 +32,4 @@ typedef bool kv_visit_usage(void *context, struct kv_bytes key, const struct kv_
 bool kv_usage_step(struct kv_usage_reader *reader, const struct kv *kv, kv_visit_usage *visit,
                    void *context);
 
-/* Whether keys are attached to the lease. It visits none of them. */
-bool kv_lease_has_keys(const struct kv *kv, int64_t id);
-
 #endif

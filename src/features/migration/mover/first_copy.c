@@ -50,7 +50,7 @@ bool first_copy_flush(struct mover *mover, bool is_partial)
 /* last_main is the revision of the change before it. */
 bool first_copy_add(struct mover *mover, const struct kv_change *change, int64_t last_main)
 {
-    size_t bytes = migration_change_bytes_max(change);
+    size_t bytes = kv_change_bytes_max(change);
     struct writer writer;
 
     if (mover->batch.size + bytes > MOVER_BATCH_BYTES &&
@@ -58,7 +58,7 @@ bool first_copy_add(struct mover *mover, const struct kv_change *change, int64_t
         return false;
     if (mover_write(mover, &writer, bytes) == NULL)
         return false;
-    migration_write_change(&writer, change);
+    kv_change_write(&writer, change);
     mover_wrote(mover, &writer);
     return true;
 }

@@ -134,9 +134,9 @@ bool mover_propose(struct mover *mover, enum migration_kind kind, uint64_t first
                    uint64_t third, struct kv_bytes data)
 {
     const struct command command = {
-        .op = COMMAND_MIGRATION,
+        .op = COMMAND_EXTENSION,
         .caller.kind = CALLER_SERVER,
-        .u.migration = {(uint8_t)kind, mover->attempt, {first, second, third}, data}};
+        .u.extension = {(uint8_t)kind, mover->attempt, {first, second, third}, data}};
     uint64_t began_ms = mover_now_ms(mover);
     enum kv_error outcome;
     int error = mover->member.propose(mover->member.context, &command, &outcome);

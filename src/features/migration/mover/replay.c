@@ -58,13 +58,13 @@ struct portion {
 
 static void portion_append(struct portion *portion, const struct kv_change *change)
 {
-    uint8_t *room = byte_buffer_reserve(&portion->bytes, migration_change_bytes_max(change));
+    uint8_t *room = byte_buffer_reserve(&portion->bytes, kv_change_bytes_max(change));
     struct writer writer;
 
     if (room == NULL)
         return;
-    writer_init(&writer, room, migration_change_bytes_max(change));
-    migration_write_change(&writer, change);
+    writer_init(&writer, room, kv_change_bytes_max(change));
+    kv_change_write(&writer, change);
     byte_buffer_grew(&portion->bytes, (size_t)(writer.at - room));
     portion->key_size = change->deleted ? change->pair.key.size : 0;
     portion->key_at = portion->bytes.size - portion->key_size;
@@ -160,7 +160,7 @@ static bool portion_read(struct mover *mover, struct portion *portion)
     reader_init(&reader, portion->bytes.data, portion->bytes.size);
     while (reader_left(&reader) > 0)
         if (!ARRAY_RESERVE(portion->changes, portion->room, portion->count + 1, 256) ||
-            !migration_read_change(&reader, &portion->changes[portion->count++]))
+            !kv_change_read(&reader, &portion->changes[portion->count++]))
             return mover_fail_memory(mover);
     return true;
 }
@@ -501,7 +501,7 @@ static size_t make_window(struct mover *mover, struct portion *portion, size_t a
         for (; end < portion->count &&
                portion->changes[end].pair.mod_revision == first->pair.mod_revision;
              end++)
-            bytes += migration_change_bytes_max(&portion->changes[end]) +
+            bytes += kv_change_bytes_max(&portion->changes[end]) +
                      COMPARES_MAX * portion->changes[end].pair.key.size;
         ops += end - at > COMPARES_MAX ? end - at : COMPARES_MAX;
         if (count > 0 && (ops > FLAT_OPS_MAX || bytes > WINDOW_BYTES ||

@@ -7,7 +7,10 @@
 #include "memory_budget.h"
 #include "migration.h"
 #include "migration.pb-c.h"
+#include "migration_methods.h"
 #include "relay.h"
+
+METHODS_DECLARE(MIGRATION_METHODS)
 
 #define PAUSE_MS_DEFAULT 1500u
 #define URLS_MAX 64u
@@ -29,7 +32,7 @@ static bool all_can_migrate(struct backend *backend)
 
 static Decree__V1__MigrationRoom describe_room(const struct grpc_call *call)
 {
-    const struct relay_port *port = &call_services(call)->relay->port;
+    const struct relay_port *port = &call_relay(call)->port;
     struct backend *backend = call_backend(call);
     Decree__V1__MigrationRoom room = DECREE__V1__MIGRATION_ROOM__INIT;
     struct backend_status status;
@@ -66,7 +69,7 @@ static const char *serving_side(const struct migration *migration)
 
 static void reply_report(struct grpc_call *call)
 {
-    const struct relay_port *port = &call_services(call)->relay->port;
+    const struct relay_port *port = &call_relay(call)->port;
     const struct migration *migration = kv_migration(call_kv(call));
     Decree__V1__MigrationSource *source = decree__v1__migration_source__unpack(
         NULL, migration->source.size, migration->source.data);
@@ -141,7 +144,7 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
         grpc_fail(
             call, GRPC_INVALID_ARGUMENT,
             "decree: only FOLLOW and BACK have a source, with 1 to 64 URLs and at most 1 MiB");
-    else if (call_services(call)->relay->port.context == NULL)
+    else if (call_relay(call)->port.context == NULL)
         grpc_fail(call, GRPC_UNIMPLEMENTED, "decree: this server cannot migrate");
     else if (begins && kv_migration(call_kv(call))->attempt == 0 &&
              !all_can_migrate(call_backend(call)))
@@ -179,15 +182,15 @@ int migration_order_call(struct grpc_call *call, const uint8_t *message, size_t 
     const Decree__V1__MigrationOrder *order = grpc_decode(
         call, &decree__v1__migration_order__descriptor, message, size);
     const struct etcd_ports *ports = call_services(call)->ports;
-    struct command command = {.op = COMMAND_MIGRATION};
-    uint64_t *numbers = command.u.migration.numbers;
+    struct command command = {.op = COMMAND_EXTENSION};
+    uint64_t *numbers = command.u.extension.numbers;
     size_t bytes;
     uint8_t *source;
     int error;
 
     if (order == NULL || !admit_order(call, order))
         return 0;
-    command.u.migration.kind = (uint8_t)order->kind;
+    command.u.extension.kind = (uint8_t)order->kind;
     numbers[0] = order->pause_ms > 0 ? (uint32_t)order->pause_ms : PAUSE_MS_DEFAULT;
     numbers[1] = (uint32_t)order->quiet_ms;
     numbers[2] = order->ignore_clients != 0;
@@ -205,7 +208,7 @@ int migration_order_call(struct grpc_call *call, const uint8_t *message, size_t 
         return 0;
     }
     if (order->source != NULL)
-        command.u.migration.data = (struct kv_bytes){
+        command.u.extension.data = (struct kv_bytes){
             source, decree__v1__migration_source__pack(order->source, source)};
     error = kv_propose(call, &command, on_ordered);
     explicit_bzero(source, bytes);

@@ -276,7 +276,7 @@ static bool copy_token(const struct grpc_call *call, char *text)
 static bool has_named_certificate(const struct grpc_call *call)
 {
     return relay_rights_caller(call).kind == CALLER_USER &&
-           call_method(call)->handle != auth_authenticate_call;
+           call_method(call)->login == METHOD_IS_NO_LOGIN;
 }
 
 static bool needs_certificate(const struct grpc_call *call)
@@ -303,14 +303,14 @@ static bool passage_hear(struct passage *passage)
 {
     enum etcd_error verdict = ETCD_OK;
 
-    if (call_method(passage->call)->handle == auth_authenticate_call)
+    if (call_method(passage->call)->login != METHOD_IS_NO_LOGIN)
         verdict = relay_rights_write_login(&passage->request);
     else if (passage->borrows_certificate &&
              !relay_hearing_step(&passage->hearing, &passage->request))
         return false;
     else
         verdict = passage->hearing.verdict;
-    if (verdict == ETCD_MIGRATING)
+    if (verdict == ETCD_NOT_MASTER)
         passage_end(passage, GRPC_UNAVAILABLE, UNHEARD_TEXT);
     else if (verdict != ETCD_OK)
         passage_fail(passage, verdict);
@@ -388,7 +388,7 @@ static void passage_depart(struct passage *passage)
         passage->is_confirmed = false;
         tasks_poll(passage_tasks(passage), &passage->task);
     } else if (!migration_relays(migration) || passage->relay->port.context == NULL) {
-        passage_fail(passage, ETCD_MIGRATING);
+        passage_fail(passage, ETCD_NOT_MASTER);
     } else {
         passage->borrows_certificate |= needs_certificate(passage->call);
         if ((passage->is_stream || passage_hear(passage)) && passage_confirm(passage))
@@ -569,9 +569,9 @@ static void passage_answer(struct passage *passage)
     } else if (passage->queue.size == 0 ||
                grpc_prefix_length(passage->queue.data) != passage->queue.size - GRPC_ROOM_BYTES) {
         passage_end(passage, GRPC_INTERNAL, "decree: etcd's answer is not one message");
-    } else if (method->handle == auth_authenticate_call ? passage_adopt_token(passage)
-               : changes_users(passage->call)           ? passage_settle_users(passage)
-                                                        : true) {
+    } else if (method->login != METHOD_IS_NO_LOGIN ? passage_adopt_token(passage)
+               : changes_users(passage->call)      ? passage_settle_users(passage)
+                                                   : true) {
         passage_reply(passage);
     }
 }
@@ -690,7 +690,7 @@ static struct passage *passage_new(struct grpc_call *call)
         etcd_fail(call, ETCD_NO_MEMORY);
         return NULL;
     }
-    passage->relay = call_services(call)->relay;
+    passage->relay = call_relay(call);
     passage->call = call;
     passage->spools.heap = memory != NULL ? &memory->spool_heap : NULL;
     passage->hearing = (struct relay_hearing){
@@ -777,19 +777,40 @@ static void relay_on_gone(struct grpc_call *call)
 
 /* ---- the gate ---- */
 
-int relay_init(struct relay *relay, const struct services *services, struct grpc_server *calls,
-               const struct relay_port *port)
+/* Returns true if the call now has the relay as its handler. */
+static bool relay_takes(struct relay *relay, struct grpc_call *call)
 {
-    static const struct grpc_stream_handler handler = {.open = relay_on_open,
-                                                       .message = relay_on_message,
-                                                       .half_close = relay_on_half_close,
-                                                       .writable = relay_on_writable,
-                                                       .gone = relay_on_gone};
+    const struct migration *migration = relay_migration(relay);
 
-    *relay = (struct relay){
-        .services = services, .calls = calls, .port = *port, .has_local_streams = true};
-    list_init(&relay->passages);
-    return grpc_set_detour(calls, relay_call, &handler);
+    if (call->is_own || !method_moves_with_store(call_method(call)) ||
+        (migration_serves(migration) && !is_delayed(call, migration->delay_ms)))
+        return false;
+    if (call->has_token && kv_auth_is_enabled(call_kv(call)))
+        (void)call_check_proof(
+            call); /* a token that decree has adopted lives as long as it is used */
+    grpc_detour(call);
+    return true;
+}
+
+/* Returns true, after it has answered the call, if that asks for a snapshot of a copy that is partial or old. */
+static bool relay_refuses_snapshot(const struct relay *relay, struct grpc_call *call)
+{
+    const struct migration *migration = relay_migration(relay);
+
+    if (!call_method(call)->copies_store || migration_serves(migration) ||
+        (migration->phase == MIGRATION_FOLLOWING && migration->is_partial == 0))
+        return false;
+    grpc_fail(
+        call, GRPC_FAILED_PRECONDITION,
+        "decree: this cluster migrates, and its store is no recent copy now; take the snapshot from etcd");
+    return true;
+}
+
+static enum admit_verdict relay_admit(struct grpc_call *call)
+{
+    if (relay_takes(call_relay(call), call))
+        return ADMISSION_TAKEN;
+    return relay_refuses_snapshot(call_relay(call), call) ? ADMISSION_REFUSED : ADMISSION_GOES_ON;
 }
 
 static void end_local_stream(struct grpc_call *call)
@@ -810,8 +831,9 @@ static void wake_hearings(struct relay *relay)
 }
 
 /* Streams outlast the pause before a return, because that may be taken back. */
-void relay_turn(struct relay *relay)
+static void relay_turn(void *context)
 {
+    struct relay *relay = context;
     const struct migration *migration = relay_migration(relay);
     bool has_left = !migration_serves(migration) && migration->phase != MIGRATION_CLOSED;
 
@@ -825,6 +847,7 @@ void relay_turn(struct relay *relay)
     relay->order = migration->order;
     relay->delay_ms = migration->delay_ms;
     relay->is_active = !migration_serves(migration) || migration->delay_ms > 0;
+    relay->hooks->admit = relay->is_active ? relay_admit : NULL;
     if (has_left && relay->has_local_streams)
         grpc_each_undiverted(relay->calls, end_local_stream);
     relay->has_local_streams = !has_left;
@@ -834,35 +857,37 @@ void relay_turn(struct relay *relay)
         relay->port.follow(relay->port.context);
 }
 
-bool relay_takes(struct relay *relay, struct grpc_call *call)
+static void relay_stop(void *context)
 {
-    const struct migration *migration = relay_migration(relay);
+    struct relay *relay = context;
 
-    if (call->is_own || !method_moves_with_store(call_method(call)) ||
-        (migration_serves(migration) && !is_delayed(call, migration->delay_ms)))
-        return false;
-    if (call->has_token && kv_auth_is_enabled(call_kv(call)))
-        (void)call_check_proof(
-            call); /* a token that decree has adopted lives as long as it is used */
-    grpc_detour(call);
-    return true;
-}
-
-bool relay_refuses_snapshot(const struct relay *relay, struct grpc_call *call)
-{
-    const struct migration *migration = relay_migration(relay);
-
-    if (call_method(call)->stream != &maintenance_snapshot_handler || migration_serves(migration) ||
-        (migration->phase == MIGRATION_FOLLOWING && migration->is_partial == 0))
-        return false;
-    grpc_fail(
-        call, GRPC_FAILED_PRECONDITION,
-        "decree: this cluster migrates, and its store is no recent copy now; take the snapshot from etcd");
-    return true;
-}
-
-void relay_stop(struct relay *relay)
-{
     while (!list_alone(&relay->passages))
         passage_fail(list_owner(relay->passages.next, struct passage, link), ETCD_STOPPED);
 }
+
+static int relay_open(const struct service_parts *parts, void **ret_relay)
+{
+    static const struct grpc_stream_handler handler = {.open = relay_on_open,
+                                                       .message = relay_on_message,
+                                                       .half_close = relay_on_half_close,
+                                                       .writable = relay_on_writable,
+                                                       .gone = relay_on_gone};
+    int error = grpc_set_detour(parts->calls, relay_call, &handler);
+    struct relay *relay = error == 0 ? malloc(sizeof(*relay)) : NULL;
+
+    if (relay == NULL)
+        return DECREE_NOMEM;
+    *relay = (struct relay){.services = parts->services,
+                            .hooks = parts->hooks,
+                            .calls = parts->calls,
+                            .has_local_streams = true};
+    if (parts->port != NULL)
+        relay->port = *(const struct relay_port *)parts->port;
+    list_init(&relay->passages);
+    parts->hooks->follow = relay_turn;
+    parts->hooks->follower = relay;
+    *ret_relay = relay;
+    return 0;
+}
+
+const struct service_feature migration_services = {relay_open, relay_stop, free};

@@ -17,6 +17,7 @@
 
 struct relay {
     const struct services *services;
+    struct service_hooks *hooks;
     struct grpc_server *calls;
     struct relay_port port;
     struct list_link passages;
@@ -31,20 +32,9 @@ struct relay {
     bool has_local_streams;
 };
 
-/* services and calls are borrowed; port is copied. Errors: NOMEM. */
-int relay_init(struct relay *relay, const struct services *services, struct grpc_server *calls,
-               const struct relay_port *port);
-
-/* To be called after each turn of the backend, before watches see the store. */
-void relay_turn(struct relay *relay);
-
-/* For admit(), while is_active. Returns true if the call now has the relay as its handler, and needs no further admission. */
-bool relay_takes(struct relay *relay, struct grpc_call *call);
-
-/* Likewise. Returns true, after it has answered the call, if that asks for a snapshot of a copy that is partial or old. */
-bool relay_refuses_snapshot(const struct relay *relay, struct grpc_call *call);
-
-/* Ends all calls that it has, before the tasks stop. */
-void relay_stop(struct relay *relay);
+static inline struct relay *call_relay(const struct grpc_call *call)
+{
+    return call_services(call)->features[service_feature_place(&migration_services)];
+}
 
 #endif

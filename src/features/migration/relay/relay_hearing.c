@@ -37,7 +37,7 @@ static void on_question_ended(void *owner, enum grpc_status status, const char *
     hearing->relay->questions--;
     hearing->leases.count--;
     if (status != GRPC_NOT_FOUND && (status != GRPC_OK || !hearing->is_answered))
-        hearing->verdict = ETCD_MIGRATING;
+        hearing->verdict = ETCD_NOT_MASTER;
     tasks_add(hearing->relay->services->tasks, hearing->task);
 }
 
@@ -88,7 +88,7 @@ static void judge_request(struct relay_hearing *hearing, struct byte_buffer *mes
         return;
     hearing->is_judged = true;
     if (users->kv == NULL || (users->has_failed && !hearing->has_renewed))
-        hearing->verdict = ETCD_MIGRATING;
+        hearing->verdict = ETCD_NOT_MASTER;
     else
         hearing->verdict = relay_rights_judge(hearing->call, users->kv, message, &hearing->leases);
     if (hearing->verdict == ETCD_OK && call_method(hearing->call)->metric == METHOD_RENEWALS)

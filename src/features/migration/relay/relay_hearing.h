@@ -19,7 +19,7 @@ struct relay_hearing { /* the owner sets the first three, and zeros the rest */
     struct relay *relay;
     struct grpc_call *call;
     struct task *task;       /* is woken when the hearing can go on */
-    enum etcd_error verdict; /* ETCD_MIGRATING: etcd could not be asked */
+    enum etcd_error verdict; /* ETCD_NOT_MASTER: etcd could not be asked */
     uint64_t ticket;         /* the question for the users; 0: there was none yet */
     bool is_judged, has_renewed;
     struct relay_leases leases;  /* that are left */

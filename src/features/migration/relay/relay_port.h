@@ -5,6 +5,7 @@
 
 #include "command.h"
 #include "grpc_status.h"
+#include "service_feature.h"
 
 /* etcd counts calls by the version that their client names. decree names this one for keys, leases and locks, so etcd's metrics
  * show whether it has other clients. */
@@ -34,6 +35,9 @@ struct relay_request { /* borrowed for begin() */
     /* The last callback. It may come before begin() returns, and does not come after cancel(). */
     void (*ended)(void *owner, enum grpc_status status, const char *text);
 };
+
+/* A driver gives this port to migration_services, in etcd_options.feature_ports. */
+extern const struct service_feature migration_services;
 
 struct relay_port {
     void *context; /* NULL: this driver cannot migrate */

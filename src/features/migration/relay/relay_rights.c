@@ -264,7 +264,7 @@ enum etcd_error relay_rights_judge(struct grpc_call *call, const struct kv *user
 
     if (error != KV_OK || kv_permits_root(users, &judge.caller) == KV_OK)
         return etcd_error_of_kv(error);
-    if (method->handle == kv_txn_call && !is_shallow(message->data, message->size, 0))
+    if (method->keys == METHOD_HAS_TXN && !is_shallow(message->data, message->size, 0))
         return ETCD_MALFORMED_REQUEST;
     arena_init_small(&arena, DECODED_BYTES_MAX);
     request = protobuf_c_message_unpack(grpc_method_descriptor(call->server, method->path)->input,

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* migration.c -- orders, phases, and the state in images; see migration.h. */
 #include "kv_build.h"
-#include "kv_inside.h"
+#include "kv_extension.h"
+#include "migration_inside.h"
 #include "users_difference.h"
 
 #define PHASE(name) (1u << MIGRATION_##name)
@@ -23,7 +24,7 @@ static const unsigned ENTERED_FROM[MIGRATION_RECALLING + 1] = {
 
 const struct migration *kv_migration(const struct kv *kv)
 {
-    return &kv->migration;
+    return (const struct migration *)kv->extension;
 }
 
 const char *migration_phase_name(const struct migration *migration)
@@ -37,7 +38,7 @@ const char *migration_phase_name(const struct migration *migration)
 
 static bool is_in(const struct kv *kv, unsigned phases)
 {
-    return (phases >> kv->migration.phase & 1u) != 0;
+    return (phases >> kv_migration(kv)->phase & 1u) != 0;
 }
 
 /* The source holds a password and a private key, so old bytes are wiped. */
@@ -55,42 +56,49 @@ static void set_bytes(struct kv *kv, struct kv_bytes *field, struct kv_bytes byt
     *field = (struct kv_bytes){copy, bytes.size};
 }
 
-void migration_release(struct kv *kv)
+static void migration_release(struct kv *kv)
 {
-    set_bytes(kv, &kv->migration.source, (struct kv_bytes){0});
-    set_bytes(kv, &kv->migration.note, (struct kv_bytes){0});
-    set_bytes(kv, &kv->migration.failure, (struct kv_bytes){0});
-    set_bytes(kv, &kv->migration.former_source, (struct kv_bytes){0});
+    set_bytes(kv, &state_of(kv)->source, (struct kv_bytes){0});
+    set_bytes(kv, &state_of(kv)->note, (struct kv_bytes){0});
+    set_bytes(kv, &state_of(kv)->failure, (struct kv_bytes){0});
+    set_bytes(kv, &state_of(kv)->former_source, (struct kv_bytes){0});
+}
+
+/* The store learns the new floor first. */
+static void forget(struct kv *kv)
+{
+    kv_update_custody(kv);
+    kv_forget(kv);
 }
 
 static void hold_history(struct kv *kv, int64_t floor)
 {
-    kv->migration.holds = true;
-    kv->migration.floor = (uint64_t)((floor > kv->forgotten ? floor : kv->forgotten) + 1);
-    kv_forget(kv);
+    state_of(kv)->holds = true;
+    state_of(kv)->floor = (uint64_t)((floor > kv->forgotten ? floor : kv->forgotten) + 1);
+    forget(kv);
 }
 
 static void release_history(struct kv *kv)
 {
-    kv->migration.holds = false;
-    kv->migration.floor = 0;
-    kv_forget(kv);
+    state_of(kv)->holds = false;
+    state_of(kv)->floor = 0;
+    forget(kv);
 }
 
 static void begin_attempt(struct kv *kv, enum migration_phase phase)
 {
-    kv->migration.phase = phase;
-    kv->migration.attempt++;
-    kv->migration.delay_ms = 0;
+    state_of(kv)->phase = phase;
+    state_of(kv)->attempt++;
+    state_of(kv)->delay_ms = 0;
     if (!is_in(kv, TAKES_COPIES))
-        kv->migration.wants_cut_over = false;
+        state_of(kv)->wants_cut_over = false;
 }
 
 /* ---- orders ---- */
 
-static enum kv_error order_follow(struct kv *kv, const struct command_migration *order)
+static enum kv_error order_follow(struct kv *kv, const struct command_extension *order)
 {
-    struct migration *migration = &kv->migration;
+    struct migration *migration = state_of(kv);
     bool is_same = migration->source_id == order->numbers[0];
 
     if (order->data.size == 0 ||
@@ -108,14 +116,14 @@ static enum kv_error order_follow(struct kv *kv, const struct command_migration 
     return KV_OK;
 }
 
-static enum kv_error order_cut_over(struct kv *kv, const struct command_migration *order)
+static enum kv_error order_cut_over(struct kv *kv, const struct command_extension *order)
 {
     if (!is_in(kv, TAKES_COPIES))
         return KV_OUT_OF_TURN;
-    kv->migration.wants_cut_over = true;
-    kv->migration.pause_ms = order->numbers[0];
-    kv->migration.quiet_ms = order->numbers[1];
-    kv->migration.ignores_clients = order->numbers[2] != 0;
+    state_of(kv)->wants_cut_over = true;
+    state_of(kv)->pause_ms = order->numbers[0];
+    state_of(kv)->quiet_ms = order->numbers[1];
+    state_of(kv)->ignores_clients = order->numbers[2] != 0;
     return KV_OK;
 }
 
@@ -126,7 +134,7 @@ static bool bytes_are_equal(struct kv_bytes one, struct kv_bytes other)
 
 static void begin_trial(struct kv *kv)
 {
-    struct migration *migration = &kv->migration;
+    struct migration *migration = state_of(kv);
 
     if (migration->is_on_trial == 0) {
         set_bytes(kv, &migration->former_source, migration->source);
@@ -139,15 +147,15 @@ static void begin_trial(struct kv *kv)
 
 static void end_trial(struct kv *kv)
 {
-    set_bytes(kv, &kv->migration.former_source, (struct kv_bytes){0});
-    kv->migration.is_on_trial = false;
-    kv->migration.former_id = 0;
+    set_bytes(kv, &state_of(kv)->former_source, (struct kv_bytes){0});
+    state_of(kv)->is_on_trial = false;
+    state_of(kv)->former_id = 0;
 }
 
 /* Once etcd may be changed, a new source is only another access to the same cluster, which has to be restored or opened. */
-static enum kv_error order_back(struct kv *kv, const struct command_migration *order)
+static enum kv_error order_back(struct kv *kv, const struct command_extension *order)
 {
-    struct migration *migration = &kv->migration;
+    struct migration *migration = state_of(kv);
     bool is_new = order->data.size > 0 && !bytes_are_equal(order->data, migration->source);
 
     if (is_in(kv, PHASE(CLOSED) | PHASE(OPENING))) {
@@ -180,7 +188,7 @@ static enum kv_error order_back(struct kv *kv, const struct command_migration *o
 /* An etcd that the way back has not changed may be any etcd, and so is neither fenced nor remembered. */
 static void begin_recall(struct kv *kv)
 {
-    struct migration *migration = &kv->migration;
+    struct migration *migration = state_of(kv);
 
     if (migration->touch != MIGRATION_UNTOUCHED) {
         begin_attempt(kv, MIGRATION_RECALLING);
@@ -213,13 +221,13 @@ static enum kv_error order_finish(struct kv *kv)
     if (!is_in(kv, PHASE(SERVING) | PHASE(RECALLING)))
         return KV_OUT_OF_TURN;
     migration_release(kv);
-    kv->migration = (struct migration){.attempt = kv->migration.attempt + 1,
-                                       .order = kv->migration.order};
-    kv_forget(kv);
+    *state_of(kv) = (struct migration){.attempt = state_of(kv)->attempt + 1,
+                                       .order = state_of(kv)->order};
+    forget(kv);
     return KV_OK;
 }
 
-static enum kv_error apply_order(struct kv *kv, const struct command_migration *order)
+static enum kv_error apply_order(struct kv *kv, const struct command_extension *order)
 {
     enum kv_error error = order->kind == MIGRATION_FOLLOW     ? order_follow(kv, order)
                           : order->kind == MIGRATION_CUT_OVER ? order_cut_over(kv, order)
@@ -229,16 +237,16 @@ static enum kv_error apply_order(struct kv *kv, const struct command_migration *
 
     if (error != KV_OK)
         return error;
-    kv->migration.order++;
-    set_bytes(kv, &kv->migration.failure, (struct kv_bytes){0});
+    state_of(kv)->order++;
+    set_bytes(kv, &state_of(kv)->failure, (struct kv_bytes){0});
     return KV_OK;
 }
 
 /* ---- steps ---- */
 
-static enum kv_error step_enter(struct kv *kv, const struct command_migration *step)
+static enum kv_error step_enter(struct kv *kv, const struct command_extension *step)
 {
-    struct migration *migration = &kv->migration;
+    struct migration *migration = state_of(kv);
     uint64_t phase = step->numbers[0];
     bool takes_over = phase == MIGRATION_SERVING && migration->phase == MIGRATION_FENCED;
 
@@ -278,34 +286,34 @@ static enum kv_error step_enter(struct kv *kv, const struct command_migration *s
 }
 
 /* The floor carries the compacted revision to migration_pass_on(). */
-static enum kv_error step_renew(struct kv *kv, const struct command_migration *step)
+static enum kv_error step_renew(struct kv *kv, const struct command_extension *step)
 {
     if (step->numbers[0] > (uint64_t)KV_BUMP_MAX)
         return KV_FUTURE_REVISION;
     begin_attempt(kv, MIGRATION_COPYING);
-    kv->migration.needs_store = true;
-    kv->migration.holds = false;
-    kv->migration.floor = step->numbers[0];
+    state_of(kv)->needs_store = true;
+    state_of(kv)->holds = false;
+    state_of(kv)->floor = step->numbers[0];
     return KV_OK;
 }
 
-static enum kv_error step_compact(struct kv *kv, const struct command_migration *step)
+static enum kv_error step_compact(struct kv *kv, const struct command_extension *step)
 {
-    if (step->numbers[0] > (uint64_t)kv->revision - kv->migration.is_partial &&
-        kv->migration.phase != MIGRATION_COPYING)
+    if (step->numbers[0] > (uint64_t)kv->revision - state_of(kv)->is_partial &&
+        state_of(kv)->phase != MIGRATION_COPYING)
         return KV_FUTURE_REVISION;
-    if (kv->migration.phase != MIGRATION_COPYING)
+    if (state_of(kv)->phase != MIGRATION_COPYING)
         (void)kv_compact(kv, (int64_t)step->numbers[0]);
     else if (step->numbers[1] >= 2 && step->numbers[1] <= (uint64_t)kv->revision)
         kv_build_keyless(kv, (int64_t)step->numbers[1]);
     return KV_OK;
 }
 
-static enum kv_error step_hold(struct kv *kv, const struct command_migration *step)
+static enum kv_error step_hold(struct kv *kv, const struct command_extension *step)
 {
     if (step->numbers[0] > (uint64_t)kv->revision + 1)
         return KV_FUTURE_REVISION;
-    kv->migration.delay_ms = kv->migration.phase == MIGRATION_RETURNING ? step->numbers[1] : 0;
+    state_of(kv)->delay_ms = state_of(kv)->phase == MIGRATION_RETURNING ? step->numbers[1] : 0;
     if (step->numbers[2] != 0)
         release_history(kv);
     else
@@ -313,20 +321,20 @@ static enum kv_error step_hold(struct kv *kv, const struct command_migration *st
     return KV_OK;
 }
 
-static enum kv_error step_touch(struct kv *kv, const struct command_migration *step)
+static enum kv_error step_touch(struct kv *kv, const struct command_extension *step)
 {
     if (step->numbers[0] != MIGRATION_WAS_OPEN && step->numbers[0] != MIGRATION_HAD_USERS)
         return KV_OUT_OF_TURN;
-    if (kv->migration.touch == MIGRATION_UNTOUCHED) {
-        kv->migration.touch = step->numbers[0];
-        kv->migration.source_id = step->numbers[2];
+    if (state_of(kv)->touch == MIGRATION_UNTOUCHED) {
+        state_of(kv)->touch = step->numbers[0];
+        state_of(kv)->source_id = step->numbers[2];
     }
     end_trial(kv);
-    kv->migration.passwords_revision = step->numbers[1];
+    state_of(kv)->passwords_revision = step->numbers[1];
     return KV_OK;
 }
 
-static enum kv_error apply_step(struct kv *kv, const struct command_migration *step)
+static enum kv_error apply_step(struct kv *kv, const struct command_extension *step)
 {
     bool copies = is_in(kv, TAKES_COPIES) && kv->deletions == NULL;
 
@@ -349,10 +357,10 @@ static enum kv_error apply_step(struct kv *kv, const struct command_migration *s
     case MIGRATION_TOUCH:
         return is_in(kv, PHASE(RETURNING)) ? step_touch(kv, step) : KV_OUT_OF_TURN;
     case MIGRATION_OWE:
-        kv->migration.owes_renewals = step->numbers[0] != 0;
+        state_of(kv)->owes_renewals = step->numbers[0] != 0;
         return KV_OK;
     case MIGRATION_NOTE:
-        set_bytes(kv, &kv->migration.note, step->data);
+        set_bytes(kv, &state_of(kv)->note, step->data);
         return KV_OK;
     case MIGRATION_FOLLOW:
     case MIGRATION_CUT_OVER:
@@ -364,7 +372,7 @@ static enum kv_error apply_step(struct kv *kv, const struct command_migration *s
     return KV_MALFORMED;
 }
 
-enum kv_error migration_apply(struct kv *kv, const struct command_migration *command)
+static enum kv_error migration_apply(struct kv *kv, const struct command_extension *command)
 {
     bool has_items = command->kind >= MIGRATION_CHANGES && command->kind <= MIGRATION_USERS;
 
@@ -373,16 +381,9 @@ enum kv_error migration_apply(struct kv *kv, const struct command_migration *com
         return KV_MALFORMED;
     if (command->kind < MIGRATION_ENTER)
         return apply_order(kv, command);
-    if (command->attempt != kv->migration.attempt || kv->migration.phase == MIGRATION_NONE)
+    if (command->attempt != state_of(kv)->attempt || state_of(kv)->phase == MIGRATION_NONE)
         return KV_OUT_OF_TURN;
     return apply_step(kv, command);
-}
-
-bool migration_allows(const struct kv *kv, const struct command *command)
-{
-    return migration_serves(&kv->migration) || command->op == COMMAND_MIGRATION ||
-           command->op == COMMAND_MEMBER || command->op == COMMAND_ALARM ||
-           (command->op == COMMAND_AUTH && command->u.auth.action == AUTH_LOGIN);
 }
 
 /* ---- a new store ---- */
@@ -406,24 +407,24 @@ static void pass_on_member(const struct kv_member *member, struct kv *successor)
 static void set_state(struct kv *kv, const struct migration *state)
 {
     migration_release(kv);
-#define MIGRATION_COPY(name) kv->migration.name = state->name;
+#define MIGRATION_COPY(name) state_of(kv)->name = state->name;
     MIGRATION_NUMBERS(MIGRATION_COPY)
 #undef MIGRATION_COPY
-    set_bytes(kv, &kv->migration.source, state->source);
-    set_bytes(kv, &kv->migration.note, state->note);
-    set_bytes(kv, &kv->migration.failure, state->failure);
-    set_bytes(kv, &kv->migration.former_source, state->former_source);
+    set_bytes(kv, &state_of(kv)->source, state->source);
+    set_bytes(kv, &state_of(kv)->note, state->note);
+    set_bytes(kv, &state_of(kv)->failure, state->failure);
+    set_bytes(kv, &state_of(kv)->former_source, state->former_source);
 }
 
 /* The new store frees nothing until the copy is whole, because a snapshot may show a compaction half done. */
-void migration_pass_on(const struct kv *kv, struct kv *successor)
+static void migration_pass_on(const struct kv *kv, struct kv *successor)
 {
-    int64_t compacted = (int64_t)kv->migration.floor - 1;
+    int64_t compacted = (int64_t)kv_migration(kv)->floor - 1;
 
-    assert(kv->migration.needs_store && successor->revision == 1);
-    set_state(successor, &kv->migration);
-    successor->migration.last_main = successor->migration.last_sub = 0;
-    successor->migration.is_partial = false;
+    assert(kv_migration(kv)->needs_store && successor->revision == 1);
+    set_state(successor, kv_migration(kv));
+    state_of(successor)->last_main = state_of(successor)->last_sub = 0;
+    state_of(successor)->is_partial = false;
     successor->revision = compacted > 1 ? compacted : 1;
     successor->compacted = compacted;
     hold_history(successor, -1);
@@ -434,14 +435,18 @@ void migration_pass_on(const struct kv *kv, struct kv *successor)
 
 /* ---- images ---- */
 
-size_t migration_image_bytes(const struct migration *migration)
+static size_t section_bytes_max(const struct kv *kv)
 {
+    const struct migration *migration = kv_migration(kv);
+
     return sizeof(*migration) + 4 * VARINT_BYTES_MAX + migration->source.size +
            migration->note.size + migration->failure.size + migration->former_source.size;
 }
 
-void migration_write_image(struct writer *writer, const struct migration *migration)
+static void write_section(const struct kv *kv, struct writer *writer)
 {
+    const struct migration *migration = kv_migration(kv);
+
 #define MIGRATION_WRITE(name) write_u64(writer, migration->name);
     MIGRATION_NUMBERS(MIGRATION_WRITE)
 #undef MIGRATION_WRITE
@@ -451,7 +456,7 @@ void migration_write_image(struct writer *writer, const struct migration *migrat
     write_sized_bytes(writer, migration->former_source);
 }
 
-bool migration_load_image(struct kv *kv, const uint8_t *data, size_t size)
+static const char *load_section(struct kv *kv, const uint8_t *data, size_t size)
 {
     struct migration state = {0};
     struct reader reader;
@@ -466,12 +471,39 @@ bool migration_load_image(struct kv *kv, const uint8_t *data, size_t size)
     state.former_source = read_sized_bytes(&reader);
     if (!reader_done(&reader) || state.phase > MIGRATION_RECALLING || state.attempt == 0 ||
         state.is_partial > 1 || state.floor > (uint64_t)kv->revision + 1 ||
-        kv->migration.attempt != 0)
-        return false;
+        state_of(kv)->attempt != 0)
+        return "the state of the migration makes no sense";
     set_state(kv, &state);
     if (state.holds != 0 && (int64_t)state.floor - 1 < kv->forgotten) {
         kv->forgotten = (int64_t)state.floor - 1;
         kv->trimmed = kv->forgotten + 1;
     }
-    return true;
+    return NULL;
 }
+
+/* ---- the store's hooks ---- */
+
+static struct kv_custody custody_of(const struct kv *kv)
+{
+    const struct migration *migration = kv_migration(kv);
+
+    return (struct kv_custody){.has_other_master = !migration_serves(migration),
+                               .master_answers = migration_relays(migration),
+                               .is_in_transit = !is_in(kv, PHASE(NONE) | PHASE(SERVING)),
+                               .needs_store = migration->needs_store,
+                               .holds_history = migration->holds != 0,
+                               .floor = (int64_t)migration->floor - 1,
+                               .era = migration->attempt,
+                               .stage = migration->phase};
+}
+
+const struct kv_extension migration_extension = {.name = "migration",
+                                                 .command_word = "migrate",
+                                                 .state_bytes = sizeof(struct migration),
+                                                 .apply = migration_apply,
+                                                 .custody = custody_of,
+                                                 .pass_on = migration_pass_on,
+                                                 .release = migration_release,
+                                                 .section_bytes_max = section_bytes_max,
+                                                 .write_section = write_section,
+                                                 .load_section = load_section};

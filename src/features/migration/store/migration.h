@@ -7,10 +7,10 @@
  * The two double arrows are the commit points: only they pass the data to the other side. A new migration begins in NONE or
  * PASSING, and the way back also in NONE. docs/internals/migration.md has the argument.
  *
- * An order comes from the operator. A step comes from a mover (etcd/mover/mover.h), and names the attempt that its mover has
+ * An order comes from the operator. A step comes from a mover (mover.h), and names the attempt that its mover has
  * read. Each change of the phase begins a new attempt, so the steps of a mover that was replaced are void.
  *
- * The fields of struct command_migration; numbers that are not named are 0:
+ * The fields of struct command_extension; numbers that are not named are 0:
  *
  *     kind       numbers                                             data
  *     FOLLOW     etcd's cluster id                                   the source
@@ -19,7 +19,7 @@
  *     CANCEL, FINISH
  *     ENTER      the phase; for a commit the revision; 1: gives up   why it gives up
  *     RENEW      etcd's compacted revision, plus 1
- *     CHANGES    1 if the last revision may go on                    CHANGEs
+ *     CHANGES    1 if the last revision may go on                    CHANGEs (change_bytes.h)
  *     COMPACT    the revision; that of kv_keyless()
  *     LEASES                                                         for each: 8 bytes id, varint seconds; 0: it has ended
  *     USERS      the auth revision; users_mark                       for each: BYTES an auth command
@@ -28,19 +28,17 @@
  *     OWE        1: renewals are owed; 0: they were made
  *     NOTE                                                           the note
  *
- *     CHANGE     byte 1 for a deletion, else 0; varint main, varint sub, BYTES key; unless it is a deletion: varint
- *                create_revision, varint version, 8 bytes lease, BYTES value
- *
  * The state in an image: the numbers of MIGRATION_NUMBERS in their order, with 8 bytes each; then BYTES source, BYTES note,
  * BYTES failure and BYTES former_source. Snapshots for users do not have it.
  */
 #ifndef DECREE_KV_MIGRATION_H
 #define DECREE_KV_MIGRATION_H
 
+#include "change_bytes.h"
 #include "kv.h"
 
-#define MIGRATION_TEXT_BYTES_MAX ((size_t)1 << 20)    /* of source, note and failure */
-#define MIGRATION_ENDLESS_SECONDS INT64_C(9000000000) /* of a lease that only a key has named */
+#define MIGRATION_TEXT_BYTES_MAX ((size_t)1 << 20)     /* of source, note and failure */
+#define MIGRATION_ENDLESS_SECONDS KV_LEASE_SECONDS_MAX /* of a lease that only a key has named */
 
 enum migration_phase {
     MIGRATION_NONE = 0,
@@ -63,7 +61,7 @@ enum migration_kind {
     MIGRATION_CANCEL,
     MIGRATION_FINISH,
     MIGRATION_ENTER, /* the first step; all before it are orders */
-    MIGRATION_RENEW, /* the owner of the store then calls migration_pass_on() */
+    MIGRATION_RENEW, /* the owner of the store then calls kv_extension_pass_on() */
     MIGRATION_CHANGES,
     MIGRATION_COMPACT,
     MIGRATION_LEASES,
@@ -109,7 +107,7 @@ struct migration {
     struct kv_bytes source, note; /* messages of migration.proto; the store does not read them */
     struct kv_bytes failure;      /* why the last wish was given up, for people */
     struct kv_bytes former_source;
-    bool needs_store; /* between RENEW and migration_pass_on() */
+    bool needs_store; /* between RENEW and kv_extension_pass_on() */
 };
 
 /* Valid as long as the store; its bytes until the next kv_apply(). */
@@ -132,16 +130,5 @@ static inline bool migration_relays(const struct migration *migration)
            (migration->phase == MIGRATION_COPYING || migration->phase == MIGRATION_FOLLOWING ||
             migration->phase == MIGRATION_PASSING || migration->phase == MIGRATION_LIFTING);
 }
-
-/* The store has every change after this revision, also those that a compaction hides from clients. */
-int64_t kv_forgotten(const struct kv *kv);
-
-/* Gives a new store the migration, the members and the users of one that has applied RENEW. */
-void migration_pass_on(const struct kv *kv, struct kv *successor);
-
-/* The bytes of a CHANGE. Reading returns false if they are none, or if no store can have that change. */
-size_t migration_change_bytes_max(const struct kv_change *change);
-void migration_write_change(struct writer *writer, const struct kv_change *change);
-bool migration_read_change(struct reader *reader, struct kv_change *ret_change);
 
 #endif

@@ -4,66 +4,16 @@
  * A step that fails has done its items before the bad one. All members do the same, and the mover reads how far they came.
  */
 #include "kv_build.h"
-#include "kv_inside.h"
+#include "migration_inside.h"
 
 #define NUMBER_MAX (UINT64_C(1) << 61)
-
-size_t migration_change_bytes_max(const struct kv_change *change)
-{
-    return 1 + 6 * VARINT_BYTES_MAX + 8 + change->pair.key.size + change->pair.value.size;
-}
-
-void migration_write_change(struct writer *writer, const struct kv_change *change)
-{
-    write_u8(writer, change->deleted);
-    write_varint(writer, (uint64_t)change->pair.mod_revision);
-    write_varint(writer, (uint64_t)change->sub);
-    write_sized_bytes(writer, change->pair.key);
-    if (change->deleted)
-        return;
-    write_varint(writer, (uint64_t)change->pair.create_revision);
-    write_varint(writer, (uint64_t)change->pair.version);
-    write_u64(writer, (uint64_t)change->pair.lease);
-    write_sized_bytes(writer, change->pair.value);
-}
-
-static int64_t read_number(struct reader *reader)
-{
-    uint64_t number = read_varint(reader);
-
-    reader->failed = reader->failed || number >= NUMBER_MAX;
-    return reader->failed ? 0 : (int64_t)number;
-}
-
-bool migration_read_change(struct reader *reader, struct kv_change *ret_change)
-{
-    unsigned deleted = read_u8(reader);
-    struct kv_change change = {.deleted = deleted == 1};
-    struct kv_pair *pair = &change.pair;
-
-    pair->mod_revision = read_number(reader);
-    change.sub = read_number(reader);
-    pair->key = read_sized_bytes(reader);
-    if (!change.deleted) {
-        pair->create_revision = read_number(reader);
-        pair->version = read_number(reader);
-        pair->lease = (int64_t)read_u64(reader);
-        pair->value = read_sized_bytes(reader);
-    }
-    *ret_change = change;
-    if (reader->failed || deleted > 1 || pair->mod_revision < 2 || pair->key.size == 0)
-        return false;
-    return change.deleted || (pair->version >= 1 && pair->create_revision > 1 &&
-                              pair->create_revision <= pair->mod_revision &&
-                              (pair->version > 1 || pair->create_revision == pair->mod_revision));
-}
 
 /* ---- changes ---- */
 
 /* Compaction leaves gaps in a snapshot, but none above its own revision. */
-static bool comes_next(const struct kv *kv, const struct kv_change *change)
+static bool comes_next(struct kv *kv, const struct kv_change *change)
 {
-    const struct migration *migration = &kv->migration;
+    const struct migration *migration = state_of(kv);
     uint64_t main = (uint64_t)change->pair.mod_revision, sub = (uint64_t)change->sub;
 
     if (migration->phase == MIGRATION_COPYING && change->pair.mod_revision <= kv->compacted)
@@ -103,30 +53,30 @@ static bool copy_change(struct kv *kv, const struct kv_change *change)
     }
     if (pair->mod_revision > kv->revision)
         kv->revision = pair->mod_revision;
-    kv->migration.last_main = (uint64_t)pair->mod_revision;
-    kv->migration.last_sub = (uint64_t)change->sub;
-    kv->migration.is_partial = true;
+    state_of(kv)->last_main = (uint64_t)pair->mod_revision;
+    state_of(kv)->last_sub = (uint64_t)change->sub;
+    state_of(kv)->is_partial = true;
     return true;
 }
 
-enum kv_error migration_copy_changes(struct kv *kv, const struct command_migration *step)
+enum kv_error migration_copy_changes(struct kv *kv, const struct command_extension *step)
 {
     struct kv_change change;
     struct reader reader;
 
     reader_init(&reader, step->data.data, step->data.size);
     while (reader_left(&reader) > 0)
-        if (!migration_read_change(&reader, &change) || !copy_change(kv, &change))
+        if (!kv_change_read(&reader, &change) || !copy_change(kv, &change))
             return KV_FUTURE_REVISION;
     if (step->data.size > 0 && step->numbers[0] == 0)
-        kv->migration.is_partial = false;
+        state_of(kv)->is_partial = false;
     return KV_OK;
 }
 
 /* ---- leases ---- */
 
 /* A lease that has ended keeps its keys until their deletions come. etcd serves a key whose lease is missing without an end. */
-enum kv_error migration_copy_leases(struct kv *kv, const struct command_migration *step)
+enum kv_error migration_copy_leases(struct kv *kv, const struct command_extension *step)
 {
     struct reader reader;
 
@@ -150,7 +100,7 @@ enum kv_error migration_copy_leases(struct kv *kv, const struct command_migratio
 /* ---- users ---- */
 
 /* Each change counts as the one that has made etcd's auth revision. The revision never falls below a user's `since`. */
-enum kv_error migration_copy_users(struct kv *kv, const struct command_migration *step)
+enum kv_error migration_copy_users(struct kv *kv, const struct command_extension *step)
 {
     uint64_t revision = step->numbers[0] > 2 ? step->numbers[0] : 2;
     enum kv_error error = revision < NUMBER_MAX ? KV_OK : KV_AUTH_MANAGEMENT;
@@ -159,7 +109,7 @@ enum kv_error migration_copy_users(struct kv *kv, const struct command_migration
 
     if (error != KV_OK)
         return error;
-    kv->migration.users_mark = 0;
+    state_of(kv)->users_mark = 0;
     for (size_t i = 0; i < kv->accounts.users.count; i++) {
         struct account *user = kv->accounts.users.values[i];
 
@@ -179,8 +129,8 @@ enum kv_error migration_copy_users(struct kv *kv, const struct command_migration
                                 ? 1
                                 : revision;
     if (error == KV_OK && step->numbers[1] != 0) {
-        kv->migration.users_mark = step->numbers[1];
-        kv->migration.has_users = true;
+        state_of(kv)->users_mark = step->numbers[1];
+        state_of(kv)->has_users = true;
     }
     return error;
 }

@@ -26,8 +26,11 @@
 
 #include "method_table.h"
 #include "paxoskv.pb-c.h"
+#include "paxoskv_methods.h"
 #include "protobuf_wire.h"
 #include "register_errors.h"
+
+METHODS_DECLARE(PAXOSKV_METHODS)
 
 #define ROUND_MAX ((INT64_C(1) << 62) - 1) /* leaves the members room to go higher */
 #define PROPOSER_MAX INT32_MAX

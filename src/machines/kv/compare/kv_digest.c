@@ -104,8 +104,8 @@ uint64_t kv_digest(const struct kv *kv)
     digest = digest_number(digest, (uint64_t)kv->compacted);
     digest = digest_number(digest, kv->index.alive);
     digest = digest_accounts(digest_leases(digest, kv), &kv->accounts);
-    if (kv->migration.attempt != 0)
-        digest = digest_number(digest_number(digest, kv->migration.attempt), kv->migration.phase);
+    if (kv->custody.era != 0)
+        digest = digest_number(digest_number(digest, kv->custody.era), kv->custody.stage);
     return digest_cluster(digest, kv) | 1;
 }
 

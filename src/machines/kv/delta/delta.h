@@ -40,10 +40,10 @@
 
 struct delta_base { /* what the receiver has */
     int64_t revision, compacted;
-    uint64_t migration; /* a checksum of its state, which a delta does not carry */
+    uint64_t extension; /* a checksum of its section, which a delta does not carry */
 };
 
-/* Returns false if the store needs a whole state: it is empty or incomplete, or a migration is under way. */
+/* Returns false if the store needs a whole state: it is empty or incomplete, or its custody is changing. */
 bool delta_base_of(const struct kv *kv, struct delta_base *ret_base);
 
 /* ---- writing ---- */

@@ -3,6 +3,7 @@
 #include "byte_buffer.h"
 #include "checksum.h"
 #include "delta_inside.h"
+#include "kv_extension.h"
 #include "snapshot_format.h"
 
 #define RUN_BYTES_MAX (3u * VARINT_BYTES_MAX)
@@ -24,21 +25,15 @@ struct delta_writer {
 
 bool delta_base_of(const struct kv *kv, struct delta_base *ret_base)
 {
-    const struct migration *migration = &kv->migration;
-    size_t room = migration_image_bytes(migration);
-    uint8_t *bytes;
-    struct writer writer;
+    uint8_t *section;
+    size_t size;
 
     if (kv->store.record_count == 0 || kv->is_incomplete || kv->forgotten != kv->compacted ||
-        migration->holds != 0 ||
-        (migration->phase != MIGRATION_NONE && migration->phase != MIGRATION_SERVING) ||
-        (bytes = malloc(room)) == NULL)
+        kv->custody.holds_history || kv->custody.is_in_transit ||
+        (section = kv_extension_section(kv, &size)) == NULL)
         return false;
-    writer_init(&writer, bytes, room);
-    migration_write_image(&writer, migration);
-    *ret_base = (struct delta_base){kv->revision, kv->compacted,
-                                    checksum(bytes, (size_t)(writer.at - bytes), 0)};
-    free(bytes);
+    *ret_base = (struct delta_base){kv->revision, kv->compacted, checksum(section, size, 0)};
+    free(section);
     return true;
 }
 
@@ -46,7 +41,7 @@ bool delta_can_write(const struct kv *kv, const struct delta_base *base)
 {
     struct delta_base own;
 
-    return delta_base_of(kv, &own) && base->migration == own.migration && base->revision >= 1 &&
+    return delta_base_of(kv, &own) && base->extension == own.extension && base->revision >= 1 &&
            base->revision <= own.revision && base->compacted <= own.compacted;
 }
 

@@ -29,7 +29,7 @@
  *
  * CHUNK, one after the other until the end
  *      0  4  bytes of its contents, at least 1
- *      4  1  kind: 1 rest, 2 slab, 3 records, 4 leaves, 5 end, 6 migration, 7 list
+ *      4  1  kind: 1 rest, 2 slab, 3 records, 4 leaves, 5 end, 6 extension, 7 list
  *      5  3  zero
  *      8  8  checksum of bytes 0 to 7 and of the contents; seeded with that of the chunk before, of
  *            the first with the header's
@@ -38,8 +38,8 @@
  * CONTENTS, in this order
  *     rest      the next part of a snapshot of the store that has no records (snapshot.h). It holds
  *               the users, so its version makes builds without users refuse the image
- *     migration its state (migration.h), in one chunk; only if the cluster has ever had one. The image
- *               then has the records that a migration holds back from compaction
+ *     extension its section (kv_extension.h), in one chunk; only if the custody has an era. The image
+ *               then has the records that the custody holds back from compaction
  *     slab      4 bytes: size of the next slab. Chunks with its records follow, until it is full. In version 4, the size is
  *               followed by an entry for each value that the writer has not checked, in the order of revisions: 8 bytes each
  *               for main, sub, and the sum of the true record (slab_sums.h). An entry without a record means nothing

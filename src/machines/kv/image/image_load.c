@@ -9,6 +9,7 @@
 
 #include "array.h"
 #include "image_load_inside.h"
+#include "kv_extension.h"
 
 #define CONTENTS_MAX (COMMAND_BYTES_MAX + IMAGE_RECORDS_BYTES) /* a separator may be a large key */
 #define ROOM_MIN (64u << 10)
@@ -149,9 +150,8 @@ static enum snapshot_error take_contents(struct image_loader *loader)
     switch (loader->kind) {
     case IMAGE_REST:
         return add_rest(loader);
-    case IMAGE_MIGRATION:
-        if (!migration_load_image(loader->kv, loader->contents, loader->size))
-            reason = "the state of the migration makes no sense";
+    case IMAGE_EXTENSION:
+        reason = kv_extension_load(loader->kv, loader->contents, loader->size);
         break;
     case IMAGE_SLAB:
         reason = image_records_begin_slab(&loader->records, loader->contents, loader->size);
@@ -204,11 +204,11 @@ static enum snapshot_error read_header(struct image_loader *loader)
 /* Kinds come in their order, except that the next slab follows the records of the last. */
 static bool can_follow(const struct image_loader *loader, unsigned kind)
 {
-    if (kind == IMAGE_MIGRATION)
+    if (kind == IMAGE_EXTENSION)
         return loader->kind == IMAGE_REST;
     if (loader->is_list && kind != IMAGE_REST)
         return loader->kind != 0 && (kind == IMAGE_LIST || kind == IMAGE_END);
-    if (loader->kind == IMAGE_MIGRATION)
+    if (loader->kind == IMAGE_EXTENSION)
         return kind > IMAGE_REST && kind <= IMAGE_END;
     if (kind < IMAGE_REST || kind > IMAGE_END || (loader->kind == 0 && kind != IMAGE_REST))
         return false;

@@ -6,6 +6,7 @@
 #include "image.h"
 #include "image_leaves.h"
 #include "image_list.h"
+#include "kv_extension.h"
 #include "kv_inside.h"
 #include "snapshot_format.h"
 
@@ -14,7 +15,7 @@
 enum image_phase {
     PHASE_MEASURE = 1, /* the snapshot without records learns its size */
     PHASE_REST,
-    PHASE_MIGRATION,
+    PHASE_EXTENSION,
     PHASE_SURVEY,
     PHASE_SLABS,
     PHASE_LEAVES,
@@ -26,8 +27,8 @@ struct image_writer {
     const struct kv *kv;
     enum image_phase phase;
     struct snapshot_writer *rest;
-    uint8_t *migration; /* NULL: the cluster has never had one */
-    size_t migration_bytes;
+    uint8_t *section; /* of the extension; NULL: the image has none */
+    size_t section_bytes;
     struct image_slabs slabs;
     struct slabs_check check;
     struct image_leaves leaves;
@@ -36,20 +37,12 @@ struct image_writer {
 };
 
 /* Returns false when out of memory. */
-static bool copy_migration(struct image_writer *writer)
+static bool copy_section(struct image_writer *writer)
 {
-    size_t room = migration_image_bytes(&writer->kv->migration);
-    struct writer bytes;
-
-    if (writer->kv->migration.attempt == 0)
+    if (writer->kv->custody.era == 0)
         return true;
-    writer->migration = malloc(room);
-    if (writer->migration == NULL)
-        return false;
-    writer_init(&bytes, writer->migration, room);
-    migration_write_image(&bytes, &writer->kv->migration);
-    writer->migration_bytes = (size_t)(bytes.at - writer->migration);
-    return true;
+    writer->section = kv_extension_section(writer->kv, &writer->section_bytes);
+    return writer->section != NULL;
 }
 
 static struct image_writer *writer_new(const struct kv *kv, uint32_t version)
@@ -63,7 +56,7 @@ static struct image_writer *writer_new(const struct kv *kv, uint32_t version)
     writer->phase = PHASE_MEASURE;
     writer->rest = snapshot_writer_new_bare(kv);
     image_out_init(&writer->out, version);
-    if (writer->rest != NULL && !writer->out.failed && copy_migration(writer))
+    if (writer->rest != NULL && !writer->out.failed && copy_section(writer))
         return writer;
     image_writer_free(writer);
     return NULL;
@@ -84,8 +77,8 @@ static struct image_writer *writer_new_whole(const struct kv *kv, uint32_t versi
 
 struct image_writer *image_writer_new(const struct kv *kv)
 {
-    return writer_new_whole(kv, kv->migration.attempt != 0 ? IMAGE_VERSION_WITH_MIGRATION
-                                                           : IMAGE_VERSION);
+    return writer_new_whole(kv,
+                            kv->custody.era != 0 ? IMAGE_VERSION_WITH_EXTENSION : IMAGE_VERSION);
 }
 
 struct image_writer *image_writer_new_with_damage(const struct kv *kv)
@@ -121,7 +114,7 @@ void image_writer_free(struct image_writer *writer)
     snapshot_writer_free(writer->rest);
     image_slabs_release(&writer->slabs);
     image_out_release(&writer->out);
-    free(writer->migration);
+    free(writer->section);
     free(writer);
 }
 
@@ -156,16 +149,16 @@ static bool write_rest(struct image_writer *writer)
     return false;
 }
 
-static bool write_migration(struct image_writer *writer)
+static bool write_section(struct image_writer *writer)
 {
     uint8_t *data;
 
-    if (writer->migration == NULL)
+    if (writer->section == NULL)
         return false;
-    data = image_out_add(&writer->out, writer->migration_bytes);
+    data = image_out_add(&writer->out, writer->section_bytes);
     if (data != NULL)
-        memcpy(data, writer->migration, writer->migration_bytes);
-    image_out_complete(&writer->out, IMAGE_MIGRATION);
+        memcpy(data, writer->section, writer->section_bytes);
+    image_out_complete(&writer->out, IMAGE_EXTENSION);
     return false;
 }
 
@@ -208,8 +201,8 @@ static bool work_on_phase(struct image_writer *writer)
         return measure_rest(writer);
     case PHASE_REST:
         return write_rest(writer);
-    case PHASE_MIGRATION:
-        return write_migration(writer);
+    case PHASE_EXTENSION:
+        return write_section(writer);
     case PHASE_SURVEY:
         return list != NULL ? image_list_await(list, &writer->out)
                             : image_leaves_survey(&writer->leaves, &writer->out);

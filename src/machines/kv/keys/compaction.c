@@ -11,7 +11,7 @@
  *              there can have obsolete records; these leave the index and count as waste
  *     sweep    copies slabs in memory that have much waste; jobs do that for files (store_files.h)
  *
- * A migration can hold this back, because the way back to etcd needs the history (migration.h).
+ * The custody (kv.h) can hold this back, because another master may still need the history.
  *
  * No answer of the store depends on how far this is. A reader that works in slices, such as a
  * snapshot, pins the store: then all records stay in place. They do so too until all tombstones of
@@ -27,8 +27,9 @@
 
 void kv_forget(struct kv *kv)
 {
-    int64_t floor = (int64_t)kv->migration.floor - 1;
-    int64_t revision = kv->migration.holds != 0 && floor < kv->compacted ? floor : kv->compacted;
+    const struct kv_custody *custody = &kv->custody;
+    int64_t revision = custody->holds_history && custody->floor < kv->compacted ? custody->floor
+                                                                                : kv->compacted;
 
     if (revision <= kv->forgotten)
         return;

@@ -19,7 +19,7 @@ struct kv_walk {
 /* A revision of 0 or less is the current one. Errors: as kv_range(). */
 enum kv_error kv_walk_init(struct kv_walk *walk, const struct kv *kv, int64_t revision);
 
-/* Once the walk is ready: goes on with the first change of this revision, which is above kv_forgotten() (migration.h). */
+/* Once the walk is ready: goes on with the first change of this revision, which is above kv_forgotten(). */
 void kv_walk_seek(struct kv_walk *walk, int64_t revision);
 
 /* Writes a slice of the tombstones that large deletions still owe. The walk may begin when this has returned true. */

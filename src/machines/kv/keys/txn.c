@@ -171,7 +171,7 @@ static void check_op(struct kv *kv, const struct command *op, struct txn_errors 
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
     case COMMAND_AUTH:
-    case COMMAND_MIGRATION:
+    case COMMAND_EXTENSION:
         break;
     }
     assert(false && "command_decode() lets none of these into a txn");
@@ -281,7 +281,7 @@ static void perform_op(struct kv *kv, const struct command *op, size_t *path_at)
     case COMMAND_LEASE_RENEWALS:
     case COMMAND_LEASE_QUESTION:
     case COMMAND_AUTH:
-    case COMMAND_MIGRATION:
+    case COMMAND_EXTENSION:
         assert(false);
     }
     result.revision = kv_revision_within(kv);

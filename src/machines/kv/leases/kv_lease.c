@@ -8,7 +8,6 @@
 #include <assert.h>
 
 #include "kv_inside.h"
-#include "kv_usage.h"
 
 enum kv_error kv_lease_grant(struct kv *kv, const struct command_lease_grant *grant)
 {

@@ -253,7 +253,7 @@ enum kv_error kv_judge(const struct kv *kv, const struct command *command)
         return kv_permits_lease(kv, caller, AUTH_WRITE, command->u.lease_revoke);
     case COMMAND_COMPACT:
     case COMMAND_ALARM:
-    case COMMAND_MIGRATION:
+    case COMMAND_EXTENSION:
         return kv_permits_root(kv, caller);
     case COMMAND_AUTH:
         return command->u.auth.action == AUTH_LOGIN ? kv_permits_user(kv, caller)

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: MIT */
+/* service_feature.h -- the hooks of the services: how a feature takes part in a member's calls and turns.
+ *
+ * src/features/feature_list.h names the features. Each is opened with the services, and then sets the hooks that it needs. Its
+ * methods are rows in the form of method_table.h. It hears of applied commands through struct backend.
+ */
+#ifndef DECREE_ETCD_SERVICE_FEATURE_H
+#define DECREE_ETCD_SERVICE_FEATURE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define SERVICE_FEATURES_MAX 4u
+
+struct grpc_call;
+struct grpc_server;
+struct logger;
+struct services;
+
+enum admit_verdict {
+    ADMISSION_GOES_ON = 1, /* The feature has no interest in the call. */
+    ADMISSION_TAKEN,       /* The feature handles the call, and judges its rights too. */
+    ADMISSION_REFUSED      /* The feature has answered the call. */
+};
+
+/* Each hook may be NULL, and belongs to one feature at most. The feature may change it at any time. */
+struct service_hooks {
+    /* Sees each call before its caller is identified. */
+    enum admit_verdict (*admit)(struct grpc_call *call);
+    /* Comes after each turn of the backend, before watches and leases see the store. */
+    void (*follow)(void *follower);
+    void *follower;
+    /* Hears of each deletion that a client's call has caused, before its answer. */
+    void (*on_deletion)(const struct grpc_call *call, int64_t revision, uint64_t keys);
+    /* These two give numbers to the metrics. */
+    uint64_t (*slow_requests)(const struct services *services);
+    uint64_t (*link_breaks)(const struct services *services, uint64_t member_id);
+};
+
+/* All of these outlast the feature, except the port. */
+struct service_parts {
+    const struct services *services;
+    struct service_hooks *hooks;
+    struct grpc_server *calls;
+    const struct logger *logger;
+    const void *port; /* what the driver gives to this feature; NULL: nothing */
+};
+
+struct service_feature {
+    /* A feature that stays off leaves its state NULL. Errors: NOMEM. */
+    int (*open)(const struct service_parts *parts, void **ret_state);
+    /* Ends the feature's calls, before the tasks stop. May be NULL. */
+    void (*stop)(void *state);
+    /* Comes after the tasks have stopped, and the calls are freed. */
+    void (*free)(void *state);
+};
+
+extern const struct service_feature *const service_features[]; /* ends with NULL */
+
+/* Returns the place of a feature in that list. Its port (etcd.h) and its state (services.h) have the same place. */
+size_t service_feature_place(const struct service_feature *feature);
+
+#endif

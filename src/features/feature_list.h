@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT */
+/* feature_list.h -- the features of the program. No other file outside a feature's folder may name one.
+ *
+ * The files beside this one turn its lists into tables, one file for each layer. So a test of the store links no server.
+ */
+#ifndef DECREE_FEATURES_FEATURE_LIST_H
+#define DECREE_FEATURES_FEATURE_LIST_H
+
+#include "backup/service/backup_methods.h"
+#include "insight/service/insight_methods.h"
+#include "migration/relay/migration_methods.h"
+#include "origins/service/paxoskv_methods.h"
+
+/* The store has room for one feature: see kv_extension.h. */
+#define STORE_FEATURE(X) X(migration_extension)
+
+/* See service_feature.h. */
+#define SERVICE_FEATURES(X) X(migration_services) X(insight_services)
+
+/* All rows of methods, in the order of the metrics and of reflection. method_table.h has those of the kernel. */
+#define ALL_METHODS(...)           \
+    ETCD_METHODS(__VA_ARGS__)      \
+    BACKUP_METHODS(__VA_ARGS__)    \
+    MEMBERS_METHODS(__VA_ARGS__)   \
+    INSIGHT_METHODS(__VA_ARGS__)   \
+    MIGRATION_METHODS(__VA_ARGS__) \
+    REGISTER_METHODS(__VA_ARGS__)  \
+    PAXOSKV_METHODS(__VA_ARGS__)   \
+    ABOUT_METHODS(__VA_ARGS__)
+
+/* See server_feature.h. */
+#define SERVER_FEATURES(X) X(migration_server) X(insight_server)
+
+#endif

@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: MIT */
+/* features_of_store.c -- gives the store its extension, from feature_list.h. */
+#include "feature_list.h"
+#include "kv_extension.h"
+
+#define DECLARE(name) extern const struct kv_extension name;
+STORE_FEATURE(DECLARE)
+
+#define CHOOSE(name) true ? &name:
+const struct kv_extension *const kv_extension = STORE_FEATURE(CHOOSE) NULL;

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: MIT */
+/* insight_server.c -- connects insight with the server: the figures of node, disk and certificates, and the file of events. */
+#include "chronicle_file.h"
+#include "host_metrics.h"
+#include "server_feature.h"
+#include "web.h"
+
+/* ---- figures ---- */
+
+static bool read_node(struct backend *backend, struct node_figures *ret_figures)
+{
+    const struct roster *roster = backend->ops->roster(backend);
+    struct host_metrics node;
+
+    if (backend->metrics == NULL || !backend->metrics(backend, &node))
+        return false;
+    *ret_figures = (struct node_figures){
+        .syncs = histogram_count(&node.journal.sync_ns),
+        .sync_ns = node.journal.sync_ns.sum,
+        .long_syncs = histogram_above(&node.journal.sync_ns, NODE_LONG_SYNC_MS * UINT64_C(1000000)),
+        .durable = node.status.persisted,
+        .waits_for_disk = node.status.held > 0,
+        .decided = node.status.decided,
+        .has_proposals = node.status.proposals > 0,
+        .leader_changes = node.leader_changes};
+    for (uint32_t i = 0; i < node.member_count; i++)
+        ret_figures->links[roster_seat(roster->members[i].id)] = (struct link_figures){
+            node.traffic[i].bytes_received, histogram_count(&node.round_trips[i]),
+            node.round_trips[i].sum};
+    return true;
+}
+
+static struct certificate_figures read_ending(struct tls_ending ending)
+{
+    return (struct certificate_figures){ending.end, ending.due, ending.name, ending.path};
+}
+
+static struct tls_figures read_tls(const struct tls_context *context)
+{
+    struct tls_status status = {0};
+
+    if (context != NULL)
+        tls_context_status(context, &status);
+    return (struct tls_figures){{read_ending(status.leaf), read_ending(status.chain),
+                                 read_ending(status.ca), read_ending(status.crl)},
+                                status.is_refusing};
+}
+
+static void read_machine(void *machine, struct machine_figures *figures)
+{
+    const struct web *web = machine;
+
+    (void)space_meter_read(web->space, &figures->disk_bytes, &figures->disk_free_bytes);
+    figures->tls[CERTIFICATE_FOR_CLIENTS] = read_tls(web->client_tls);
+    figures->tls[CERTIFICATE_FOR_PEERS] = read_tls(web->peer_tls);
+}
+
+/* ---- the server's hooks ---- */
+
+static void *open_events(const char *data_dir, const struct logger **logger)
+{
+    struct chronicle_file *file = chronicle_file_open(data_dir, *logger);
+
+    if (file != NULL)
+        *logger = chronicle_file_logger(file);
+    return file;
+}
+
+static void begin_events(void *file)
+{
+    chronicle_file_begin(file);
+}
+
+static void note_end(void *file, const char *reason)
+{
+    chronicle_file_note_end(file, reason);
+}
+
+static void close_events(void *file, const char *reason)
+{
+    chronicle_file_close(file, reason);
+}
+
+static void fill_port(void *front, void *file, const struct front_parts *parts,
+                      struct etcd_options *etcd)
+{
+    struct insight_port *port = front;
+
+    *port = (struct insight_port){
+        .read_node = read_node, .read_machine = read_machine, .machine = parts->web};
+    if (file != NULL)
+        chronicle_file_fill_port(file, port);
+    etcd->feature_ports[service_feature_place(&insight_services)] = port;
+}
+
+const struct server_feature insight_server = {.open = open_events,
+                                              .on_folder_locked = begin_events,
+                                              .on_sudden_end = note_end,
+                                              .close = close_events,
+                                              .front_bytes = sizeof(struct insight_port),
+                                              .front_init = fill_port};

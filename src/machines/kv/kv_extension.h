@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_extension.h -- the hooks of the store: a feature may keep replicated state in it.
+ *
+ * The store has room for one such feature, which src/features/feature_list.h names. It gets a kind of command
+ * (COMMAND_EXTENSION), a section of each image, and some bytes of memory in each store. The store reads none of these. It only
+ * asks who is the master of its data (struct kv_custody), after each call that may have changed the answer.
+ */
+#ifndef DECREE_KV_KV_EXTENSION_H
+#define DECREE_KV_KV_EXTENSION_H
+
+#include "kv.h"
+
+struct kv_extension {
+    const char *name, *command_word; /* These appear in messages. */
+    size_t state_bytes;              /* They are all zero in a new store. */
+
+    /* Applies a command. It is deterministic, as the store is. */
+    enum kv_error (*apply)(struct kv *kv, const struct command_extension *command);
+    struct kv_custody (*custody)(const struct kv *kv);
+
+    /* Fills a new store that is to replace this one, because the custody has needs_store. */
+    void (*pass_on)(const struct kv *kv, struct kv *successor);
+    void (*release)(struct kv *kv);
+
+    /* The section of the saved state. Loading returns NULL, or the reason why the bytes make no sense. */
+    size_t (*section_bytes_max)(const struct kv *kv);
+    void (*write_section)(const struct kv *kv, struct writer *writer);
+    const char *(*load_section)(struct kv *kv, const uint8_t *data, size_t size);
+};
+
+/* NULL: the program has no such feature, and each store is always its own master. */
+extern const struct kv_extension *const kv_extension;
+
+/* ---- These functions call the hooks, and also work without an extension. ---- */
+
+size_t kv_extension_state_bytes(void);
+enum kv_error kv_extension_apply(struct kv *kv, const struct command_extension *command);
+void kv_extension_pass_on(const struct kv *kv, struct kv *successor);
+void kv_extension_release(struct kv *kv);
+
+/* Returns the section in a block for free(), or NULL when out of memory. */
+uint8_t *kv_extension_section(const struct kv *kv, size_t *ret_size);
+const char *kv_extension_load(struct kv *kv, const uint8_t *data, size_t size);
+
+/* Brings kv_custody() up to date. */
+void kv_update_custody(struct kv *kv);
+
+#endif

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: MIT */
+/* server_feature.h -- the hooks of the server: how a feature gets its threads, files and connections.
+ *
+ * src/features/feature_list.h names the features. A feature may have two states. The first lasts as long as the process serves,
+ * also while a member is opened again for a repair. The second lasts as long as one client port (etcd_front.h).
+ */
+#ifndef DECREE_SERVER_SERVER_FEATURE_H
+#define DECREE_SERVER_SERVER_FEATURE_H
+
+#include <uv.h>
+
+#include "etcd.h"
+
+#define SERVER_FEATURES_MAX 4u
+
+struct web;
+
+/* All of these outlast the client port's features. */
+struct front_parts {
+    uv_loop_t *loop;
+    const char *data_dir; /* may be NULL */
+    struct web *web;      /* It is open by the first turn. */
+};
+
+struct server_feature { /* Each function may be NULL. */
+    /* Returns the state for the process, or NULL when out of memory. It may put a logger of its own before *logger. */
+    void *(*open)(const char *data_dir, const struct logger **logger);
+    /* The member has locked its folder. This comes again after a repair. */
+    void (*on_folder_locked)(void *process);
+    /* The process is about to end without close(). Any thread may call this. */
+    void (*on_sudden_end)(void *process, const char *reason);
+    /* The reason is NULL after an orderly stop. */
+    void (*close)(void *process, const char *reason);
+
+    size_t front_bytes; /* of the state for a client port; they are all zero at first */
+    /* Gives the services the feature's port. process is NULL for a client port without a member around it. */
+    void (*front_init)(void *front, void *process, const struct front_parts *parts,
+                       struct etcd_options *etcd);
+    void (*front_start)(void *front);
+    /* Comes after the services have stopped, while the backend still exists. It calls closed() when it is done. */
+    void (*front_close)(void *front, void (*closed)(void *context), void *context);
+    /* Comes after the loop has ended. */
+    void (*front_release)(void *front);
+};
+
+extern const struct server_feature *const server_features[]; /* ends with NULL */
+
+/* ---- These functions call one hook of all features. ---- */
+
+struct process_features { /* all zero at first */
+    void *states[SERVER_FEATURES_MAX];
+};
+
+/* The caller closes them after an error too. Errors: NOMEM. */
+int process_features_open(struct process_features *features, const char *data_dir,
+                          const struct logger **logger);
+void process_features_on_folder_locked(const struct process_features *features);
+void process_features_on_sudden_end(const struct process_features *features, const char *reason);
+void process_features_close(struct process_features *features, const char *reason);
+
+struct front_features { /* all zero at first */
+    void *states[SERVER_FEATURES_MAX];
+    unsigned closing_count;
+    void (*closed)(void *context);
+    void *closed_context;
+};
+
+/* process may be NULL. The caller releases them after an error too. Errors: NOMEM. */
+int front_features_init(struct front_features *features, const struct process_features *process,
+                        const struct front_parts *parts, struct etcd_options *etcd);
+void front_features_start(const struct front_features *features);
+void front_features_close(struct front_features *features, void (*closed)(void *context),
+                          void *context);
+void front_features_release(struct front_features *features);
+
+#endif
