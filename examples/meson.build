@@ -23,7 +23,7 @@ example_sim_bank = executable('sim_bank', 'sim_bank.c', include_directories: pub
 example_sharded_store = executable('sharded_store', 'sharded_store.c', include_directories: public_inc,
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 
-sqlite_dep = dependency('sqlite3', version: '>=3.31', required: false) # only this example needs it
+sqlite_dep = dependency('sqlite3', version: '>=3.37', required: false) # only this example needs it
 if sqlite_dep.found()
   example_sqlite = executable('sqlite_shell', 'sqlite_shell.c', 'sqlite_machine.c', include_directories: public_inc,
     dependencies: [node_dep.partial_dependency(link_args: true, links: true), sqlite_dep, thread_dep])

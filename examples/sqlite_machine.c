@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sqlite_machine.c -- see sqlite_machine.h. The first half makes SQL deterministic; the second is the machine. */
+/* sqlite_machine.c -- see sqlite_machine.h. It makes SQL deterministic, is the machine, and sums up the contents. */
 #include "sqlite_machine.h"
 
 #include <errno.h>
@@ -20,12 +20,18 @@
 #define UNIX_EPOCH_MS 210866760000000 /* in SQLite's Julian time */
 #define NO_ROWID INT64_MAX
 #define PATH_BYTES 1024
+#define DIGEST_REST_FACTOR 20 /* After a digest, so many times its duration pass before the next. */
 
 struct connection {
-    sqlite3_vfs vfs; /* first; the usual one, with another clock */
+    sqlite3_vfs vfs; /* first; the usual one, with another clock and with watched files */
+    sqlite3_vfs *usual;
     char vfs_name[32];
     sqlite3 *db;
     bool is_guarded, has_written; /* a user's statement runs; an earlier one has written */
+    bool is_marked;               /* The command has a mark; see sqlite_machine.h. */
+    bool changes_schema;          /* The command has touched the schema or the statistics. */
+    bool is_disk_full;
+    char *new_table; /* The present statement creates this table. */
     const char *refusal;
     int million_steps;
     uint64_t now_ms, random[4];
@@ -38,6 +44,8 @@ struct database {
     sqlite3_str *results; /* of the last apply, each with its 0 */
     sqlite3_int64 saved, save_size;
     FILE *incoming;
+    uint64_t slot;                   /* of the last command */
+    uint64_t digest, next_digest_ns; /* The digest is 0 after each change. */
 };
 
 /* ---- the same time and random numbers at all members ---- */
@@ -108,6 +116,40 @@ static void sql_randomblob(sqlite3_context *call, int count, sqlite3_value **val
         sqlite3_result_error_nomem(call);
 }
 
+/* ---- a full disk ---- */
+
+/* SQLITE_FULL also means that AUTOINCREMENT has no number left. Only the file knows whether its disk was the cause. */
+struct watched_file {
+    sqlite3_io_methods methods; /* first; the usual ones, with another xWrite */
+    const sqlite3_io_methods *usual;
+    struct connection *connection;
+};
+
+static int watched_write(sqlite3_file *file, const void *data, int size, sqlite3_int64 offset)
+{
+    const struct watched_file *watched = (const struct watched_file *)file->pMethods;
+    int code = watched->usual->xWrite(file, data, size, offset);
+
+    if (code == SQLITE_FULL)
+        watched->connection->is_disk_full = true;
+    return code;
+}
+
+static int watched_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags,
+                        int *ret_flags)
+{
+    struct connection *connection = (struct connection *)vfs;
+    struct watched_file *watched = (void *)((char *)file + connection->usual->szOsFile);
+    int code = connection->usual->xOpen(connection->usual, name, file, flags, ret_flags);
+
+    if (file->pMethods != NULL) {
+        *watched = (struct watched_file){*file->pMethods, file->pMethods, connection};
+        watched->methods.xWrite = watched_write;
+        file->pMethods = &watched->methods;
+    }
+    return code;
+}
+
 /* ---- what cannot be replicated ---- */
 
 /* These two belong to a connection, which a restart or another client's command would change. */
@@ -144,6 +186,14 @@ static bool is_named(const char *name, const char *wanted)
     return name != NULL && sqlite3_stricmp(name, wanted) == 0;
 }
 
+/* These pragmas only look at the contents, or their effect is stored in the file or ends with the transaction. */
+static bool is_harmless_pragma(const char *name)
+{
+    return is_named(name, "foreign_key_check") || is_named(name, "quick_check") ||
+           is_named(name, "integrity_check") || is_named(name, "table_info") ||
+           is_named(name, "user_version") || is_named(name, "defer_foreign_keys");
+}
+
 static int authorize(void *context, int action, const char *first, const char *second,
                      const char *schema, const char *trigger)
 {
@@ -152,9 +202,16 @@ static int authorize(void *context, int action, const char *first, const char *s
     (void)trigger;
     if (!connection->is_guarded)
         return SQLITE_OK;
+    if (first != NULL && sqlite3_strnicmp(first, "sqlite_", 7) == 0)
+        connection->changes_schema = true;
+    if (action == SQLITE_CREATE_TABLE && connection->is_marked && connection->new_table == NULL)
+        connection->new_table = sqlite3_mprintf("%s", first);
+    if (action == SQLITE_PRAGMA && connection->is_marked && is_harmless_pragma(first) &&
+        !is_named(second, "decree_position"))
+        return SQLITE_OK;
     if (action == SQLITE_ATTACH || action == SQLITE_DETACH || action == SQLITE_PRAGMA ||
         action == SQLITE_ANALYZE)
-        connection->refusal = "ATTACH, DETACH, PRAGMA and ANALYZE cannot be replicated";
+        connection->refusal = "ATTACH, DETACH, ANALYZE and most pragmas cannot be replicated";
     else if (action == SQLITE_INSERT && is_named(schema, "temp"))
         connection->refusal = "temporary tables, views and triggers cannot be replicated";
     else if (action == SQLITE_TRANSACTION)
@@ -206,7 +263,10 @@ static int connection_open(struct connection *connection, const char *path, int 
                      {"fts3_tokenizer", 2, sql_refuse}};
     int code;
 
-    *connection = (struct connection){.vfs = *sqlite3_vfs_find(NULL)};
+    *connection = (struct connection){.usual = sqlite3_vfs_find(NULL)};
+    connection->vfs = *connection->usual;
+    connection->vfs.szOsFile += (int)sizeof(struct watched_file);
+    connection->vfs.xOpen = watched_open;
     snprintf(connection->vfs_name, sizeof(connection->vfs_name), "%p", (void *)connection);
     connection->vfs.zName = connection->vfs_name;
     connection->vfs.xCurrentTimeInt64 = current_time;
@@ -220,7 +280,6 @@ static int connection_open(struct connection *connection, const char *path, int 
         return code;
     sqlite3_drop_modules(connection->db, modules);
     sqlite3_db_config(connection->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
-    sqlite3_db_config(connection->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
     sqlite3_limit(connection->db, SQLITE_LIMIT_LENGTH, VALUE_BYTES_MAX);
     sqlite3_busy_timeout(connection->db, 1000);
     sqlite3_set_authorizer(connection->db, authorize, connection);
@@ -236,9 +295,36 @@ static void connection_close(struct connection *connection)
     connection->db = NULL;
 }
 
+/* Runs one of the machine's own queries, whose answer is a number. */
+static int connection_ask(struct connection *connection, const char *sql, sqlite3_int64 *ret_number)
+{
+    sqlite3_stmt *row;
+    int code = sqlite3_prepare_v2(connection->db, sql, -1, &row, NULL);
+
+    if (code == SQLITE_OK && sqlite3_step(row) == SQLITE_ROW)
+        *ret_number = sqlite3_column_int64(row, 0);
+    return code != SQLITE_OK ? code : sqlite3_finalize(row);
+}
+
+/* CREATE TABLE AS calls equal columns x, x:1, x:2 and so on, but draws the numbers after 4 at random. */
+static int check_new_table(struct connection *connection)
+{
+    char *sql = sqlite3_mprintf(
+        "SELECT count(*) FROM pragma_table_info(%Q) WHERE name GLOB '*:[0-9][0-9][0-9]*'",
+        connection->new_table);
+    sqlite3_int64 count = 0;
+    int code = sql == NULL ? SQLITE_NOMEM : connection_ask(connection, sql, &count);
+
+    if (count > 0)
+        connection->refusal =
+            "a name such as x:123 is refused: SQLite draws it at random for equal columns; name them with AS";
+    sqlite3_free(sql);
+    return code;
+}
+
 /* Runs the user's statements, and adds their rows or their error to the answer. Returns SQLite's code. */
 static int connection_run(struct connection *connection, const uint8_t *head, const char *sql,
-                          const char *end, sqlite3_str *answer)
+                          sqlite3_str *answer)
 {
     sqlite3_str *rows = sqlite3_str_new(connection->db);
     int code = SQLITE_OK;
@@ -249,10 +335,10 @@ static int connection_run(struct connection *connection, const uint8_t *head, co
     connection->has_written = false;
     connection->refusal = NULL;
     connection->million_steps = 0;
-    while (code == SQLITE_OK && sql < end && *sql != '\0') {
+    while (code == SQLITE_OK && *sql != '\0') {
         sqlite3_stmt *statement;
 
-        code = sqlite3_prepare_v2(connection->db, sql, (int)(end - sql), &statement, &sql);
+        code = sqlite3_prepare_v2(connection->db, sql, -1, &statement, &sql);
         if (code == SQLITE_OK && !sqlite3_stmt_readonly(statement) &&
             sqlite3_db_readonly(connection->db, "main"))
             code = SQLITE_READONLY;
@@ -264,11 +350,15 @@ static int connection_run(struct connection *connection, const uint8_t *head, co
         connection->has_written = connection->has_written || !sqlite3_stmt_readonly(statement);
         if (sqlite3_finalize(statement) != SQLITE_OK)
             code = sqlite3_errcode(connection->db);
+        if (code == SQLITE_OK && connection->new_table != NULL)
+            code = check_new_table(connection);
+        sqlite3_free(connection->new_table);
+        connection->new_table = NULL;
         if (code == SQLITE_OK && connection->refusal != NULL)
             code = SQLITE_AUTH;
     }
     connection->is_guarded = false;
-    /* The DELETE fails if a foreign key now refers to the table, which would stop all later commands. */
+    /* The DELETE fails if a foreign key now refers to the private table. */
     if (code == SQLITE_OK && !sqlite3_get_autocommit(connection->db))
         code = sqlite3_exec(connection->db, "DELETE FROM decree_position WHERE 0; COMMIT", NULL,
                             NULL, NULL);
@@ -303,8 +393,9 @@ char *database_query(struct database *database, const char *sql)
     database_write_head(head);
     pthread_mutex_lock(&database->swap);
     code = connection_open(&reader, path_of(database, "main.db", path), SQLITE_OPEN_READONLY);
+    reader.is_marked = true;
     if (code == SQLITE_OK)
-        code = connection_run(&reader, head, sql, sql + strlen(sql), answer);
+        code = connection_run(&reader, head, sql, answer);
     else
         sqlite3_str_appendf(answer, "Error: %s\n", sqlite3_errstr(code));
     connection_close(&reader);
@@ -338,12 +429,15 @@ static int execute(struct database *database, const char *sql)
     return check(database, sqlite3_exec(database->writer.db, sql, NULL, NULL, NULL));
 }
 
-/* The last statement makes changes() 0. */
+/* No foreign key of a user may stop this. The last statement makes changes() 0. */
 static int store_position(struct database *database, const char *before,
                           const struct decree_position *position)
 {
     char sql[256];
 
+    database->slot = position->slot;
+    database->digest = 0;
+    sqlite3_db_config(database->writer.db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
     snprintf(
         sql, sizeof(sql),
         "%s UPDATE decree_position SET slot = %lld, history = %lld, owner = %lld; DELETE FROM decree_position WHERE 0",
@@ -375,6 +469,7 @@ static int machine_open(void *context, struct decree_position *ret_position)
     char path[PATH_BYTES];
     int error = open_file(database, "main.db");
 
+    database->digest = 0;
     unlink(path_of(database, "new.db", path));
     if (error == 0)
         error = execute(
@@ -403,29 +498,47 @@ static int machine_open(void *context, struct decree_position *ret_position)
 }
 
 /* A mistake in the SQL fails at all members alike. A full disk or a damaged file concerns only this one. */
-static bool fails_everywhere(int code)
+static bool fails_everywhere(const struct connection *connection, int code)
 {
     return code == SQLITE_ERROR || code == SQLITE_CONSTRAINT || code == SQLITE_MISMATCH ||
            code == SQLITE_TOOBIG || code == SQLITE_AUTH || code == SQLITE_INTERRUPT ||
-           (code == SQLITE_FULL && errno == 0); /* AUTOINCREMENT has no number left */
+           (code == SQLITE_FULL && !connection->is_disk_full);
+}
+
+static int run_command(struct connection *writer, const struct decree_entry *entry,
+                       sqlite3_str *answer)
+{
+    char *sql = strndup((const char *)entry->data + SQL_HEAD_BYTES, entry->size - SQL_HEAD_BYTES);
+    bool has_keys;
+    int code;
+
+    if (sql == NULL)
+        return SQLITE_NOMEM;
+    has_keys = strncmp(sql, SQL_MARK_KEYS_OFF, strlen(SQL_MARK_KEYS_OFF)) != 0;
+    writer->is_marked = !has_keys || strncmp(sql, SQL_MARK_KEYS_ON, strlen(SQL_MARK_KEYS_ON)) == 0;
+    sqlite3_db_config(writer->db, SQLITE_DBCONFIG_ENABLE_FKEY, has_keys, NULL);
+    code = connection_run(writer, entry->data, sql, answer);
+    free(sql);
+    return code;
 }
 
 static int apply_one(struct database *database, const struct decree_entry *entry)
 {
     struct connection *writer = &database->writer;
-    const char *sql = (const char *)entry->data;
     int code = SQLITE_ERROR, error = store_position(database, "BEGIN;", &entry->position);
 
-    errno = 0;
+    writer->changes_schema = writer->is_disk_full = false;
     if (error == 0 && entry->size >= SQL_HEAD_BYTES)
-        code = connection_run(writer, entry->data, sql + SQL_HEAD_BYTES, sql + entry->size,
-                              entry->is_awaited ? database->results : NULL);
-    if (error != 0 || code == SQLITE_OK)
-        return error;
-    if (!fails_everywhere(code))
-        return check(database, code);
-    return store_position(database, sqlite3_get_autocommit(writer->db) ? "" : "ROLLBACK;",
-                          &entry->position);
+        code = run_command(writer, entry, entry->is_awaited ? database->results : NULL);
+    if (error == 0 && code != SQLITE_OK && !fails_everywhere(writer, code))
+        error = check(database, code);
+    if (error == 0 && code != SQLITE_OK)
+        error = store_position(database, sqlite3_get_autocommit(writer->db) ? "" : "ROLLBACK;",
+                               &entry->position);
+    /* SQLite reads the schema and the statistics anew, so it plans and fires triggers as it would after a restart. */
+    if (error == 0 && writer->changes_schema)
+        error = execute(database, "PRAGMA writable_schema = RESET");
+    return error;
 }
 
 static int machine_apply(void *context, struct decree_entry *entries, uint32_t count)
@@ -579,6 +692,95 @@ static int machine_load_end(void *context, const struct decree_position *positio
     unlink(path_of(database, "new.db", path));
     return error;
 }
+
+/* ---- comparing the contents ---- */
+
+static uint64_t mix(uint64_t sum, uint64_t word)
+{
+    sum = (sum ^ word) * UINT64_C(0x9e3779b97f4a7c15);
+    return sum ^ sum >> 32;
+}
+
+static uint64_t mix_column(uint64_t sum, sqlite3_stmt *row, int column)
+{
+    int type = sqlite3_column_type(row, column);
+    uint64_t word = 0;
+
+    if (type == SQLITE_INTEGER) {
+        word = (uint64_t)sqlite3_column_int64(row, column);
+    } else if (type == SQLITE_FLOAT) {
+        memcpy(&word, &(double){sqlite3_column_double(row, column)}, sizeof(word));
+    } else {
+        const uint8_t *bytes = sqlite3_column_blob(row, column);
+
+        for (int left = sqlite3_column_bytes(row, column); left > 0; left--)
+            word = mix(word + 1, *bytes++);
+    }
+    return mix(mix(sum, (uint64_t)type), word);
+}
+
+/* Adds the rows of a query to the sum. Their order does not count. */
+static int add_rows(sqlite3 *db, const char *sql, uint64_t salt, uint64_t *sum)
+{
+    sqlite3_stmt *row;
+    int code = sqlite3_prepare_v2(db, sql, -1, &row, NULL);
+
+    while (code == SQLITE_OK && sqlite3_step(row) == SQLITE_ROW) {
+        uint64_t of_row = salt;
+
+        for (int i = 0; i < sqlite3_column_count(row); i++)
+            of_row = mix_column(of_row, row, i);
+        *sum += of_row;
+    }
+    return code != SQLITE_OK ? code : sqlite3_finalize(row);
+}
+
+/* Returns 0 after an error. The outer query writes one query for each table, with its stored columns and its rowid. */
+static uint64_t sum_contents(sqlite3 *db)
+{
+    static const char queries[] =
+        "SELECT printf('SELECT %s%s FROM \"%w\" NOT INDEXED', iif(t.wr, '', '_rowid_, '),"
+        "  (SELECT group_concat(printf('\"%w\"', name)) FROM pragma_table_xinfo(t.name) WHERE hidden <> 2), t.name)"
+        " FROM pragma_table_list AS t WHERE t.schema = 'main' AND t.type = 'table'"
+        "  AND t.name NOT IN ('decree_position', 'sqlite_schema')"
+        " UNION ALL VALUES ('SELECT type, name, sql FROM sqlite_schema'), ('PRAGMA user_version')";
+    sqlite3_stmt *query;
+    uint64_t sum = 0;
+    int code = sqlite3_prepare_v2(db, queries, -1, &query, NULL);
+
+    while (code == SQLITE_OK && sqlite3_step(query) == SQLITE_ROW)
+        code = add_rows(db, (const char *)sqlite3_column_text(query, 0), mix_column(0, query, 0),
+                        &sum);
+    return sqlite3_finalize(query) == SQLITE_OK && code == SQLITE_OK ? sum | 1 : 0;
+}
+
+static uint64_t now_ns(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+}
+
+/* Members that rest at different times might never sum up the same state. So none of them skips a slot that is a
+ * multiple of a large power of two. That power grows with the file, which keeps the work for each command small. */
+uint64_t database_digest(void *context)
+{
+    struct database *database = context;
+    uint64_t began_ns = now_ns(), power = database->slot & -database->slot;
+    sqlite3_int64 pages = 0;
+
+    if (database->digest != 0 || database->writer.db == NULL ||
+        connection_ask(&database->writer, "PRAGMA page_count", &pages) != SQLITE_OK)
+        return database->digest;
+    if (began_ns >= database->next_digest_ns || power >= (uint64_t)pages / 64) {
+        database->digest = sum_contents(database->writer.db);
+        database->next_digest_ns = began_ns + DIGEST_REST_FACTOR * (now_ns() - began_ns);
+    }
+    return database->digest;
+}
+
+/* ---- making and freeing ---- */
 
 struct decree_disk_machine database_machine(struct database *database)
 {

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: MIT */
 /* sqlite_machine.h -- SQLite as a state machine on disk. sqlite_shell.c makes a replicated database of it.
  *
- *     command    the proposer's time in ms (8 bytes, little-endian) | 32 random bytes | SQL
+ *     command    the proposer's time in ms (8 bytes, little-endian) | 32 random bytes | mark | SQL
  *
  * Each command is one transaction, which also stores its position. The time and the random bytes replace SQLite's own,
  * so all members compute the same values. All members need the same release of SQLite, and the same time zone.
+ * No list of rules can foresee all that SQLite does, so the members also compare their contents all the time.
+ *
+ * The mark says whether foreign keys are enforced. A command without a mark runs under the rules of release 0.3.0,
+ * so its replay gives the result that was acknowledged.
  */
 #ifndef SQLITE_MACHINE_H
 #define SQLITE_MACHINE_H
@@ -12,6 +16,8 @@
 #include <decree/disk.h>
 
 #define SQL_HEAD_BYTES 40u
+#define SQL_MARK_KEYS_ON "/*decree:keys=1*/"
+#define SQL_MARK_KEYS_OFF "/*decree:keys=0*/"
 
 struct database;
 
@@ -21,6 +27,10 @@ void database_free(struct database *database);
 
 /* The result of a command is a string with its rows, or with a line that begins with "Error: ". */
 struct decree_disk_machine database_machine(struct database *database);
+
+/* For decree_node_compare_states(): a checksum of the schema and of all rows. A large database returns 0 for some of its
+ * states, to limit the time that it spends on them. */
+uint64_t database_digest(void *database);
 
 /* Writes the head of a command. */
 void database_write_head(uint8_t *head);

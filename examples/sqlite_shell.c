@@ -5,7 +5,8 @@
  *     ./sqlite_shell n1 $CLUSTER       ./sqlite_shell n2 $CLUSTER       ./sqlite_shell n3 $CLUSTER
  *
  * Enter SQL at any of them. A query sees all writes that any member has confirmed. The statements from BEGIN to COMMIT
- * run together at COMMIT, and an error undoes all of them. A member keeps its files in ./sqlite-NAME.
+ * run together at COMMIT, and an error undoes all of them. A script stops at its first error. A member keeps its files
+ * in ./sqlite-NAME.
  *
  *     cc -o sqlite_shell sqlite_shell.c sqlite_machine.c $(pkg-config --cflags --libs decree sqlite3)
  */
@@ -23,6 +24,7 @@
 #include "sqlite_machine.h"
 
 #define TIMEOUT_MS 60000
+#define COMMAND_BYTES_MAX (40 << 20) /* Each member accepts so much from its peers. */
 #define USERS_OBJECTS \
     "FROM sqlite_master WHERE name <> 'decree_position' AND name NOT GLOB 'sqlite_*'"
 #define HELP                                                                       \
@@ -33,28 +35,36 @@
     "  .add NAME=HOST:PORT   adds one; start it with `join`, and with a CLUSTER\n" \
     "                        of itself and a running member\n"                     \
     "  .remove NAME          removes one\n"                                        \
+    "  .bail on|off          whether an error stops the input; on in a script\n"   \
     "  .help, .quit          show this text; stop this member\n"
 
 struct shell {
     struct decree_node *node;
     struct database *database;
-    sqlite3 *parser;          /* an empty database that only classifies statements */
-    char verb[16];            /* of the last one: BEGIN, COMMIT, ROLLBACK, SAVEPOINT, or empty */
+    sqlite3 *parser; /* an empty database that only classifies statements */
+    char verb[16];   /* of the last one: BEGIN, COMMIT, ROLLBACK, SAVEPOINT, KEYS, or empty */
     sqlite3_str *transaction; /* the statements since BEGIN; NULL: outside of one */
     int changed[2];           /* a pipe for the end of a change of members */
-    bool has_failed, quits;
+    bool bails, has_failed, quits;
 };
+
+static void note_failure(struct shell *shell)
+{
+    shell->has_failed = true;
+    shell->quits = shell->quits || shell->bails;
+}
 
 static void say(struct shell *shell, const char *text)
 {
-    shell->has_failed = shell->has_failed || strncmp(text, "Error: ", 7) == 0;
+    if (strncmp(text, "Error: ", 7) == 0)
+        note_failure(shell);
     fputs(text, stdout);
     fflush(stdout);
 }
 
 static void say_error(struct shell *shell, const char *reason)
 {
-    shell->has_failed = true;
+    note_failure(shell);
     printf("Error: %s\n", reason);
     fflush(stdout);
 }
@@ -67,21 +77,32 @@ static void copy_result(void *argument, void *result)
     *(char **)argument = strdup(result);
 }
 
+static bool has_foreign_keys(const struct shell *shell)
+{
+    int is_on = 1;
+
+    sqlite3_db_config(shell->parser, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &is_on);
+    return is_on != 0;
+}
+
 static void propose(struct shell *shell, const char *sql)
 {
-    size_t size = SQL_HEAD_BYTES + strlen(sql);
-    uint8_t *command = malloc(size);
+    const char *mark = has_foreign_keys(shell) ? SQL_MARK_KEYS_ON : SQL_MARK_KEYS_OFF;
+    size_t size = SQL_HEAD_BYTES + strlen(mark) + strlen(sql);
+    uint8_t *command = malloc(size + 1);
     char *answer = NULL;
     int error = DECREE_NOMEM;
 
     if (command != NULL) {
         database_write_head(command);
-        memcpy(command + SQL_HEAD_BYTES, sql, size - SQL_HEAD_BYTES);
+        snprintf((char *)command + SQL_HEAD_BYTES, size + 1 - SQL_HEAD_BYTES, "%s%s", mark, sql);
         error = decree_node_propose_wait(shell->node, command, size, TIMEOUT_MS, copy_result,
                                          &answer);
     }
     if (answer != NULL)
         say(shell, answer);
+    else if (error == DECREE_TOO_LARGE)
+        say_error(shell, "a transaction has at most 40 MiB; divide it with COMMIT and BEGIN");
     else
         say_error(shell, decree_error_text(error != 0 ? error : DECREE_NOMEM));
     free(answer);
@@ -111,22 +132,37 @@ static int note_verb(void *context, int action, const char *verb, const char *se
     struct shell *shell = context;
 
     (void)second, (void)schema, (void)trigger;
+    if (action == SQLITE_PRAGMA && sqlite3_stricmp(verb, "foreign_keys") == 0 &&
+        shell->transaction == NULL) {
+        strcpy(shell->verb, "KEYS");
+        return SQLITE_OK; /* The parser keeps the setting for this shell. */
+    }
     if (action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT)
         snprintf(shell->verb, sizeof(shell->verb), "%s",
                  action == SQLITE_SAVEPOINT ? "SAVEPOINT" : verb);
     return SQLITE_DENY;
 }
 
+static int print_row(void *context, int count, char **values, char **names)
+{
+    (void)context, (void)count, (void)names;
+    return puts(values[0]) < 0;
+}
+
 static void run_statement(struct shell *shell, const char *sql)
 {
     sqlite3_str *open = shell->transaction;
     bool commits;
+    int code;
 
     shell->verb[0] = '\0';
-    sqlite3_exec(shell->parser, sql, NULL, NULL, NULL);
+    code = sqlite3_exec(shell->parser, sql, print_row, NULL, NULL);
     commits = strcmp(shell->verb, "COMMIT") == 0;
     if (open == NULL && shell->verb[0] == '\0') {
         run_alone(shell, sql);
+    } else if (strcmp(shell->verb, "KEYS") == 0) {
+        if (code != SQLITE_OK)
+            say_error(shell, sqlite3_errmsg(shell->parser));
     } else if (open == NULL && strcmp(shell->verb, "BEGIN") == 0) {
         shell->transaction = sqlite3_str_new(NULL);
     } else if (open == NULL) {
@@ -146,7 +182,7 @@ static void run_statement(struct shell *shell, const char *sql)
 /* Runs the complete statements of the text, and returns the rest. */
 static const char *run_statements(struct shell *shell, char *text)
 {
-    for (char *end = strchr(text, ';'); end != NULL; end = strchr(end, ';')) {
+    for (char *end = strchr(text, ';'); end != NULL && !shell->quits; end = strchr(end, ';')) {
         char next = *++end;
 
         *end = '\0';
@@ -206,6 +242,8 @@ static void run_dot_command(struct shell *shell, char *line)
         run_alone(shell, "SELECT name " USERS_OBJECTS " AND type IN ('table', 'view') ORDER BY 1");
     else if (strcmp(line, ".schema") == 0)
         run_alone(shell, "SELECT sql || ';' " USERS_OBJECTS);
+    else if (strcmp(line, ".bail on") == 0 || strcmp(line, ".bail off") == 0)
+        shell->bails = strcmp(line, ".bail on") == 0;
     else if (strcmp(line, ".help") == 0)
         say(shell, HELP);
     else if (strcmp(line, ".quit") == 0 || strcmp(line, ".exit") == 0)
@@ -246,7 +284,9 @@ static void read_input(struct shell *shell)
             sqlite3_free(text);
         }
     }
-    if (pending == NULL || !has_no_sql(pending) || shell->transaction != NULL)
+    if (shell->quits && shell->bails && shell->has_failed)
+        fputs("sqlite_shell: the rest of the input has not run\n", stderr);
+    else if (pending == NULL || !has_no_sql(pending) || shell->transaction != NULL)
         say_error(shell,
                   "the input ends without its last semicolon or COMMIT; that part has not run");
     sqlite3_free(sqlite3_str_finish(shell->transaction));
@@ -257,12 +297,14 @@ static void read_input(struct shell *shell)
 int main(int argc, char **argv)
 {
     char folder[128], data_dir[160], *why = NULL;
-    struct shell shell = {.node = NULL};
+    struct shell shell = {.bails = !isatty(STDIN_FILENO)};
     struct decree_disk_machine machine;
     struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
     /* A cut of the journal costs only a sync of the database, so the journal can be short. */
-    struct decree_node_options options = {
-        .data_dir = data_dir, .journal_bytes = 4 << 20, .members.join = argc == 4};
+    struct decree_node_options options = {.data_dir = data_dir,
+                                          .journal_bytes = 4 << 20,
+                                          .value_bytes_max = COMMAND_BYTES_MAX,
+                                          .members.join = argc == 4};
 
     if (argc < 3 || argc > 4 || (argc == 4 && strcmp(argv[3], "join") != 0)) {
         fputs(HELP, stderr);
@@ -280,12 +322,15 @@ int main(int argc, char **argv)
         perror(folder);
         return 1;
     }
+    sqlite3_db_config(shell.parser, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
     sqlite3_set_authorizer(shell.parser, note_verb, &shell);
     machine = database_machine(shell.database);
-    if (decree_node_open_with(&shell.node, &options, &extras, &why) == 0)
+    if (decree_node_open_with(&shell.node, &options, &extras, &why) == 0) {
+        decree_node_compare_states(shell.node, database_digest, 1);
         read_input(&shell);
-    else
+    } else {
         fprintf(stderr, "sqlite_shell: %s\n", why);
+    }
     decree_node_close(shell.node);
     database_free(shell.database);
     sqlite3_close(shell.parser);

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: MIT
 """test_sqlite.py SQLITE_SHELL -- the replicated SQLite: its SQL on one member, and three members that are killed and joined."""
+import contextlib
 import glob
 import os
+import sqlite3
 import subprocess
 import sys
 import tempfile
@@ -17,13 +19,14 @@ END = "SELECT 'end of answer';\n"
 
 
 class Member:
-    def __init__(self, folder, *arguments):
-        self.folder, self.arguments = folder, arguments
+    def __init__(self, folder, *arguments, stderr=None):
+        self.folder, self.arguments, self.stderr = folder, arguments, stderr
         self.start()
 
     def start(self):
         self.process = subprocess.Popen([SHELL, *self.arguments], cwd=self.folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        text=True, bufsize=1)
+                                        stderr=self.stderr, text=True, bufsize=1)
+        self.send(".bail off")
 
     def kill(self):
         self.process.kill()
@@ -48,8 +51,12 @@ class SqliteTest(unittest.TestCase):
     def setUp(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory())
 
-    def member(self, *arguments):
-        member = Member(self.folder, *arguments)
+    def script(self, text):
+        done = subprocess.run([SHELL, "n1", "n1"], cwd=self.folder, input=text, capture_output=True, text=True, timeout=TIMEOUT)
+        return done.returncode, done.stdout.splitlines()
+
+    def member(self, *arguments, **options):
+        member = Member(self.folder, *arguments, **options)
         self.addCleanup(member.kill)
         return member
 
@@ -70,7 +77,8 @@ class SqliteTest(unittest.TestCase):
             ("INSERT INTO t(v) VALUES (total_changes());", "cannot be replicated"),
             ("INSERT INTO t(v) VALUES (sqlite_version());", "cannot be replicated"),
             ("ATTACH 'other.db' AS other;", "cannot be replicated"),
-            ("PRAGMA foreign_keys = OFF;", "cannot be replicated"),
+            ("BEGIN; PRAGMA foreign_keys = OFF; COMMIT;", "cannot be replicated"),
+            ("CREATE TABLE twins AS SELECT v, v, v, v, v, v, v FROM t;", "at random"),
             ("BEGIN; PRAGMA synchronous = OFF; COMMIT;", "cannot be replicated"),
             ("INSERT INTO t(v) SELECT file FROM pragma_database_list;", "cannot be replicated"),
             ("INSERT INTO t(v) SELECT pgsize FROM dbstat;", "no such table"),
@@ -87,6 +95,7 @@ class SqliteTest(unittest.TestCase):
             ("INSERT INTO t(id) VALUES (9223372036854775807);", "largest rowid"),
             ("CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO a VALUES (1); "
              "UPDATE sqlite_sequence SET seq = 9223372036854775807; INSERT INTO a VALUES (NULL);", "full"),
+            ("BEGIN; INSERT INTO t(v) SELECT exp(1000) + pow(0, -1); INSERT INTO a VALUES (NULL); COMMIT;", "full"),  # sets errno
             ("CREATE TABLE c(t REFERENCES t DEFERRABLE INITIALLY DEFERRED); INSERT INTO c VALUES (9);", "FOREIGN KEY"),
             ("INSERT INTO t(v) VALUES (randomblob(1e9));", "too big"),
             ("COMMIT;", "no transaction"),
@@ -101,6 +110,68 @@ class SqliteTest(unittest.TestCase):
         self.assertEqual(glob.glob(self.folder + "/**/other.db", recursive=True), [])
         member.send(".quit")
         self.assertEqual(member.process.wait(TIMEOUT), 1)  # because of the errors above
+
+    def test_the_recipe_for_changing_a_table(self):
+        self.assertEqual(self.script("""
+            CREATE TABLE team(id INTEGER PRIMARY KEY, name); CREATE TABLE player(team REFERENCES team ON DELETE CASCADE);
+            INSERT INTO team VALUES (1, 'blue'); INSERT INTO player VALUES (1), (1);
+            PRAGMA foreign_keys=OFF; BEGIN;
+            CREATE TABLE new_team(id INTEGER PRIMARY KEY, name NOT NULL); INSERT INTO new_team SELECT * FROM team;
+            DROP TABLE team; ALTER TABLE new_team RENAME TO team; CREATE INDEX by_name ON team(name);
+            PRAGMA foreign_key_check; PRAGMA user_version = 2; COMMIT; PRAGMA foreign_keys=ON;
+            ALTER TABLE team ADD COLUMN size CHECK(size >= 0);
+            SELECT count(*) FROM player; PRAGMA user_version; PRAGMA foreign_keys;
+            DELETE FROM team; SELECT count(*) FROM player;"""), (0, ["2", "2", "1", "0"]))
+
+    def test_a_script_stops_at_a_refusal(self):
+        status, lines = self.script("CREATE TABLE t(v); PRAGMA synchronous = OFF; DROP TABLE t;\nDROP TABLE t;\n")
+        self.assertEqual((status, len(lines), self.script(".tables\n")), (1, 1, (0, ["t"])))
+
+    def test_a_dump(self):
+        source = sqlite3.connect(":memory:")
+        self.addCleanup(source.close)
+        source.executescript("""
+            CREATE TABLE staff(id INTEGER PRIMARY KEY AUTOINCREMENT, boss REFERENCES staff, note); CREATE INDEX i ON staff(boss);
+            CREATE VIEW bosses AS SELECT boss FROM staff; INSERT INTO staff VALUES (1, 2, x'00'), (2, NULL, 'a;
+            .quit');
+            WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 3000) INSERT INTO staff(note) SELECT zeroblob(400) FROM n;
+            ANALYZE;""")
+        dump = "\n".join(["PRAGMA foreign_keys=OFF;", *source.iterdump(), "SELECT count(*) FROM bosses;"])
+        self.assertGreater(len(dump), 2 << 20)
+        self.assertEqual(self.script(dump), (0, ["3002"]))
+
+    def test_a_restart_does_not_change_the_plan(self):
+        entries = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(free_ports(2)))
+        members = [self.member(name, entries) for name in ("n1", "n2")]
+        self.assertEqual(members[0].ask("""
+            CREATE TABLE job(id INTEGER PRIMARY KEY, state, queue, due, rank, owner);
+            CREATE INDEX by_state ON job(state, due); CREATE INDEX by_queue ON job(queue, rank);
+            INSERT INTO job VALUES (1, 'new', 'mail', 1, 2, NULL), (2, 'new', 'mail', 2, 1, NULL); ANALYZE sqlite_schema;
+            INSERT INTO sqlite_stat1 VALUES ('job', 'by_state', '1000 2 1'), ('job', 'by_queue', '1000 900 1');"""), [])
+        members[0].kill()
+        members[0].start()
+        members[0].ask("UPDATE job SET owner = 1 WHERE id = (SELECT id FROM job WHERE state = 'new' AND queue = 'mail' LIMIT 1);")
+        self.assertEqual([member.ask("SELECT id FROM job WHERE owner;") for member in members], [["1"], ["1"]])
+
+    def test_other_contents_are_noticed_and_replaced(self):
+        entries = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(free_ports(3)))
+        members = [self.member(name, entries) for name in ("n1", "n2")]
+        odd = self.member("n3", entries, stderr=subprocess.PIPE)
+        self.assertEqual(odd.ask("""CREATE TABLE "a""b"(k PRIMARY KEY, v, w AS (json(k))) WITHOUT ROWID; CREATE TABLE t(v);
+                                    INSERT INTO t VALUES (0.5);"""), [])
+        odd.kill()
+        odd.process.stderr.close()
+        with contextlib.closing(sqlite3.connect(self.folder + "/sqlite-n3/main.db")) as file, file:
+            file.execute("UPDATE t SET v = 0.25")
+        odd.start()
+        with odd.process.stderr as log:
+            self.assertTrue(any("diverged" in line for line in log))
+            odd.send(".quit")
+            odd.process.wait(TIMEOUT)
+        odd.kill()
+        odd.stderr = None
+        odd.start()
+        self.assertEqual([member.ask("SELECT v FROM t;") for member in (*members, odd)], [["0.5"]] * 3)
 
     def test_cluster(self):
         entries = [f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(free_ports(4))]

@@ -47,8 +47,11 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
         "CREATE TEMP TABLE t(v); INSERT INTO t VALUES (1)",
         "INSERT INTO t(id) VALUES (9223372036854775807), (NULL)",
         "CREATE TABLE child(v REFERENCES decree_position)",
+        "CREATE TABLE IF NOT EXISTS twins AS SELECT v, v, v, v, v, v, v FROM t",
+        "ANALYZE sqlite_schema; INSERT INTO sqlite_stat1 VALUES ('t', NULL, abs(random() % 999))",
         "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) DELETE FROM t WHERE id = (SELECT max(i) FROM n)"};
     bool is_endless = decree_sim_random(sim, 400) == 0;
+    const char *mark = decree_sim_random(sim, 4) == 0 ? SQL_MARK_KEYS_OFF : SQL_MARK_KEYS_ON;
 
     (void)context, (void)client;
     for (unsigned i = 0; i < SQL_HEAD_BYTES; i++)
@@ -56,14 +59,14 @@ static size_t command(void *context, struct decree_sim *sim, uint32_t client, ui
     return SQL_HEAD_BYTES +
            (size_t)snprintf(
                (char *)data + SQL_HEAD_BYTES, size - SQL_HEAD_BYTES,
-               "CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, v DEFAULT (random() || CURRENT_TIMESTAMP)); %s",
-               statements[is_endless ? 9 : decree_sim_random(sim, 9)]);
+               "%s CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, v DEFAULT (random() || CURRENT_TIMESTAMP)); %s",
+               mark, statements[is_endless ? 11 : decree_sim_random(sim, 11)]);
 }
 
 static uint64_t digest(void *context, void *state)
 {
     char *rows = database_query(state, "SELECT * FROM t");
-    uint64_t sum = checksum(rows, strlen(rows), 0);
+    uint64_t sum = checksum(rows, strlen(rows), 0) ^ database_digest(state);
 
     (void)context;
     sqlite3_free(rows);
