@@ -780,7 +780,26 @@ uint64_t database_digest(void *context)
     return database->digest;
 }
 
-/* ---- making and freeing ---- */
+/* ---- versions, making and freeing ---- */
+
+/* Each command says which rules it needs, so the machine need not know its version. */
+static void machine_enter(void *context, uint32_t version)
+{
+    (void)context, (void)version;
+}
+
+static int machine_convert(void *context, uint32_t from, uint32_t to,
+                           const struct decree_position *position)
+{
+    (void)from, (void)to;
+    return store_position(context, "", position);
+}
+
+const struct decree_machine_versions database_versions = {.struct_size = sizeof(database_versions),
+                                                          .newest = 2,
+                                                          .switches_by_itself = true,
+                                                          .enter = machine_enter,
+                                                          .convert = machine_convert};
 
 struct decree_disk_machine database_machine(struct database *database)
 {

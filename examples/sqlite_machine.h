@@ -13,7 +13,7 @@
 #ifndef SQLITE_MACHINE_H
 #define SQLITE_MACHINE_H
 
-#include <decree/disk.h>
+#include <decree/machine.h>
 
 #define SQL_HEAD_BYTES 40u
 #define SQL_MARK_KEYS_ON "/*decree:keys=1*/"
@@ -28,9 +28,13 @@ void database_free(struct database *database);
 /* The result of a command is a string with its rows, or with a line that begins with "Error: ". */
 struct decree_disk_machine database_machine(struct database *database);
 
+/* When version 2 is in force, all members know the marks. Before that, a marked command must not need them: it must
+ * enforce foreign keys, and use no pragma. */
+extern const struct decree_machine_versions database_versions;
+
 /* For decree_node_compare_states(): a checksum of the schema and of all rows. A large database returns 0 for some of its
  * states, to limit the time that it spends on them. */
-uint64_t database_digest(void *database);
+uint64_t database_digest(void *context);
 
 /* Writes the head of a command. */
 void database_write_head(uint8_t *head);

@@ -24,6 +24,7 @@
 #include "sqlite_machine.h"
 
 #define TIMEOUT_MS 60000
+#define SWITCH_MS 5000
 #define COMMAND_BYTES_MAX (40 << 20) /* Each member accepts so much from its peers. */
 #define USERS_OBJECTS \
     "FROM sqlite_master WHERE name <> 'decree_position' AND name NOT GLOB 'sqlite_*'"
@@ -85,9 +86,8 @@ static bool has_foreign_keys(const struct shell *shell)
     return is_on != 0;
 }
 
-static void propose(struct shell *shell, const char *sql)
+static void propose_marked(struct shell *shell, const char *mark, const char *sql)
 {
-    const char *mark = has_foreign_keys(shell) ? SQL_MARK_KEYS_ON : SQL_MARK_KEYS_OFF;
     size_t size = SQL_HEAD_BYTES + strlen(mark) + strlen(sql);
     uint8_t *command = malloc(size + 1);
     char *answer = NULL;
@@ -107,6 +107,25 @@ static void propose(struct shell *shell, const char *sql)
         say_error(shell, decree_error_text(error != 0 ? error : DECREE_NOMEM));
     free(answer);
     free(command);
+}
+
+/* A member of release 0.3.0 ignores the mark. So it would enforce foreign keys, and refuse the pragmas that a mark allows,
+ * which ALTER TABLE uses too. Without a mark, all members refuse those alike. */
+static void propose(struct shell *shell, const char *sql)
+{
+    bool has_keys = has_foreign_keys(shell);
+    bool needs_mark = !has_keys || sqlite3_strlike("%pragma%", sql, 0) == 0 ||
+                      sqlite3_strlike("%alter%table%", sql, 0) == 0;
+
+    if (!needs_mark || decree_node_machine_version(shell->node) >= 2 ||
+        decree_node_switch_wait(shell->node, 2, SWITCH_MS, NULL) == 0)
+        propose_marked(shell, has_keys ? SQL_MARK_KEYS_ON : SQL_MARK_KEYS_OFF, sql);
+    else if (has_keys)
+        propose_marked(shell, "", sql);
+    else
+        say_error(
+            shell,
+            "foreign keys can be off only after all members have run this release together; start or upgrade the others");
 }
 
 /* After the read, this member has all earlier writes. So a query needs neither a command nor the disk of a peer. */
@@ -134,7 +153,7 @@ static int note_verb(void *context, int action, const char *verb, const char *se
     (void)second, (void)schema, (void)trigger;
     if (action == SQLITE_PRAGMA && sqlite3_stricmp(verb, "foreign_keys") == 0 &&
         shell->transaction == NULL) {
-        strcpy(shell->verb, "KEYS");
+        snprintf(shell->verb, sizeof(shell->verb), "KEYS");
         return SQLITE_OK; /* The parser keeps the setting for this shell. */
     }
     if (action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT)
@@ -299,7 +318,8 @@ int main(int argc, char **argv)
     char folder[128], data_dir[160], *why = NULL;
     struct shell shell = {.bails = !isatty(STDIN_FILENO)};
     struct decree_disk_machine machine;
-    struct decree_node_extras extras = {.struct_size = sizeof(extras), .disk_machine = &machine};
+    struct decree_node_extras extras = {
+        .struct_size = sizeof(extras), .disk_machine = &machine, .versions = &database_versions};
     /* A cut of the journal costs only a sync of the database, so the journal can be short. */
     struct decree_node_options options = {.data_dir = data_dir,
                                           .journal_bytes = 4 << 20,

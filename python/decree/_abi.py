@@ -7,6 +7,7 @@ from ctypes import CFUNCTYPE, POINTER, Structure, c_bool, c_char, c_char_p, c_in
 from typing import Any
 
 DECREE_MEMBERS_MAX = 31
+DECREE_MACHINE_VERSION_MAX = 65535
 DECREE_LOG_VALUES_MAX = 65536
 DECREE_LOG_KEEP_ALL = 2**64 - 1
 DECREE_REGISTER_KEY_BYTES_MAX = 4096
@@ -79,10 +80,17 @@ class decree_node_options(Structure):
                 ("journal_bytes", c_uint64), ("members", decree_member_options), ("tls", decree_tls_options)]
 
 
+class decree_machine_versions(Structure):
+    _fields_ = [("struct_size", c_size_t), ("oldest", c_uint32), ("newest", c_uint32), ("switches_by_itself", c_bool),
+                ("enter", CFUNCTYPE(None, c_void_p, c_uint32)),
+                ("convert", CFUNCTYPE(c_int, c_void_p, c_uint32, c_uint32, c_void_p)),
+                ("loading", CFUNCTYPE(None, c_void_p, c_uint32))]
+
+
 class decree_node_extras(Structure):
     _fields_ = [("struct_size", c_size_t), ("listen", c_char_p), ("ids_by_name", c_bool), ("disk_threads", c_bool),
                 ("leader_changed", CFUNCTYPE(None, c_void_p, c_void_p, c_uint32)), ("context", c_void_p), ("storage", c_void_p),
-                ("disk_machine", c_void_p), ("lead", c_char_p), ("versions", c_void_p)]
+                ("disk_machine", c_void_p), ("lead", c_char_p), ("versions", POINTER(decree_machine_versions))]
 
 
 class decree_metrics(Structure):
@@ -176,6 +184,7 @@ decree_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64, c_void_p)
 decree_register_done = CFUNCTYPE(None, c_void_p, POINTER(decree_register_answer))
 decree_digest = CFUNCTYPE(c_uint64, c_void_p)
 decree_change_done = CFUNCTYPE(None, c_void_p, c_int, c_uint32, c_char_p)
+decree_machine_done = CFUNCTYPE(None, c_void_p, c_int, c_char_p)
 decree_log_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64)
 decree_delivered = CFUNCTYPE(None, c_void_p, c_int)
 
@@ -198,6 +207,10 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "decree_node_members": (None, c_void_p, POINTER(decree_member_list)),
     "decree_node_change": (c_int, c_void_p, POINTER(decree_change), decree_change_done, c_void_p),
     "decree_node_hand_over": (c_int, c_void_p, c_uint32, c_uint64, decree_change_done, c_void_p),
+    "decree_node_machine_version": (c_uint32, c_void_p),
+    "decree_node_switch": (c_int, c_void_p, c_uint32, c_uint64, decree_machine_done, c_void_p),
+    "decree_node_save": (c_int, c_void_p, c_uint64, decree_machine_done, c_void_p),
+    "decree_node_save_wait": (c_int, c_void_p, c_uint64, POINTER(c_char_p)),
     "decree_node_metrics": (c_int, c_void_p, POINTER(decree_metrics)),
     "decree_node_recover": (c_int, c_char_p, POINTER(decree_recovery), POINTER(c_char_p)),
     "decree_log_open_with": (c_int, POINTER(c_void_p), POINTER(decree_log_options), POINTER(decree_node_extras),

@@ -20,17 +20,19 @@ import weakref
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from ._errors import ClosedError, Error, FullError, LostError
-from ._library import library
+from ._errors import ClosedError, Error, FullError, LostError, TimedOutError, TooLargeError
+from ._library import error_of, library
 from ._node import Node
-from ._objects import Objects
-from ._session import RETRY_SECONDS, UNANSWERED, Request
+from ._session import RETRY_SECONDS, UNANSWERED, Diverted, Request
 from ._threads import real, start_thread
+from ._upgrader import Job, Upgrader
+from ._upgrades import Postponed, Upgrades
 from ._values import Codec
 from ._waiting import Deadline, Future, Outcome, check_may_block
 
 T = TypeVar("T")
 
+COMMAND_BYTES_DEFAULT = 2 << 20
 HEAD = struct.Struct("=Q?Q")
 NO_SIGNAL = getattr(_socket, "MSG_NOSIGNAL", 0)
 GONE = "the process that has opened the node has closed it, or has ended"
@@ -122,8 +124,10 @@ class Wire:
 class Parent:
     """The side of the node. It has no reference to the Node, so that closes when the program forgets it."""
 
-    def __init__(self, node: Node[Objects]) -> None:
+    def __init__(self, node: Node[Upgrades]) -> None:
         self.session, self._adapter, self._objects = node._session, node._adapter, node.machine
+        self._command_bytes_max = node.value_bytes_max or COMMAND_BYTES_DEFAULT
+        self.upgrader = Upgrader(self.session, self._adapter, self._command_bytes_max)
         self._wires: set[Wire] = set()
         self.door, inside = _socket.socketpair()
         for end in (self.door, inside):
@@ -133,27 +137,40 @@ class Parent:
         self.session.cleanups.callback(hang_up, inside)
         start_thread("decree-door", self._admit, inside)
 
-    def request(self, is_read: bool, call: bytes, convert: Callable[[bytes], T]) -> Request[T]:
+    def request(self, is_read: bool, call: bytes, convert: Callable[[bytes], T],
+                deadline: Deadline = Deadline(None)) -> Request[T]:
         """The result is encoded before the next command can change it."""
-        def query(objects: Objects) -> Any:
-            return objects.query(call)
-
-        def finish(code: int, slot: int, pointer: int) -> T:
-            if is_read:
-                result = self._adapter.finish_read(query)(code, slot, pointer)
-            else:
-                result, error = self._adapter.finish_proposal(code, slot, pointer)
-                if error is not None:
-                    raise RuntimeError("the method raised StopIteration") if isinstance(error, StopIteration) else error
+        def conclude(result: Any, error: Exception | None) -> T:
+            if error is not None:
+                raise RuntimeError("the method raised StopIteration") if isinstance(error, StopIteration) else error
             try:
                 data = self._objects.codec.encode(result)
             except (TypeError, ValueError) as error:
                 raise TypeError(f"the call has taken effect, but its result cannot be returned: {error}") from None
             return convert(data)
 
-        if is_read:
-            return Request(library().decree_node_read, (self.session.node,), finish)
-        return Request(library().decree_node_propose, (self.session.node, call, len(call)), finish)
+        def query(machine: Upgrades) -> Any:
+            if not is_read:
+                raise Postponed
+            return machine.query(call)
+
+        def postpone(waiter: object) -> None:
+            self.upgrader.take(Job(is_read, call, waiter, deadline, conclude,
+                                   lambda: self.request(is_read, call, convert, deadline)))
+
+        def finish(code: int, slot: int, pointer: int) -> T:
+            try:
+                if is_proposed:
+                    return conclude(*self._adapter.finish_proposal(code, slot, pointer))
+                return conclude(self._adapter.finish_read(query)(code, slot, pointer), None)
+            except Postponed:
+                raise Diverted(postpone) from None
+
+        if not is_read and len(call) > self._command_bytes_max:
+            raise TooLargeError(f"{error_of(TooLargeError.code)}; the option value_bytes_max sets that")
+        if is_proposed := not is_read and self._objects.takes_calls:
+            return Request(library().decree_node_propose, (self.session.node, call, len(call)), finish)
+        return Request(library().decree_node_read, (self.session.node,), finish)
 
     def _admit(self, inside: Any) -> None:
         with contextlib.suppress(OSError):
@@ -222,9 +239,10 @@ class Child:
 class Caller:
     """Sends calls from any process."""
 
-    def __init__(self, node: Node[Objects]) -> None:
+    def __init__(self, node: Node[Upgrades]) -> None:
         self.node, self.codec = node, node.machine.codec
         self._parent = Parent(node)
+        self.upgrader = self._parent.upgrader
         self._children: dict[int, Child] = {}  # by process, as are the locks
         self._locks: dict[int, Any] = {}
 
@@ -245,7 +263,12 @@ class Caller:
 
     def perform(self, is_read: bool, call: bytes, convert: Callable[[bytes], T], timeout: float | None) -> T:
         if (child := self._child()) is None:
-            return self._parent.session.perform(self._parent.request(is_read, call, convert), timeout)
+            try:
+                return self._parent.session.perform(self._parent.request(is_read, call, convert, Deadline(timeout)), timeout)
+            except TimedOutError as error:
+                if (obstacle := self.upgrader.obstacle()) is None:
+                    raise
+                raise TimedOutError(f"{error}. Also, {obstacle}") from None
         check_may_block()
         deadline = Deadline(timeout)
         while True:

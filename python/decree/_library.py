@@ -19,6 +19,8 @@ WORDING = {
     "DECREE_CHANGE_ADD": "Change.add()",
     "decree_node_members()": "members()",
     "decree_node_recover()": "decree.recover()",
+    "decree_node_switch()": "switch()",
+    "decree_node_save()": "save()",
     "members.join_as": "join_as",
     "members.join": "join",
     "save_next": "save",

@@ -10,6 +10,7 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import Any, Protocol, TypeVar
 
+from . import _abi
 from ._callbacks import Callbacks
 from ._convert import to_bytes, wrong_type
 from ._errors import InvalidError, MisuseError, Rejected
@@ -25,7 +26,7 @@ claims: dict[int, object] = {}
 
 
 class NotSaved(Exception):
-    """Raised by the save of the package's own machines: the state is sound, and the node tries again later."""
+    """Raised by the save or digest of the package's own machines: the state is sound, and the node tries again later."""
 
 
 class Machine(Protocol[R_co]):
@@ -73,7 +74,9 @@ class Adapter:
             raise TypeError(f"the machine must be an object, not a class; write {machine.__name__}()")
         self.machine = machine
         self._callbacks = callbacks
+        self.slot = 0  # of the last command
         self._is_changed = False
+        self._coming_version: int | None = None  # of the state that is being loaded
         self._result: object = None
         self._rejection: Rejected | None = None
         self._streams: dict[int, io.BytesIO] = {}  # states on their way to or from C
@@ -112,7 +115,8 @@ class Adapter:
         self._callbacks.attach(struct, "deliver", on_message)
         self._attach_state(struct)
 
-    def _apply(self, _context: int, _slot: int, command: int, size: int) -> None:
+    def _apply(self, _context: int, slot: int, command: int, size: int) -> None:
+        self.slot = slot
         self._result = self._rejection = None
         if self._callbacks.failure is None:
             self._is_changed = True
@@ -143,6 +147,35 @@ class Adapter:
             raise wrong_type("query", "a plain function that takes the machine", query)
         return finish
 
+    # ---- versions ----
+
+    def versions_struct(self, versions: range, switches_by_itself: bool) -> _abi.decree_machine_versions:
+        def enter(_context: int, version: int) -> None:
+            self.machine.version = version
+
+        def convert(_context: int, old: int, new: int, _position: int) -> int:
+            if self._callbacks.failure is not None:
+                return FAILED
+            self._is_changed = True
+            self.machine.convert(old, new)
+            return 0
+
+        def loading(_context: int, version: int) -> None:
+            self._coming_version = version
+
+        if type(versions) is not range:
+            raise wrong_type("versions", "a range, such as range(1, 3) for the versions 1 and 2", versions)
+        if not versions or versions.step != 1 or versions[0] < 1 or versions[-1] > _abi.DECREE_MACHINE_VERSION_MAX:
+            raise InvalidError(f"versions must be consecutive, from 1 to {_abi.DECREE_MACHINE_VERSION_MAX}, not {versions}")
+        struct = _abi.decree_machine_versions(ctypes.sizeof(_abi.decree_machine_versions), versions[0], versions[-1],
+                                              switches_by_itself)
+        self._callbacks.attach(struct, "enter", enter)
+        self._callbacks.attach(struct, "loading", loading)
+        if hasattr(self.machine, "convert"):
+            check_function("convert", self.machine.convert, 2)
+            self._callbacks.attach(struct, "convert", convert, FAILED)
+        return struct
+
     # ---- the state ----
 
     def _attach_state(self, struct: ctypes.Structure) -> None:
@@ -165,6 +198,8 @@ class Adapter:
 
     def load(self, state: bytes) -> int:
         self._is_changed = True
+        if self._coming_version is not None:
+            self.machine.version = self._coming_version
         loaded = self.machine.load(state)
         if loaded is not self.machine and isinstance(loaded, type(self.machine)):
             raise TypeError("load must replace the state of its own machine, not return another machine")
@@ -172,7 +207,10 @@ class Adapter:
 
     def wrap_digest(self, prototype: Any, digest: Callable[[Any], object]) -> Any:
         def on_digest(_context: int) -> int:
-            return 0 if self._callbacks.failure is not None else digest_number(digest(self.machine)) | 1
+            try:
+                return 0 if self._callbacks.failure is not None else digest_number(digest(self.machine)) | 1
+            except NotSaved:
+                return 0
 
         check_function("digest", digest, 1)
         return self._callbacks.wrap(prototype, on_digest, 0)

@@ -1,16 +1,18 @@
 # SPDX-License-Identifier: MIT
 """A replicated state machine."""
+import ctypes
+import math
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
-from ._convert import U32_MAX, Bytes, to_bytes, to_integer
-from ._library import library
+from ._convert import U32_MAX, Bytes, to_bytes, to_flag, to_integer, to_optional
+from ._library import check, library
 from ._machine import Adapter, Machine
 from ._options import options_struct
 from ._replica import Replica
-from ._session import Request
-from ._waiting import Future
+from ._session import Request, check_expiry
+from ._waiting import Deadline, Future
 
 M_co = TypeVar("M_co", bound=Machine[Any], covariant=True)
 T = TypeVar("T")
@@ -22,9 +24,17 @@ class Node(Replica, Generic[M_co]):
 
     The machine must be new: the constructor replays the data directory into it. From then on the node's thread changes
     the machine, so look at it through read().
+
+    A start applies old commands again, so a program must never change what apply does. It adds a version instead:
+
+    versions            the range of versions that the machine can run; a new cluster begins with the first. The node keeps
+                        the one in force in machine.version. At a switch it calls machine.convert(old, new), if that exists
+    switches_by_itself  as soon as all members can run a later version; by default the cluster waits for switch()
     """
 
     machine: M_co
+    versions: range | None = field(default=None, kw_only=True)
+    switches_by_itself: bool = field(default=False, kw_only=True)
     _adapter: Adapter = field(init=False)
 
     def __post_init__(self) -> None:
@@ -32,6 +42,9 @@ class Node(Replica, Generic[M_co]):
         object.__setattr__(self, "_adapter", Adapter(self.machine, session.callbacks))
         options = options_struct(self, session)
         self._adapter.attach_apply(options.machine)
+        if self.versions is not None:
+            by_itself = to_flag("switches_by_itself", self.switches_by_itself)
+            session.extras.versions = ctypes.pointer(self._adapter.versions_struct(self.versions, by_itself))
         session.claim = self._adapter.claim()
         self._open(options)
 
@@ -44,6 +57,31 @@ class Node(Replica, Generic[M_co]):
         function: Any = library().decree_node_compare_states
         number = to_integer("version", version, highest=U32_MAX)
         self._session.call(function, self._session.node, self._adapter.wrap_digest(function.argtypes[1], digest), number)
+
+    @property
+    def machine_version(self) -> int:
+        """The version in force at the last command that this member has applied."""
+        return int(self._session.call(library().decree_node_machine_version, self._session.node))
+
+    def _order(self, function: Any, *arguments: object, timeout: float | None) -> None:
+        def finish(code: int, text: bytes) -> None:
+            check_expiry(code, deadline)
+            check(code, text)
+
+        deadline = Deadline(timeout)
+        timeout_ms = math.ceil(min(deadline.timeout * 1000, U32_MAX)) + 1
+        self._session.perform(Request(function, (self._session.node, *arguments, timeout_ms), finish), None)
+
+    def switch(self, version: int | None = None, *, timeout: float | None = 30) -> None:
+        """Puts a version in force at all members; default: the last of this program. There is no way back.
+
+        Raises RefusedError if a member is silent or cannot run it.
+        """
+        self._order(library().decree_node_switch, to_optional("version", version, U32_MAX), timeout=timeout)
+
+    def save(self, *, timeout: float | None = 30) -> None:
+        """Saves this member's state now, so no start applies the earlier commands again."""
+        self._order(library().decree_node_save, timeout=timeout)
 
     def _propose(self, command: Bytes) -> Request[Any]:
         data = to_bytes("command", command)

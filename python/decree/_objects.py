@@ -18,7 +18,7 @@ from typing import Any, TypeVar
 
 from ._errors import LockLostError, Rejected
 from ._machine import NotSaved
-from ._values import Codec, Unknown, attributes_of, set_attributes
+from ._values import BUILT_IN, Codec, Unknown, attributes_of, set_attributes
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -182,6 +182,11 @@ class Locks:
 
 class Objects:
     def __init__(self, target: object, codec: Codec, logger: logging.Logger) -> None:
+        if isinstance(target, type):
+            raise TypeError(f"the target must be an object, not a class; write {target.__name__}()")
+        if isinstance(target, tuple(BUILT_IN.values())) and not hasattr(target, "__setstate__"):
+            raise TypeError(f"only attributes are saved, so the contents of a {type(target).__name__} would be lost; "
+                            "keep them in an attribute of a plain class, or use decree.Dict")
         self.target, self.codec, self._logger = target, codec, logger
         self._dicts, self._locks = Dicts(codec), Locks()
         self.methods = {"object": methods_of(target), "dicts": methods_of(self._dicts), "locks": methods_of(self._locks)}
@@ -190,7 +195,6 @@ class Objects:
         self._cached = [name for name in dir(type(target))
                         if isinstance(inspect.getattr_static(type(target), name), functools.cached_property)]
         self._has_warned = False
-        self.decree_target = target  # No other node may use it.
 
     def _parse(self, call: bytes) -> tuple[str, str, tuple[Any, ...], dict[str, Any]]:
         try:
@@ -240,6 +244,17 @@ class Objects:
             for each in absent:  # A read must not fill a cached_property at this member alone.
                 vars(self.target).pop(each, None)
 
+    def _tables(self) -> bytes:
+        return json.dumps(self._dicts.tables, ensure_ascii=False).encode(errors="surrogatepass")
+
+    def contents(self) -> bytes | None:
+        """Returns bytes that are equal for equal states, or None if this state has no such bytes."""
+        try:
+            head = self.codec.canonical((attributes_of(self.target), self._locks.last, self._locks.holders), self.target)
+        except (TypeError, ValueError):
+            return None
+        return head and head + self._tables()
+
     def save(self) -> bytes:
         try:
             state = STATE_VERSION, attributes_of(self.target), self._first_names, (self._locks.last, self._locks.holders)
@@ -249,7 +264,7 @@ class Objects:
                 self._logger.error("the state cannot be saved, so the journal grows: %s", error)
             self._has_warned = True
             raise NotSaved from None
-        return head + b"\n" + json.dumps(self._dicts.tables, ensure_ascii=False).encode(errors="surrogatepass")
+        return head + b"\n" + self._tables()
 
     def _parse_state(self, state: bytes) -> tuple[Any, ...]:
         head, _, rest = state.partition(b"\n")
@@ -270,8 +285,10 @@ class Objects:
 
     def load(self, state: bytes) -> None:
         """An attribute that the saving program did not know yet gets its first value."""
-        attributes, known, self._locks.last, self._locks.holders, self._dicts.tables = self._parse_state(state)
-        self._locks.heard = dict.fromkeys(self._locks.holders, time.monotonic())
+        locks, earlier = self._locks, self._locks.holders
+        attributes, known, locks.last, locks.holders, self._dicts.tables = self._parse_state(state)
+        locks.heard = {name: locks.heard[name] if earlier.get(name) == holder else time.monotonic()
+                       for name, holder in locks.holders.items()}
         if not hasattr(self.target, "__setstate__"):
             first = self.codec.decode(self._first, self.target)
             attributes |= {name: value for name, value in first.items() if name not in known and name not in attributes}

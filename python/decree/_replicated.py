@@ -1,18 +1,25 @@
 # SPDX-License-Identifier: MIT
 """An ordinary object, replicated."""
+import contextlib
 import dataclasses
 import functools
 import inspect
 import logging
+import re
 from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
 from ._calls import Caller
-from ._errors import LockedError
+from ._code import fingerprint
+from ._errors import InvalidError, LockedError, TimedOutError
+from ._keeping import compare_contents, save_before_close
 from ._node import Node
 from ._objects import CONTAINER_METHODS, Objects
-from ._values import BUILT_IN, Codec
+from ._upgrades import CODE, Upgrades
+from ._values import Codec
 from ._waiting import Deadline, Future
+
+CHECK_SECONDS = 10  # A member that is alone answers a read at once, unless its disk is full.
 
 
 class Nothing:
@@ -81,7 +88,12 @@ class Replicated:
     target   a new object; without it, the cluster has only what Dict and Lock put there
     types    further classes of values: dataclasses, plain classes, named tuples, enums
     timeout  of each blocking call, in seconds; None waits for ever
+    code     replaces the fingerprint by which the package notices that the class has changed
+    compare_states   False lets members go on whose states differ
     options  those of Replica, such as name, cluster and data_dir
+
+    The class may change between two starts, and the members may differ in it for a while. No call runs again under other
+    code. If a member cannot get the state otherwise, it raises VersionError with the remedy.
 
     Any thread may call it, and so may a forked child, whose calls go through this process. A method of the object hides
     node, close or with_timeout; `with` always closes.
@@ -90,22 +102,32 @@ class Replicated:
     _route: Route
 
     def __init__(self, target: object = None, /, *, types: Iterable[type] = (), timeout: float | None = 30,
-                 **options: Any) -> None:
-        if isinstance(target, type):
-            raise TypeError(f"the target must be an object, not a class; write {target.__name__}()")
-        if isinstance(target, tuple(BUILT_IN.values())) and not hasattr(target, "__setstate__"):
-            raise TypeError(f"only attributes are saved, so the contents of a {type(target).__name__} would be lost; "
-                            "keep them in an attribute of a plain class, or use decree.Dict")
+                 code: str | None = None, compare_states: bool = True, **options: Any) -> None:
+        if code is not None and not re.fullmatch(CODE, code):
+            raise InvalidError(f"code must have 1 to 64 letters, digits, dots, dashes and underscores, not {code!r}")
         Deadline(timeout)
+        types = tuple(types)
         logger = options.get("logger") or logging.getLogger("decree")
         objects = Objects(Nothing() if target is None else target, Codec(types), logger)
         options.setdefault("ids_by_name", options.get("hub") is None)
         try:
-            node = Node(objects, **options)
+            node = Node(Upgrades(objects, code or fingerprint(type(objects.target), types), logger), **options)
         except LockedError as error:
             raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                               "for gunicorn, use --preload") from None
-        self._bind(Route(Caller(node), timeout))
+        try:
+            caller = Caller(node)
+            if compare_states:
+                compare_contents(node)
+            if node.data_dir is not None:
+                save_before_close(node)
+                if len(caller.upgrader.members()) == 1:
+                    with contextlib.suppress(TimedOutError):
+                        node.read(caller.upgrader.check_alone, timeout=CHECK_SECONDS)
+        except BaseException:
+            node.close()
+            raise
+        self._bind(Route(caller, timeout))
 
     def _bind(self, route: Route) -> None:
         methods = route.caller.node.machine.methods["object"]

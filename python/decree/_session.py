@@ -37,7 +37,8 @@ T = TypeVar("T")
 
 RETRY_SECONDS = 0.002  # while the node has no room, or a call delays its close
 UNANSWERED = "no quorum has answered, and the request may still take effect; check that most members run"
-COMPLETIONS = (_abi.decree_done, _abi.decree_register_done, _abi.decree_change_done, _abi.decree_log_done, _abi.decree_delivered)
+COMPLETIONS = (_abi.decree_done, _abi.decree_register_done, _abi.decree_change_done, _abi.decree_log_done, _abi.decree_delivered,
+               _abi.decree_machine_done)
 
 sessions: set["Session"] = set()
 exiting = threading.Event()
@@ -50,6 +51,10 @@ class Request(Generic[T]):
     function: Any
     arguments: tuple[object, ...]
     finish: Callable[..., T]  # takes the other arguments of the completion, and returns or raises the outcome
+
+
+class Diverted(Exception):
+    """Raised by the finish of a request that goes on elsewhere. Its argument is a function that takes over the waiter."""
 
 
 class Session:
@@ -65,6 +70,7 @@ class Session:
         self.extras = _abi.decree_node_extras(struct_size=ctypes.sizeof(_abi.decree_node_extras))
         self.callbacks = Callbacks(self._on_failure)
         self.claim: contextlib.AbstractContextManager[None] = contextlib.nullcontext()  # held from open to close
+        self.before_close: Callable[[], None] = lambda: None  # The keeper runs it while the node still works.
         self.cleanups = contextlib.ExitStack()  # run after the close
         self.failure: BaseException | None = None
         self.ended: EndedError | None = None
@@ -127,7 +133,11 @@ class Session:
         while self._calls:
             pause(RETRY_SECONDS)
         try:
-            getattr(library(), f"decree_{self.kind}_close")(self.handle)
+            try:
+                if self.failure is None and self.ended is None:
+                    self.before_close()
+            finally:
+                getattr(library(), f"decree_{self.kind}_close")(self.handle)
             self.cleanups.close()
         finally:
             self.closed.set()
@@ -215,15 +225,24 @@ class Session:
     def submit(self, request: Request[T]) -> Future[T]:
         """Sends a request without blocking."""
         future: Future[T] = Future()
-        token = next(self._tokens)
-        try:
-            self._pending[token] = request.finish, future
-            if not self._send(token, request):
-                raise FullError("too many requests are under way; wait for earlier ones, then send this one again")
-        except BaseException:
-            self._pending.pop(token, None)
-            raise
+        if not self.resubmit(request, future):
+            raise FullError("too many requests are under way; wait for earlier ones, then send this one again")
         return future
+
+    def resubmit(self, request: Request[T], waiter: Outcome[T] | Future[T]) -> bool:
+        """Sends a request for an existing waiter. Returns False if the node has no room."""
+        token, is_sent = next(self._tokens), False
+        try:
+            self._pending[token] = request.finish, waiter
+            is_sent = self._send(token, request)
+        finally:
+            if not is_sent:
+                self._pending.pop(token, None)
+        return is_sent
+
+    @property
+    def has_requests(self) -> bool:
+        return bool(self._pending)
 
     def perform(self, request: Request[T], timeout: float | None) -> T:
         """Waits for room, sends a request, and waits for its outcome."""
@@ -253,6 +272,8 @@ class Session:
             if self.callbacks.failure is not None:
                 raise error_of(LostError.code)
             result = finish(*arguments)
+        except Diverted as diverted:
+            diverted.args[0](waiter)
         except BaseException as error:
             waiter.set_exception(error)
         else:

@@ -3,21 +3,24 @@
 import ctypes
 import enum
 import itertools
+import logging
 import threading
-from collections.abc import Callable
-from dataclasses import dataclass, fields
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, fields, replace
 from random import Random
 from typing import Any, TypeVar
 
 from . import _abi
 from ._callbacks import Callbacks, describe
-from ._convert import U32_MAX, Bytes, to_bytes, to_integer, to_optional, wrong_type
-from ._errors import ConflictError, Error, Rejected, SimulationError, TooLargeError
+from ._convert import U32_MAX, to_bytes, to_integer, to_optional, wrong_type
+from ._errors import ConflictError, Rejected, SimulationError, TooLargeError
 from ._library import decode, error_of, library
-from ._machine import FAILED, Adapter, Machine, check_function, digest_number
+from ._machine import FAILED, Adapter, NotSaved, check_function, digest_number
+from ._objects import Objects
+from ._values import Codec
 from ._waiting import Outcome, check_may_block
 
-M = TypeVar("M", bound=Machine[Any])
+M = TypeVar("M")
 
 SIZE_BYTES = 8
 ARGUMENT_COUNTS = {"machine": 0, "command": 2, "digest": 1, "check": 1, "query": 2, "done": 1, "begin": 1, "end": 1}
@@ -46,9 +49,9 @@ class Completion:
 
     client: int
     node: int
-    command: bytes | None  # None for a query
+    command: Any  # the bytes, or the tuple of a call; None for a query
     result: Any  # of apply or of the query
-    error: Error | None  # Rejected; LostError: the outcome is unknown; ClosedError: no node has taken the request
+    error: Exception | None  # Rejected or that of a method; LostError: the outcome is unknown; ClosedError: no node took it
 
 
 @dataclass(frozen=True)
@@ -189,7 +192,61 @@ class Simulator:
         self._functions["done"](Completion(outcome.client, outcome.node, command, result, error))
 
 
-def simulate(machine: Callable[[], M], command: Callable[[Random, int], Bytes], *,
+class SimulatedObjects(Objects):
+    def apply(self, call: bytes) -> tuple[Any, Exception | None]:
+        result, error = super().apply(call)
+        return self.codec.decode(self.codec.encode(result)), error
+
+    def save(self) -> bytes:
+        """A real member would go on with a growing journal. A test should fail."""
+        try:
+            return super().save()
+        except NotSaved as error:
+            raise TypeError(f"the state cannot be saved: {error.__context__}") from None
+
+
+def is_for_replicated(make: Callable[[], object]) -> bool:
+    try:
+        return not hasattr(make if hasattr(make, "apply") else make(), "apply")
+    except Exception:  # The simulation calls it again, and reports the exception.
+        return False
+
+
+def for_objects(functions: dict[str, Any], codec: Codec) -> dict[str, Any]:
+    """Turns the functions for the class of a Replicated into those for a machine."""
+    def machine() -> Objects:
+        return SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"))
+
+    def command(random: Random, client: int) -> bytes:
+        call = functions["command"](random, client)
+        if type(call) is not tuple or not call or type(call[0]) is not str or call[0] not in methods:
+            raise TypeError(f"command must return a tuple of the name of a public method and its arguments, not {call!r}")
+        return codec.encode(("object", call[0], call[1:], {}, None))
+
+    def done(completion: Completion) -> None:
+        if completion.command is not None:
+            _, name, arguments, _, _ = codec.decode(completion.command)
+            result, error = completion.result or (None, completion.error)
+            completion = replace(completion, command=(name, *arguments), result=result, error=error)
+        functions["done"](completion)
+
+    def digest(objects: Objects) -> bytes | None:
+        if (contents := objects.contents()) is None:
+            objects.save()  # It raises if the state is the reason.
+        return contents
+
+    def on_target(function: Callable[[Any], object]) -> Callable[[Objects], object]:
+        return lambda objects: function(objects.target)
+
+    methods = machine().methods["object"]
+    adapted: dict[str, Any] = {"digest": digest, "machine": machine, "command": command, "done": done}
+    adapted |= {name: on_target(functions[name]) for name in ("digest", "check", "end") if name in functions}
+    if "query" in functions:
+        adapted["query"] = lambda random, client: on_target(functions["query"](random, client))
+    return functions | adapted
+
+
+def simulate(machine: Callable[[], M], command: Callable[[Random, int], Any], *, types: Iterable[type] | None = None,
              digest: Callable[[M], object] | None = None, check: Callable[[M], object] | None = None,
              query: Callable[[Random, int], Callable[[M], object]] | None = None,
              done: Callable[[Completion], object] | None = None,
@@ -202,8 +259,10 @@ def simulate(machine: Callable[[], M], command: Callable[[Random, int], Bytes], 
     Raises SimulationError if two machines differ after the same commands, or if one of your functions raises an exception.
     All machines share this process and its clock, so a use of hash(), of the order of a set, or of a deadline may pass.
 
-    machine()               makes a new machine; usually its class
-    command(random, client) returns a client's next command, chosen with random
+    machine()               makes a new machine, or a new object for Replicated; usually its class
+    command(random, client) returns a client's next command, chosen with random. For an object of Replicated, that is a
+                            tuple of a method's name and its arguments, such as ("book", 5)
+    types                   as for Replicated. If an object of Replicated has a method named apply, pass at least []
     digest(machine)         returns a value whose repr() is equal for equal states; default: the result of save.
                             A machine that saves with pickle needs one
     check(machine)          asserts your invariants, or returns False, after each apply and load
@@ -226,6 +285,8 @@ def simulate(machine: Callable[[], M], command: Callable[[Random, int], Bytes], 
                  **{name: function for name, function in optional.items() if function is not None}}
     for name, function in functions.items():
         check_function(name, function, ARGUMENT_COUNTS[name])
+    if types is not None or is_for_replicated(machine):
+        functions = for_objects(functions, Codec(types or ()))
     if not isinstance(without, Faults):
         raise wrong_type("without", "a decree.Faults", without)
     simulator = Simulator(functions, _abi.decree_sim_options(

@@ -106,8 +106,12 @@ class Codec:
         return data
 
     def canonical(self, value: object, *known: object) -> bytes | None:
-        """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes."""
-        writer = Writer(self.names, known, takes_views=False)
+        """Returns bytes that are equal for equal states in all processes, or None if this state has no such bytes.
+
+        Two harmless differences do not count. A constant of a frozen dataclass is the same object as an earlier use of it only
+        until a load. And a read adds empty values to a defaultdict at one member.
+        """
+        writer = Writer(self.names, known, takes_views=False, compares=True)
         data = dump(writer.write(value, 0))
         return None if writer.has_twins else data
 
@@ -126,8 +130,8 @@ class Codec:
 
 
 class Writer:
-    def __init__(self, names: dict[type, str], known: Iterable[object], takes_views: bool) -> None:
-        self.names, self.takes_views = names, takes_views
+    def __init__(self, names: dict[type, str], known: Iterable[object], takes_views: bool, compares: bool = False) -> None:
+        self.names, self.takes_views, self.compares = names, takes_views, compares
         self.has_twins = False  # A set has items that only their identity tells apart.
         self.seen = {id(each): (number, each) for number, each in enumerate(known)}  # It keeps them alive, so no id comes twice.
         self.owned: set[int] = set()  # the ids of the __dict__ of objects
@@ -162,6 +166,8 @@ class Writer:
             raise TypeError(f"the class {kind.__name__} cannot be replicated; use plain values, or list it in the option types")
         if kind in TEXTS:
             return [self.names[kind], TEXTS[kind][0](value)]
+        if self.compares and getattr(getattr(kind, "__dataclass_params__", None), "frozen", False):
+            return [self.names[kind], self.write(attributes_of(value), depth + 1)]
         if not isinstance(value, (tuple, frozenset, enum.Enum)):
             self.seen[id(value)] = len(self.seen), value
         return [self.names[kind], *[self.write(part, depth + 1) for part in self.parts(value, depth)]]
@@ -207,6 +213,9 @@ class Writer:
         if factory is not None and factory not in self.names:
             raise TypeError("the factory of a replicated defaultdict must be a class, such as list or int")
         head = [factory and self.names[factory]] if isinstance(value, collections.defaultdict) else []
+        if self.compares and factory in BUILT_IN.values():
+            keys = [key for key, each in value.items() if type(each) is not factory or each]
+            return head + [part for key in self.sorted_items(keys, depth) for part in (key, value[key])]
         return head + [part for item in value.items() for part in item]
 
 
@@ -248,7 +257,7 @@ class Reader:
             try:
                 return _exact.READERS[tree[0]](*parts)
             except _exact.MissingZone as error:
-                raise Unknown(str(error)) from None
+                raise Unknown(str(error)) from error
         kind = self.kind(tree[0])
         if kind in TEXTS:
             return TEXTS[kind][1](tree[1])

@@ -13,7 +13,7 @@ from decree import _abi, _errors
 
 ENUMS = {"ROLE": decree.Role, "PROGRESS": decree.Progress, "FATE": decree.Fate, "SIM": decree.Faults, "SIM_TRACE": decree.Trace}
 SCALARS = {"?": "bool", "c": "char", "i": "int", "I": "unsigned", "L": "unsigned long", "Q": "unsigned long long"}
-HEADERS = "".join(f"#include <decree/{name}.h>\n" for name in ("broadcast", "log", "sim"))
+HEADERS = "".join(f"#include <decree/{name}.h>\n" for name in ("broadcast", "log", "machine", "sim"))
 
 
 def compile_c(text, *flags):

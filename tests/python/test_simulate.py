@@ -97,3 +97,33 @@ def test_ctrl_c_ends_the_simulation():
     signal.signal(signal.SIGALRM, former)
     threads[0].join(WAIT)
     assert not threads[0].is_alive()
+
+
+class Account:
+    def __init__(self):
+        self.balance = 0
+
+    def book(self, amount):
+        if self.balance + amount < 0:
+            raise ValueError("not enough money")
+        self.balance += amount
+        return self.balance
+
+    def stamp(self):
+        self.time = next(Shared.clock)
+
+    def keep(self):
+        self.numbers = range(3)
+
+
+def test_the_class_of_a_replicated():
+    done, ends = [], []
+    decree.simulate(Account, lambda random, client: ("book", random.randrange(-9, 9)), check=lambda account: account.balance >= 0,
+                    query=lambda random, client: lambda account: account.balance, done=done.append, end=ends.append,
+                    seeds=2, **SMALL)
+    assert {type(each.error) for each in done if each.command} >= {type(None), ValueError} and type(ends[0]) is Account
+    assert all(each.result >= 0 and (each.command or ["book"])[0] == "book" for each in done if each.error is None)
+    for call, words in [(("stamp",), "DECREE_SIM_SEED"), (("keep",), "range cannot be replicated"),
+                        (b"book", "must return a tuple")]:
+        with pytest.raises(decree.SimulationError, match=words):
+            decree.simulate(Account, lambda random, client: call, **SMALL)

@@ -62,8 +62,9 @@ def new_key(draw, depth):
         return draw.choice([tuple(parts), frozenset(parts), Pair(*parts), Frozen(parts[0])])
     return draw.choice([
         None, True, draw.getrandbits(draw.choice([1, 64, 65, 300])) * draw.choice([1, -1]), draw.random(), -0.0, 1e999, 5e-324,
-        "".join(draw.choices('a"\\\n\0é\ud83d\ude00😀', k=3)), draw.randbytes(3), Rights(draw.randrange(8)), moment, moment.timetz(),
-        moment.date(), zone, offset, decimal.Decimal(draw.choice(["-0", "1.50", "1E+30", "-Infinity", "0." + "3" * 40])),
+        "".join(draw.choices('a"\\\n\0é\ud83d\ude00😀', k=3)), draw.randbytes(3), Rights(draw.randrange(8)), moment,
+        moment.timetz(), moment.date(), zone, offset,
+        decimal.Decimal(draw.choice(["-0", "1.50", "1E+30", "-Infinity", "0." + "3" * 40])),
         uuid.UUID(int=draw.getrandbits(128), is_safe=draw.choice(list(uuid.SafeUUID)))])
 
 
@@ -98,7 +99,8 @@ def behaviour(value, seen):
         if id(value) in seen:
             return seen[id(value)]
         seen[id(value)] = len(seen)
-        parts = vars(value).items() if isinstance(value, (Plain, Slotted)) else value.items() if isinstance(value, dict) else value
+        parts = vars(value) if isinstance(value, (Plain, Slotted)) else value
+        parts = parts.items() if isinstance(parts, dict) else parts
         return (type(value), [behaviour(each, seen) for each in parts],
                 [behaviour(getattr(value, name, "absent"), seen) for name in ("maxlen", "default_factory", "first", "unset")])
     if isinstance(value, dt.datetime):
@@ -125,8 +127,8 @@ def test_what_would_come_back_otherwise_is_refused():
     keyed.name = "a"
     keyed.near = {keyed}
     refused = [dt.datetime(2026, 1, 1, tzinfo=OwnZone()), changed(collections.OrderedDict(), a=1), changed(Noted(1, 2), a=1),
-               {float("nan"), float("nan")}, {(1, decimal.Decimal("NaN")): 1}, {}.keys(), [plain, vars(plain)], [plain, twin], keyed,
-               *(type("Sub", (kind,), {})() for kind in (int, str, float, list, dict, set)), 1j, range(3),
+               {float("nan"), float("nan")}, {(1, decimal.Decimal("NaN")): 1}, {}.keys(), [plain, vars(plain)], [plain, twin],
+               keyed, *(type("Sub", (kind,), {})() for kind in (int, str, float, list, dict, set)), 1j, range(3),
                *map(zoneinfo.ZoneInfo.no_cache, NAMED_ZONES)]
     for value in refused:
         with pytest.raises((TypeError, ValueError), match="be replicated"):
@@ -139,6 +141,15 @@ def test_equal_sets_of_objects_have_equal_bytes():
 
     assert CODEC.canonical(new_set(range(50))) == CODEC.canonical(new_set(reversed(range(50)))) is not None
     assert CODEC.canonical(new_set([1, 1])) is None
+
+
+def test_harmless_differences_are_not_compared():
+    read, unread = collections.defaultdict(int), collections.defaultdict(int)
+    assert read["b"] == read["c"] == 0
+    for each in read, unread:
+        each.update(a=1, b=2)
+    assert CODEC.canonical(read) == CODEC.canonical(unread) != CODEC.canonical(collections.defaultdict(int, a=1))
+    assert CODEC.canonical([Frozen(1)] * 2) == CODEC.canonical([Frozen(1), Frozen(1)])
 
 
 class Decorator:

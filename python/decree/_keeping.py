@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: MIT
+"""What the node of a Replicated does by itself: it compares its state with the others, and saves it before it closes."""
+import hashlib
+import time
+
+from ._errors import Error
+from ._library import call_explained, library
+from ._machine import NotSaved
+from ._node import Node
+from ._session import RETRY_SECONDS
+from ._threads import pause
+from ._upgrades import Upgrades
+from ._waiting import Deadline
+
+DIGEST_VERSION = 0x70790001  # A program that passes a digest of its own has another version.
+REST_FACTOR = 20  # After a digest, so many times its duration pass before the next.
+BYTES_PER_SLOT = 64  # Apart from that, each command pays for the digest of so many bytes.
+DRAIN_SECONDS = 1.0
+SAVE_MS = 10_000
+
+
+def compare_contents(node: Node[Upgrades]) -> None:
+    """Members that rest at different times might never sum up the same state. So none of them skips a slot that is a multiple
+    of a large power of two, which grows with the state."""
+    adapter, changes, size, rests_until = node._adapter, -1, 0, 0.0
+    known: bytes | None = None
+
+    def digest(machine: Upgrades) -> bytes:
+        nonlocal changes, known, size, rests_until
+        began = time.monotonic()
+        if changes != machine.changes and (began >= rests_until or adapter.slot & -adapter.slot >= size // BYTES_PER_SLOT):
+            contents = machine.contents()
+            changes, known = machine.changes, contents and hashlib.blake2b(contents).digest()
+            size = len(contents) if contents else 1 << 62
+            rests_until = began + REST_FACTOR * (time.monotonic() - began)
+        if changes != machine.changes or not known:
+            raise NotSaved
+        return known
+
+    node.compare_states(digest, version=DIGEST_VERSION)
+
+
+def save_before_close(node: Node[Upgrades]) -> None:
+    """After this save, the next start needs no old call, so it may have another class."""
+    def save() -> None:
+        deadline = Deadline(DRAIN_SECONDS)
+        while session.has_requests and deadline.left() > 0:
+            pause(RETRY_SECONDS)
+        if machine.calls > 0 and not machine.lacks_state:
+            try:
+                call_explained(library().decree_node_save_wait, session.node, SAVE_MS)
+            except Error as error:
+                session.logger.warning("the state was not saved, so the next start may need the same class: %s", error)
+
+    session, machine = node._session, node.machine
+    session.before_close = save

@@ -1,0 +1,281 @@
+# SPDX-License-Identifier: MIT
+"""The thread that takes a member through the modes of _upgrades.py, and runs the calls that cannot go into the log as they are.
+
+Each round is a linearizable read, which decides on the next step, and then the proposal of that step.
+"""
+import _queue
+import collections
+import contextlib
+import dataclasses
+import os
+import time
+from collections.abc import Callable
+from typing import Any
+
+from . import _abi
+from ._errors import Error, FullError, LostError, VersionError
+from ._library import library
+from ._machine import Adapter, NotSaved
+from ._members import members_of
+from ._session import RETRY_SECONDS, Request, Session
+from ._threads import pause, start_thread
+from ._upgrades import ANNOUNCEMENT, CALLS, FROZEN, SHARED, Step, Upgrades
+from ._waiting import Deadline
+
+JOBS_MAX = 4096
+STEP_HEAD_BYTES = 256  # at most, before the data
+LOOK_SECONDS = 1.0  # While the members differ, each looks so often whether one of them was removed.
+RESUME_SECONDS = 10.0  # A state that could not be saved is asked for again after this time.
+COURTESY_SECONDS = 0.1  # After another member's step has lost, this one waits so much longer than its own round takes.
+REMEDY = ("Start the earlier program once more, and stop it cleanly when this member has the state; nothing is lost. "
+          'If the change cannot alter what any call does, pass code="{code}" to Replicated instead')
+
+
+@dataclasses.dataclass
+class Job:
+    """A call that waits for its way."""
+
+    is_read: bool
+    call: bytes
+    waiter: Any  # an Outcome or a Future
+    deadline: Deadline
+    conclude: Callable[[Any, Exception | None], Any]  # takes what the method gave, and returns or raises the caller's outcome
+    request: Callable[[], Request[Any]]  # makes the ordinary request
+
+
+@dataclasses.dataclass
+class Plan:
+    step: Step | None = None
+    data: bytes = b""
+    outcomes: list[tuple[Any, Exception | None]] = dataclasses.field(default_factory=list)  # of the first jobs, if it counts
+    announcement: bytes = b""
+
+
+def common_length(one: bytes, other: bytes) -> int:
+    """Returns the length of the common beginning."""
+    low, high = 0, min(len(one), len(other))
+    while low < high:
+        middle = (low + high + 1) // 2
+        low, high = (middle, high) if one[low:middle] == other[low:middle] else (low, middle - 1)
+    return low
+
+
+class Upgrader:
+    def __init__(self, session: Session, adapter: Adapter, command_bytes_max: int) -> None:
+        self._session, self._adapter = session, adapter
+        self._machine: Upgrades = adapter.machine
+        self._piece_bytes = max(1, min(command_bytes_max, 1 << 20) - STEP_HEAD_BYTES)
+        self._bell: Any = _queue.SimpleQueue()
+        self._arrived: collections.deque[Job] = collections.deque()
+        self._jobs: list[Job] = []  # Only this thread and its reads use them.
+        self._is_closed = self._has_warned = self._runs_singly = False
+        self._resumes, self._announces_at = self._machine.resumes, 0.0
+        self._machine.member = session.id
+        self._machine.on_step = self._ring
+        session.cleanups.callback(self._close)
+        start_thread("decree-upgrader", self._run)
+
+    def take(self, job: Job) -> None:
+        """The loop thread calls this."""
+        if len(self._arrived) + len(self._jobs) >= JOBS_MAX:
+            job.waiter.set_exception(FullError("too many calls wait for an upgrade; wait for earlier ones, then call again"))
+            return
+        self._arrived.append(job)
+        self._ring()
+
+    def _ring(self) -> None:
+        self._bell.put(None)
+
+    def _close(self) -> None:
+        self._is_closed = True
+        self._ring()
+
+    def members(self) -> list[str]:
+        members = _abi.decree_member_list()
+        self._session.call(library().decree_node_members, self._session.node, members)
+        return [str(member.id) for member in members_of(members)]
+
+    def obstacle(self) -> str | None:
+        """Says why calls wait, if the reason is this member's code."""
+        if not self._machine.lacks_state:
+            return None
+        code = self._machine.progress.code
+        return (f"the class has changed from the code {code} to {self._machine.code}. Calls that ran under the earlier code "
+                f"must not run again under this one, and no running member has a state that includes them. "
+                + REMEDY.format(code=code))
+
+    # ---- the thread ----
+
+    def _run(self) -> None:
+        while not self._is_closed:
+            self._gather()
+            try:
+                if self._round():
+                    continue
+            except Exception as error:
+                self._end_jobs(len(self._jobs), error)
+            self._sleep(None if self._machine.takes_calls and not self._jobs else LOOK_SECONDS)
+        self._gather()
+        self._end_jobs(len(self._jobs), self._session.refusal())
+
+    def _sleep(self, seconds: float | None) -> None:
+        with contextlib.suppress(_queue.Empty):
+            self._bell.get(timeout=seconds)
+        while not self._bell.empty():
+            self._bell.get()
+
+    def _gather(self) -> None:
+        while self._arrived:
+            self._jobs.append(self._arrived.popleft())
+        self._jobs = [job for job in self._jobs if job.deadline.left() > 0]
+
+    def _end_jobs(self, count: int, error: Exception) -> None:
+        ended, self._jobs = self._jobs[:count], self._jobs[count:]
+        for job in ended:
+            job.waiter.set_exception(error)
+
+    def _perform(self, request: Request[Any]) -> Any:
+        """Works as Session.perform(), but also where gevent has replaced the ways to wait."""
+        done: Any = _queue.SimpleQueue()
+        while True:
+            with contextlib.suppress(FullError):
+                self._session.submit(request).add_done_callback(done.put)
+                return done.get().result()
+            pause(RETRY_SECONDS)
+
+    def _propose(self, command: bytes) -> bool:
+        arguments = self._session.node, command, len(command)
+        return bool(self._perform(Request(library().decree_node_propose, arguments, self._adapter.finish_proposal)))
+
+    def _propose_step(self, step: Step, data: bytes) -> bool:
+        pieces = [data[at:at + self._piece_bytes] for at in range(0, len(data), self._piece_bytes)] or [b""]
+        draft = int.from_bytes(os.urandom(8), "little")
+        return all(self._propose(dataclasses.replace(step, verb=step.verb if index == len(pieces) - 1 else "piece",
+                                                     draft=draft, index=index).encode(piece))
+                   for index, piece in enumerate(pieces))
+
+    def _release(self, is_free: Callable[[Job], bool]) -> None:
+        """Sends these jobs on the ordinary way."""
+        jobs, self._jobs = self._jobs, []
+        for job in jobs:
+            try:
+                if not is_free(job) or not self._session.resubmit(job.request(), job.waiter):
+                    self._jobs.append(job)
+            except Error as error:
+                job.waiter.set_exception(error)
+
+    def _round(self) -> bool:
+        """Returns True if there may be more to do at once."""
+        machine, began = self._machine, time.monotonic()
+        self._release(lambda job: machine.takes_calls or (job.is_read and machine.progress.mode == SHARED))
+        if machine.takes_calls:
+            self._has_warned = False
+            return False
+        lost_steps = machine.lost_steps
+        read = Request(library().decree_node_read, (self._session.node,), self._adapter.finish_read(self._plan))
+        try:
+            plan = self._perform(read)
+        except LostError:
+            return True
+        if plan.announcement:
+            with contextlib.suppress(LostError):
+                self._propose(plan.announcement)
+            return True
+        try:
+            counts = plan.step is None or self._propose_step(plan.step, plan.data)
+        except LostError as error:
+            self._end_jobs(len(plan.outcomes), error)
+            return True
+        if counts:
+            self._finish(plan.outcomes)
+        if counts and plan.outcomes:
+            self._give_way(lost_steps, time.monotonic() - began)
+        return plan.step is not None or bool(plan.outcomes)
+
+    def _finish(self, outcomes: list[tuple[Any, Exception | None]]) -> None:
+        for result, error in outcomes:
+            waiter = self._jobs.pop(0).waiter
+            waiter.set_result(result) if error is None else waiter.set_exception(error)
+
+    def _give_way(self, lost_steps: int, round_seconds: float) -> None:
+        """The leader's steps would always come first, so a member waits for another one whose step has lost."""
+        revision, deadline = self._machine.progress.revision, Deadline(2 * round_seconds + COURTESY_SECONDS)
+        while self._machine.lost_steps != lost_steps and self._machine.progress.revision == revision and deadline.left() > 0:
+            self._sleep(deadline.left())
+
+    # ---- the next step, on the loop thread ----
+
+    def _plan(self, machine: Upgrades) -> Plan:
+        progress, members = machine.progress, self.members()
+        step = Step("share", machine.member, progress.revision, machine.code)
+        if machine.takes_calls:
+            return Plan()
+        if progress.mode == CALLS and progress.code is None:
+            return Plan(dataclasses.replace(step, verb="claim"), machine.state() if machine.is_new else b"")
+        if len(members) == 1:
+            self.check_alone(machine)
+        else:
+            self._warn()
+        announced = progress.announced.get(str(machine.member), [None, None])
+        if announced[0] != machine.code or (progress.mode == FROZEN and announced[1] != machine.lacks_state):
+            return self._plan_announcement()
+        if progress.mode == SHARED:
+            return self._plan_calls(step, all(progress.announced.get(each, [None])[0] == machine.code for each in members))
+        if all(progress.announced.get(each, [None, False])[1] for each in members):
+            raise VersionError(self.obstacle())
+        try:
+            return Plan() if machine.lacks_state else Plan(step, machine.state())
+        except NotSaved:
+            return Plan(dataclasses.replace(step, verb="resume"))
+
+    def check_alone(self, machine: Upgrades) -> None:
+        """Raises VersionError if the only member of a cluster cannot go on."""
+        if machine.lacks_state:
+            raise VersionError(self.obstacle())
+        machine.open_image()
+
+    def _warn(self) -> None:
+        progress = self._machine.progress
+        others = {progress.code, *(code for code, _ in progress.announced.values())} - {self._machine.code}
+        if others and not self._has_warned:
+            self._has_warned = True
+            self._session.logger.warning("the class has the code %s at this member, but the cluster has used %s. Until all "
+                                         "members have the same code, each call runs at the member that takes it, and takes as "
+                                         "long as a save",
+                                         self._machine.code, " and ".join(sorted(map(str, others))))
+
+    def _plan_announcement(self) -> Plan:
+        machine = self._machine
+        if self._resumes != machine.resumes:
+            self._resumes, self._announces_at = machine.resumes, time.monotonic() + RESUME_SECONDS
+        if machine.progress.mode == CALLS and time.monotonic() < self._announces_at:
+            raise VersionError("the members with the earlier code cannot save their state for this one; their logs say why")
+        return Plan(announcement=(ANNOUNCEMENT % (machine.member, machine.code, machine.lacks_state)).encode())
+
+    def _plan_calls(self, step: Step, settles: bool) -> Plan:
+        def finish(index: int, result: Any, error: Exception | None) -> None:
+            try:
+                outcomes.append((jobs[index].conclude(result, error), None))
+            except Exception as raised:
+                outcomes.append((None, raised))
+
+        outcomes: list[tuple[Any, Exception | None]] = []
+        self._jobs.sort(key=lambda job: job.is_read)
+        jobs = [job for job in self._jobs if not job.is_read and not settles][:1 if self._runs_singly else None]
+        if not jobs and not settles:
+            return Plan()
+        self._machine.open_image()
+        try:
+            before, after = self._machine.image or b"", self._machine.draft([job.call for job in jobs], finish)
+        except Exception as error:
+            self._runs_singly = len(jobs) > 1  # That finds the call which is to blame.
+            reason = "its state cannot be saved" if isinstance(error, NotSaved) else str(error)
+            refusal = VersionError(f"the call has changed nothing, because the members have different code and {reason}")
+            if not jobs:
+                raise refusal from error
+            return self._plan_calls(step, settles) if self._runs_singly else Plan(outcomes=[(None, refusal)])
+        self._runs_singly = False
+        front = common_length(before, after)
+        back = common_length(before[front:][::-1], after[front:][::-1])
+        return Plan(dataclasses.replace(step, verb="settle" if settles else "share", keep=(front, back)),
+                    after[front:len(after) - back], outcomes)

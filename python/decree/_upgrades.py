@@ -1,0 +1,264 @@
+# SPDX-License-Identifier: MIT
+"""The machine around Objects that lets a class change. A call never runs under other code than it first ran under.
+
+The replicated state names the code in force, by the fingerprint of _code.py, and has one of three modes:
+
+    CALLS    The log has calls. A member with the code in force runs them. Any other member skips them, and from then on it
+             lacks the state. It announces its code, which ends this mode.
+    FROZEN   No call has an effect. A member that has the state puts it into the log.
+    SHARED   The log has changes to the bytes of the state, which members with any code can follow. A call runs only at the
+             member that takes it. When all members have announced the same code, one of them puts that in force.
+
+Each step raises the revision, and a change counts only if it was made from the present revision. So of two members that run
+calls at the same time, one has to run its calls again. _upgrader.py proposes the steps.
+
+An announcement is a call of the method decree_upgrade, with the member's id, its code, and whether it lacks the state. It
+stops a member of release 0.3.0, which cannot follow from there. That release ignores the other steps. Each of them is the
+byte 0xff, the JSON of a Step, a line feed, and data:
+
+    piece    data is a part of the data of the member's next step
+    claim    puts the first code in force; data is the first state, which counts if there was no call yet
+    share    data replaces the state, apart from keep[0] bytes at its beginning and keep[1] at its end
+    settle   does the same, and puts the code in force
+    resume   returns from FROZEN to CALLS, because the state cannot be saved
+
+Until the first announcement, a saved state is that of Objects, with the code in a first dict of its own, so release 0.3.0 can
+load it. Later it is ["tuple",2], the JSON of a Progress, and the state of Objects, with line feeds between them. Release 0.4.0
+is the first that writes these forms.
+"""
+import contextlib
+import dataclasses
+import json
+import logging
+import re
+from collections.abc import Callable
+from typing import Any
+
+from ._errors import LostError, Rejected, VersionError
+from ._exact import MissingZone
+from ._machine import NotSaved
+from ._objects import Objects
+from ._values import Unknown
+
+CALLS, FROZEN, SHARED = "calls", "frozen", "shared"
+CODE = "[0-9a-zA-Z._-]{1,64}"
+ANNOUNCEMENT = '["tuple","object","decree_upgrade",["tuple",%d,"%s",%d],["dict"],null]'
+ANNOUNCED = re.compile(re.escape(ANNOUNCEMENT).replace("%d", r"(\d{1,10})").replace("%s", f"({CODE})").encode())
+CODE_TABLE = b'\n{"decree: code": {"": "%s"}'
+SAVED_CODE = re.compile(rb'\{"decree: code": \{"": "(%s)"\}(?:, )?' % CODE.encode())
+LATER_STATE = b'["tuple",2]\n'
+STEP = b"\xff"
+
+
+class Postponed(Exception):
+    """The call has not run, and must take the way through _upgrader.py."""
+
+
+@dataclasses.dataclass
+class Step:
+    verb: str
+    member: int
+    revision: int
+    code: str
+    draft: int = 0  # a random number, which the pieces of one step share
+    index: int = 0  # the number of earlier pieces
+    keep: tuple[int, int] = (0, 0)
+
+    def encode(self, data: bytes) -> bytes:
+        return STEP + json.dumps(dataclasses.astuple(self)).encode() + b"\n" + data
+
+
+def parse_step(command: bytes) -> tuple[Step, bytes]:
+    head, _, data = command[1:].partition(b"\n")
+    with contextlib.suppress(ValueError, TypeError, RecursionError):
+        step = Step(*json.loads(head))
+        front, back = step.keep
+        numbers = step.member, step.revision, step.draft, step.index, front, back
+        if all(type(each) is int and each >= 0 for each in numbers) and re.fullmatch(CODE, step.code):
+            return step, data
+    raise Rejected("the command is no call of a replicated object, and no step of an upgrade")
+
+
+@dataclasses.dataclass
+class Progress:
+    """The part of the state that all members have, whatever their code. The keys of the dicts are ids of members."""
+
+    code: str | None = None  # None: no member has claimed yet, as in the data of release 0.3.0
+    mode: str = CALLS
+    revision: int = 0
+    announced: dict[str, list[Any]] = dataclasses.field(default_factory=dict)  # the code, and whether it lacks the state
+    pieces: dict[str, list[Any]] = dataclasses.field(default_factory=dict)  # the draft, then its pieces as Latin-1
+
+
+class Upgrades:
+    def __init__(self, objects: Objects, code: str, logger: logging.Logger) -> None:
+        self.objects, self.code, self._logger = objects, code, logger
+        self.target = self.decree_target = objects.target  # No other node may use it.
+        self.codec, self.methods = objects.codec, objects.methods
+        self.progress = Progress()
+        self.image: bytes | None = None  # the state as bytes; None: only the objects have it, or this member lacks it
+        self.lacks_state = False
+        self.is_new = True  # There was no call, and no state was loaded.
+        self.calls = 0  # that this member has run since its last image
+        self.lost_steps = self.resumes = 0  # of other members, in this run
+        self.changes = 0  # counts all commands and loads
+        self.member = 0
+        self.on_step: Callable[[], None] = lambda: None
+        self._loaded: bytes | None = objects.save()  # the image that the objects equal
+
+    @property
+    def takes_calls(self) -> bool:
+        return self.progress.mode == CALLS and self.progress.code == self.code and not self.lacks_state
+
+    def _set_image(self, image: bytes) -> None:
+        self.image, self.lacks_state, self.calls = image, False, 0
+
+    def _load_image(self) -> None:
+        if self.image is not None and self._loaded != self.image:
+            self._loaded = None
+            self.objects.load(self.image)
+            self._loaded = self.image
+
+    def open_image(self) -> None:
+        """Makes the objects equal to the state. Other code has saved it, so this code may be unable to read it."""
+        try:
+            self._load_image()
+        except Exception as error:
+            raise VersionError(f"this program cannot load the state, which other code has saved: {error}. "
+                               "Keep the classes and enum values that the state still uses") from error
+
+    def state(self) -> bytes:
+        if self.lacks_state:
+            raise NotSaved
+        return self.objects.save() if self.image is None else self.image
+
+    # ---- commands ----
+
+    def apply(self, command: bytes) -> Any:
+        """Returns the result and the exception of a call, or whether a step has counted."""
+        self.changes += 1
+        if announcement := ANNOUNCED.fullmatch(command):
+            counts = self._announce(announcement[1].decode(), announcement[2].decode(), announcement[3] != b"0")
+        elif command.startswith(STEP):
+            counts = self._step(*parse_step(command))
+        else:
+            return self._call(command)
+        self.on_step()
+        return counts
+
+    def _call(self, call: bytes) -> tuple[Any, Exception | None]:
+        if self.progress.mode != CALLS:
+            return None, Postponed()
+        self.is_new = False
+        if self.progress.code not in (None, self.code) or self.lacks_state:
+            self.image, self.lacks_state = None, True
+            return None, LostError("the call has run at the members with other code, so its result is not known here")
+        self._load_image()
+        self.image = self._loaded = None
+        self.calls += 1
+        if self.progress.revision > 0:  # No member of release 0.3.0 is left, so all that run this call have this code.
+            try:
+                return self.objects.apply(call)
+            except (Unknown, TypeError) as error:
+                if isinstance(error.__cause__, MissingZone):  # That concerns only this member.
+                    raise
+                return None, VersionError(f"the call does not fit the code in force: {error}")
+        return self.objects.apply(call)
+
+    def _announce(self, member: str, code: str, lacks_state: bool) -> bool:
+        progress = self.progress
+        if progress.mode == CALLS and code == progress.code and not lacks_state:
+            return False
+        progress.mode = SHARED if progress.mode == SHARED else FROZEN
+        progress.announced[member] = [code, lacks_state]
+        progress.revision += 1
+        progress.pieces.clear()
+        return True
+
+    def _step(self, step: Step, data: bytes) -> bool:
+        progress = self.progress
+        earlier = progress.pieces.pop(str(step.member), []) if step.index > 0 else [step.draft]
+        is_expected = progress.mode != CALLS or progress.code is None
+        if not is_expected or step.revision != progress.revision or earlier[:1] != [step.draft] or len(earlier) != step.index + 1:
+            self.lost_steps += step.member != self.member
+            return False
+        if step.verb == "piece":
+            progress.pieces[str(step.member)] = [*earlier, data.decode("latin-1")]
+            return True
+        data = "".join(earlier[1:]).encode("latin-1") + data
+        if step.verb == "claim" and progress.mode == CALLS:
+            self._claim(step.code, data)
+        elif step.verb == "resume" and progress.mode == FROZEN:
+            self.progress = Progress(progress.code, CALLS, progress.revision + 1)
+            self.resumes += 1
+        elif step.verb in ("share", "settle") and progress.mode != CALLS:
+            base = self.image or b"" if progress.mode == SHARED else b""
+            self._set_image(base[:step.keep[0]] + data + base[len(base) - step.keep[1]:])
+            self.progress = (Progress(progress.code, SHARED, progress.revision + 1, progress.announced) if step.verb == "share"
+                             else Progress(step.code, CALLS, progress.revision + 1))
+        else:
+            return False
+        return True
+
+    def _claim(self, code: str, first_state: bytes) -> None:
+        self.progress = Progress(code)
+        if self.is_new and first_state:
+            if code == self.code and first_state != self._loaded:
+                self._logger.warning("the object was made with other first values than those with which its cluster began; "
+                                     "this member uses those of the cluster")
+            self._set_image(first_state)
+        elif code != self.code and self.calls > 0:  # Release 0.3.0 has logged these calls, and they ran under that code.
+            self.lacks_state = True
+
+    def draft(self, calls: list[bytes], finish: Callable[[int, Any, Exception | None], None]) -> bytes:
+        """Returns the image after these calls, and gives finish the outcome of each. The replicated state stays as it is."""
+        self.open_image()
+        self._loaded = None
+        for index, call in enumerate(calls):
+            finish(index, *self.objects.apply(call))
+        self._loaded = self.objects.save()
+        return self._loaded
+
+    def query(self, call: bytes) -> Any:
+        if not self.takes_calls and self.progress.mode != SHARED:
+            raise Postponed
+        self.open_image()
+        return self.objects.query(call)
+
+    # ---- the state ----
+
+    def contents(self) -> bytes | None:
+        """Returns bytes that are equal at all members with equal states, or None."""
+        if self.progress.mode == SHARED:
+            return self.image
+        if not self.takes_calls:
+            return None
+        self._load_image()
+        return self.objects.contents()
+
+    def save(self) -> bytes:
+        progress = self.progress
+        if progress.code is None and self.is_new:
+            raise NotSaved
+        state = self.state()
+        if progress.revision > 0 or progress.pieces:
+            return LATER_STATE + json.dumps(vars(progress)).encode() + b"\n" + state
+        if progress.code is None:
+            return state
+        head, _, tables = state.partition(b"\n{")
+        return head + CODE_TABLE % progress.code.encode() + (b"" if tables == b"}" else b", ") + tables
+
+    def load(self, state: bytes) -> None:
+        if state.startswith(LATER_STATE):
+            head, _, image = state.removeprefix(LATER_STATE).partition(b"\n")
+            self.progress = Progress(**json.loads(head))
+        elif saved := SAVED_CODE.match(state, state.find(b"\n") + 1):
+            self.progress, image = Progress(saved[1].decode()), state[:saved.start() + 1] + state[saved.end():]
+        else:
+            self.progress, image = Progress(), state
+        self.is_new = False
+        self.changes += 1
+        self._set_image(image)
+        if self.takes_calls or self.progress.code is None:
+            self._load_image()
+        self.on_step()
