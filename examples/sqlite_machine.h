@@ -8,7 +8,7 @@
  * No list of rules can foresee all that SQLite does, so the members also compare their contents all the time.
  *
  * The mark says whether foreign keys are enforced. A command without a mark runs under the rules of release 0.3.0,
- * so its replay gives the result that was acknowledged.
+ * so its replay gives the result that was acknowledged. Commit f5470fa7 is the first that writes marks.
  */
 #ifndef SQLITE_MACHINE_H
 #define SQLITE_MACHINE_H

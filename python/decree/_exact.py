@@ -7,7 +7,7 @@
     class:decree.nan        the 8 bytes of a NaN that has a sign or a payload, big-endian
     class:decree.uuid       the number of a UUID, and the value of its is_safe
 
-Release 0.4.0 is the first that writes them.
+Commit 042badbe is the first that writes them.
 """
 import datetime
 import math

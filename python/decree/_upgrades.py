@@ -23,8 +23,8 @@ byte 0xff, the JSON of a Step, a line feed, and data:
     resume   returns from FROZEN to CALLS, because the state cannot be saved
 
 Until the first announcement, a saved state is that of Objects, with the code in a first dict of its own, so release 0.3.0 can
-load it. Later it is ["tuple",2], the JSON of a Progress, and the state of Objects, with line feeds between them. Release 0.4.0
-is the first that writes these forms.
+load it. Later it is ["tuple",2], the JSON of a Progress, and the state of Objects, with line feeds between them. Commit
+ccb9aa75 is the first that writes these forms.
 """
 import contextlib
 import dataclasses
