@@ -14,7 +14,7 @@
  *
  * A run fails if two machines have different states after the same commands, if a save or a load
  * breaks a rule of struct decree_machine, or if your code calls decree_sim_fail(). decree_sim_run_disk()
- * tests a machine of disk.h.
+ * tests a machine of disk.h. With the option versions, each run also upgrades the nodes, rolls some back, and switches.
  *
  * Two environment variables override the options, so a failure can be repeated without a new build:
  *
@@ -28,6 +28,7 @@
 #define DECREE_SIM_H
 
 #include <decree/disk.h>
+#include <decree/machine.h>
 #include <decree/node.h>
 
 #ifdef __cplusplus
@@ -123,6 +124,12 @@ struct decree_sim_options {
     uint32_t command_bytes_max; /* default 4096, at most 65536 */
     uint32_t without;           /* a sum of enum decree_sim_faults to leave out */
     uint32_t trace;             /* an enum decree_sim_trace; default: none */
+
+    /* The versions of the new program, as in machine.h, and those of the old one; NULL stands for a program that names
+     * none. Both have the same oldest. If the new one has more, the nodes begin with the old program. They are restarted
+     * with either one, before, during and after a switch. open and make learn from decree_sim_is_old() which program they
+     * stand for. The states of both programs are compared, and each loads what the other has saved. */
+    const struct decree_machine_versions *versions, *old_versions;
 };
 
 struct decree_sim_result {
@@ -145,6 +152,9 @@ struct decree_sim_result {
     uint64_t transfers;            /* loads of a peer's state */
     uint64_t crashes, partitions, leaders, member_changes;
     uint64_t disk_faults; /* failed writes and syncs, and repaired and wiped disks */
+    uint64_t switches;    /* runs in which the new program's last version has come into force */
+    uint64_t rollbacks;   /* starts of the old program after the new one */
+    uint64_t refusals;    /* times that the old program was refused, or has ended as unfit */
 };
 
 /* decree_sim_run() for bindings, with the sizes of their structs. The structs grow only at their ends.
@@ -191,6 +201,9 @@ static inline int decree_sim_run_disk(const struct decree_sim_options *options,
 /* Reports to the simulator that a file or folder is durable now, and returns as fsync(). It never waits for the real disk,
  * also outside of a run, so use it only in tests. O_SYNC and msync() stay unseen. */
 int decree_sim_fsync(int descriptor);
+
+/* Within open and make: returns true if the machine is one of the old program. See the option versions. */
+bool decree_sim_is_old(struct decree_sim *sim);
 
 /* Returns the run's next random number below bound; with bound 0, any 64 bits. */
 uint64_t decree_sim_random(struct decree_sim *sim, uint64_t bound);

@@ -169,7 +169,8 @@ class decree_sim_options(Structure):
                 ("describe", CFUNCTYPE(None, c_void_p, c_void_p, c_size_t, c_void_p, c_size_t)),
                 ("log", CFUNCTYPE(None, c_void_p, c_char_p)),
                 ("seed", c_uint64), ("seeds", c_uint64), ("nodes", c_uint32), ("clients", c_uint32), ("requests", c_uint32),
-                ("command_bytes_max", c_uint32), ("without", c_uint32), ("trace", c_uint32)]
+                ("command_bytes_max", c_uint32), ("without", c_uint32), ("trace", c_uint32),
+                ("versions", c_void_p), ("old_versions", c_void_p)]
 
 
 class decree_sim_result(Structure):
@@ -177,7 +178,8 @@ class decree_sim_result(Structure):
                 ("commands", c_uint64), ("queries", c_uint64), ("unknown", c_uint64), ("applies", c_uint64),
                 ("comparisons", c_uint64), ("saves", c_uint64), ("loads", c_uint64), ("applies_during_saves", c_uint64),
                 ("transfers", c_uint64), ("crashes", c_uint64), ("partitions", c_uint64), ("leaders", c_uint64),
-                ("member_changes", c_uint64), ("disk_faults", c_uint64)]
+                ("member_changes", c_uint64), ("disk_faults", c_uint64), ("switches", c_uint64), ("rollbacks", c_uint64),
+                ("refusals", c_uint64)]
 
 
 decree_done = CFUNCTYPE(None, c_void_p, c_int, c_uint64, c_void_p)

@@ -18,7 +18,7 @@ sim_sources = files(
   'registers/register_clients.c', 'registers/register_liveness.c',
   'user/user_clients.c', 'user/user_compare.c', 'user/user_machine.c', 'user/user_node.c',
   'user/user_disk.c', 'user/user_disk_node.c', 'user/user_disk_trials.c', 'user/user_folder.c',
-  'user/user_options.c', 'user/user_report.c', 'user/user_run.c', 'user/user_trials.c',
+  'user/user_options.c', 'user/user_report.c', 'user/user_run.c', 'user/user_trials.c', 'user/user_upgrade.c',
   'world/disk.c', 'world/disk_file.c', 'world/disk_names.c', 'world/network.c', 'world/packet_control.c',
   'world/sim_wire.c', 'world/world.c',
 )

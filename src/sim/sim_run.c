@@ -327,6 +327,7 @@ void sim_run_result(const struct sim_run *run, struct sim_result *ret_result)
         .partitions = run->faults.partitions,
         .disk_errors = run->cluster.disk_errors,
         .transfers = run->cluster.transfers,
+        .unfit_programs = run->cluster.unfit_programs,
         .members = run->cluster.counts,
         .operations = run->workload.count + run->registers.count,
         .acknowledged = run->workload.acknowledged + run->registers.acknowledged,

@@ -29,7 +29,8 @@ struct sim_run {
 struct sim_result {
     struct verdict verdict;
     uint64_t digest; /* equal for equal runs */
-    uint64_t events, virtual_ns, packets, crashes, partitions, disk_errors, transfers;
+    uint64_t events, virtual_ns, packets, crashes, partitions, disk_errors, transfers,
+        unfit_programs;
     uint64_t operations, acknowledged; /* of all clients */
     uint64_t slots, leaders;           /* of the log: decided; changes of leader */
     uint64_t versions, ballots;        /* of the registers: seen; used */

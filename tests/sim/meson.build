@@ -14,6 +14,10 @@ test('sim-user-disk', executable('test_sim_user_disk', 'test_user_disk.c', 'ledg
 # The mutants need only the sound machine.
 test_sim_applier = executable('test_sim_applier', 'test_user_disk.c', 'ledger.c', c_args: '-DCASES="a_sound*"',
   dependencies: [sim_dep, cmocka_dep])
+test('sim-user-versions', executable('test_sim_user_versions', 'test_user_versions.c', 'purse.c', dependencies: [sim_dep, cmocka_dep]),
+  suite: ['sim', 'thorough'], timeout: 300)
+test_sim_versions = executable('test_sim_versions', 'test_user_versions.c', 'purse.c', c_args: '-DCASES="a_sound*"',
+  dependencies: [sim_dep, cmocka_dep])
 test('sim-etcd-checkers', executable('test_sim_etcd_checkers', 'test_etcd_checkers.c', dependencies: [sim_etcd_dep, cmocka_dep]),
   suite: 'sim', timeout: 60)
 

@@ -56,6 +56,9 @@ struct sim_node {
     struct sim_journal journal;
     struct transport transport;
     struct engine *engine;
+    struct engine_versions
+        versions;      /* of the program of this life; a guest sets them at its start */
+    bool may_be_unfit; /* that program lacks a version that the cluster may have agreed to */
     struct sim_machine machine;
     struct sim_state history; /* what the machine saves */
     struct sim_tally tally;
@@ -112,7 +115,7 @@ struct sim_cluster {
     struct configurations configurations;
     struct broadcasts broadcasts;
     struct proposals proposals;
-    uint64_t crashes, checkpoints, transfers, disk_errors;
+    uint64_t crashes, checkpoints, transfers, disk_errors, unfit_programs;
     uint64_t register_pages; /* sent, for moves and repairs */
     struct sim_member_counts counts;
     bool has_spread;     /* a checkpoint has given a wrong state to another node */

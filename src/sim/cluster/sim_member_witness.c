@@ -89,8 +89,9 @@ static bool member_deserves(const struct sim_node *node, enum engine_fate fate)
     case ENGINE_FATE_DIVERGED:
     case ENGINE_FATE_ROTTEN:
         return sim_tally_deserves(node, fate);
-    case ENGINE_FATE_FAILED:
     case ENGINE_FATE_UNFIT:
+        return node->may_be_unfit;
+    case ENGINE_FATE_FAILED:
     case ENGINE_FATE_NONE:
         break;
     }
@@ -106,6 +107,8 @@ static void member_on_exit(void *context, uint64_t life, void *memory)
         return;
     sim_journal_close(&node->journal);
     sim_node_crash(node, false);
+    if (node->member.fate == ENGINE_FATE_UNFIT) /* the operator installs another program */
+        sim_node_restart(node);
 }
 
 static void member_on_fate(struct sim_node *node)
@@ -124,6 +127,7 @@ static void member_on_fate(struct sim_node *node)
     enum engine_fate fate = engine_fate(node->engine);
 
     node->member.fate = fate;
+    cluster->unfit_programs += fate == ENGINE_FATE_UNFIT;
     cluster->counts.noticed += fate == ENGINE_FATE_DIVERGED || fate == ENGINE_FATE_ROTTEN;
     sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "%s", texts[fate]);
     if (!member_deserves(node, fate))
@@ -144,7 +148,10 @@ void sim_member_on_refusal(struct sim_node *node, const struct start_refusal *re
     if (start_refusal_write(refusal, REFUSAL_IN_SERVER, text) == DECREE_IO)
         return;
     sim_trace_put(cluster->trace, cluster->world->now_ns, node->id, "is REFUSED");
-    if (refusal->kind == REFUSAL_EMPTIED && node->member.folder == SIM_FOLDER_EMPTIED)
+    if (node->may_be_unfit &&
+        (refusal->kind == REFUSAL_VERSION_TOO_NEW || refusal->kind == REFUSAL_VERSION_AGREED))
+        cluster->unfit_programs++;
+    else if (refusal->kind == REFUSAL_EMPTIED && node->member.folder == SIM_FOLDER_EMPTIED)
         node->member.fate = ENGINE_FATE_EMPTIED;
     else if (is_gone &&
              (refusal->kind == REFUSAL_REMOVED_EARLIER || refusal->kind == REFUSAL_UNMATCHED))

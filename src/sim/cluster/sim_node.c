@@ -292,7 +292,7 @@ void sim_node_restart(struct sim_node *node)
     error = sim_node_open(node);
     if (error != 0) {
         node_release_machines(node);
-        if (error == DECREE_IO)
+        if (error == DECREE_IO || (error == DECREE_VERSION && node->may_be_unfit))
             world_at(cluster->world, cluster->world->now_ns + NODE_RESTART_RETRY_NS,
                      node_on_restart, node, node->life, NULL);
         return;

@@ -9,6 +9,7 @@
 #include "sim_node_inside.h"
 #include "sim_witness.h"
 #include "start.h"
+#include "versions.h"
 
 /* ---- the settings of the engine and the journal ----
  *
@@ -193,6 +194,7 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
                                    .vote_bytes_max = node_vote_bytes_max(node),
                                    .machine = node_machine(node),
                                    .exchange = node_exchange(node),
+                                   .versions = node->versions,
                                    .hooks = {.context = node,
                                              .on_decision = node_on_decision,
                                              .on_trouble = sim_witness_trouble,
@@ -353,6 +355,7 @@ static void node_describe_start(struct sim_node *node, struct node_start *start)
                      .folder = SIM_FOLDER,
                      .quorums = roster_quorum_sizes(roster->first_quorums, roster->founders),
                      .can_ask = true,
+                     .versions = versions_range(&node->versions),
                      .can_change = options->roster != 0,
                      .join = joins,
                      .force_new_cluster = node->member.recovers},

@@ -74,6 +74,7 @@ void user_reference_open(struct decree_sim *sim)
 {
     struct user_step *step = reference_add_step(sim);
 
+    step->version = sim->programs->oldest;
     user_machine_open(&sim->reference, sim, 0);
     step->fingerprint = reference_fingerprint(sim);
 }
@@ -84,9 +85,19 @@ void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_
     struct user_step *step = reference_add_step(sim);
 
     step->slot = slot;
+    step->version = step[-1].version;
     step->history = sim->next_history;
     step->command = decree_value_copy(data, size);
     assert(step->command != NULL);
+    (void)user_machine_apply(&sim->reference);
+    step->fingerprint = reference_fingerprint(sim);
+}
+
+void user_reference_switch(struct decree_sim *sim, decree_slot slot, uint32_t version)
+{
+    struct user_step *step = reference_add_step(sim);
+
+    *step = (struct user_step){.slot = slot, .version = version, .history = sim->next_history};
     (void)user_machine_apply(&sim->reference);
     step->fingerprint = reference_fingerprint(sim);
 }
@@ -124,8 +135,14 @@ static bool compare_replays_match(struct decree_sim *sim, size_t step)
 
 static const char *compare_blame(const struct user_machine *machine, const char *cause)
 {
+    bool is_switch = machine->step > 0 && machine->sim->steps[machine->step].command == NULL;
+
+    if (machine->is_old && compare_replays_match(machine->sim, machine->step))
+        return "this machine is of the old program. Under that program's versions, the new one must apply, save and digest exactly as the old one does";
     if (cause != NULL && compare_replays_match(machine->sim, machine->step))
         return cause;
+    if (is_switch)
+        return "convert is not deterministic: it uses a clock, random numbers, an address, the node's number, a global variable or uninitialised memory";
     if (machine->step == 0)
         return "open makes different first states: they hold a time, a random number, an address, "
                "the node's number, a global variable or uninitialised memory";

@@ -74,6 +74,7 @@ int user_disk_open(struct user_machine *machine, struct decree_position *ret_pos
     machine->has_files = error == 0;
     if (disk_leave(machine, "open", error) == 0)
         disk_find_step(machine, *ret_position);
+    user_machine_name_version(machine);
     return user_failed(machine->sim) ? DECREE_CLOSED : 0;
 }
 
@@ -106,6 +107,15 @@ int user_disk_apply(struct user_machine *machine, struct decree_entry *entries, 
     for (uint32_t i = 0; i < count; i++)
         user_take_back((uint8_t *)entries[i].data, entries[i].size);
     return disk_leave(machine, "apply", error);
+}
+
+int user_disk_convert(struct user_machine *machine, uint32_t from, uint32_t to)
+{
+    struct decree_position position = user_disk_position(machine, machine->step);
+
+    (void)disk_enter(machine);
+    return disk_leave(machine, "convert",
+                      user_machine_versions(machine)->convert(machine->state, from, to, &position));
 }
 
 int user_disk_sync(struct user_machine *machine)
@@ -189,6 +199,7 @@ void user_disk_make(struct user_machine *machine, struct user_folder *folder)
                                              .load_end = disk_load_end};
     if (disk_leave(machine, "make", 0) != 0)
         return;
+    sim->upgrade.opens_old = machine->is_old;
     machine->state = sim->make(sim->options->context, sim, machine->node, folder->path);
     machine->is_open = machine->state != NULL;
     if (machine->state == NULL)

@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 
+#include "arithmetic.h"
 #include "array.h"
 #include "engine_machine.h"
 #include "quick_checksum.h"
@@ -61,6 +62,7 @@ static void guest_on_decision(void *context, decree_slot slot, const struct decr
     struct decree_sim *sim = guest_of(node)->machine.sim;
     const struct decree_value *value = command->value;
     uint64_t history = sim->steps[sim->step_count - 1].history;
+    uint32_t version;
 
     host_follow(node, slot - 1);
     if (node->history.count < slot)
@@ -68,9 +70,18 @@ static void guest_on_decision(void *context, decree_slot slot, const struct decr
     if (slot <= sim->log.count)
         return;
     sim_state_add(&sim->log, command);
-    if (!is_for_machine(command) || user_failed(sim))
+    version = roster_version(&node->cluster->roster);
+    if (user_failed(sim) ||
+        (!is_for_machine(command) && version <= max_u64(1, sim->version_in_log)))
         return;
     sim->place = (struct user_place){.step = sim->step_count};
+    if (!is_for_machine(command)) {
+        sim->version_in_log = version;
+        sim->next_history = (history + slot) * HISTORY_FACTOR + version;
+        user_reference_switch(sim, slot, version);
+        user_upgrade_on_switch(sim, node, version);
+        return;
+    }
     sim->next_history = (history + slot) * HISTORY_FACTOR +
                         quick_checksum(value->data, value->size);
     user_reference_apply(sim, slot, value->data + SIM_MACHINE_COMMAND_BYTES,
@@ -166,6 +177,7 @@ static int guest_apply(void *context, struct decree_entry *entries, uint32_t cou
     char text[USER_COMMAND_TEXT_BYTES];
 
     guest_watch(guest, prng_below(&sim->prng, APPLIES_PER_TRIAL) == 0);
+    user_expect_version(guest);
     ARRAY_EXTEND(disk->entries, disk->entry_room, count);
     ARRAY_EXTEND(disk->previous, disk->previous_room, count);
     for (uint32_t i = 0; i < count && !user_failed(sim); i++) {
@@ -195,6 +207,30 @@ static int guest_apply(void *context, struct decree_entry *entries, uint32_t cou
     return 0;
 }
 
+static int guest_convert(void *context, uint32_t from, uint32_t to,
+                         const struct decree_position *position)
+{
+    struct user_node *guest = context;
+    struct user_machine *machine = &guest->machine;
+    struct decree_sim *sim = machine->sim;
+
+    guest_watch(guest, true);
+    user_trace(sim, machine->node, "convert at slot %" PRIu64 " from version %u to %u",
+               position->slot, from, to);
+    user_expect_version(guest);
+    guest_expect_position(machine, machine->step + 1, position);
+    if (machine->save != NULL || from != sim->steps[machine->step].version)
+        user_fail(sim, USER_CAUSE_DECREE,
+                  "convert is called during a save, or from a wrong version");
+    (void)user_machine_apply(machine);
+    user_machine_enter(machine);
+    user_compare(machine, "after convert",
+                 "convert uses a field that open or load_end has not set");
+    user_machine_check(machine);
+    guest_try_call(guest, "convert", guest->disk.durable_step);
+    return user_failed(sim) ? DECREE_CLOSED : 0;
+}
+
 static int guest_sync(void *context)
 {
     struct user_node *guest = context;
@@ -221,6 +257,7 @@ static int guest_save_begin(void *context, uint64_t *ret_bytes)
     struct user_machine *machine = &guest->machine;
 
     user_machine_enter(machine);
+    user_expect_version(guest);
     user_try_state(machine);
     user_trace(machine->sim, machine->node, "save_begin");
     guest->refuses = !user_machine_save_begin(machine);
@@ -412,7 +449,9 @@ static void guest_start(void *context, struct sim_node *node)
     guest->disk.folder.is_modelled = true;
     guest->disk.entry_count = 0;
     guest->refuses = false;
-    guest->machine = (struct user_machine){.sim = sim, .node = node->id};
+    guest->entered = 0;
+    guest->machine = (struct user_machine){
+        .sim = sim, .node = node->id, .is_old = user_upgrade_start(sim, node, guest_convert)};
     user_disk_make(&guest->machine, &guest->disk.folder);
 }
 
@@ -425,6 +464,12 @@ static void guest_follow(void *context, struct sim_node *node)
         user_machine_enter(&guest_of(node)->machine);
         user_fail(sim, USER_CAUSE_DECREE, "the journal is cut beyond the machine's state");
     }
+}
+
+static void guest_started(void *context, struct sim_node *node)
+{
+    guest_follow(context, node);
+    user_upgrade_started(context, node);
 }
 
 static uint64_t guest_turn(void *context, struct sim_node *node)
@@ -489,7 +534,7 @@ static struct decree_machine guest_no_machine(void *context, struct sim_node *no
 void user_disk_nodes_init(struct sim_guest *guest)
 {
     guest->start = guest_start;
-    guest->started = guest_follow;
+    guest->started = guest_started;
     guest->stop = guest_stop;
     guest->halt = guest_halt;
     guest->turn = guest_turn;

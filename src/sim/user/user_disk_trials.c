@@ -80,7 +80,9 @@ void user_try_busy_save(struct decree_sim *sim)
         (void)user_machine_apply(&spare);
     if (user_machine_save_begin(&spare)) {
         do {
-            for (unsigned i = 0; i < 3 && spare.step + 1 < sim->step_count; i++)
+            for (unsigned i = 0; i < 3 && spare.step + 1 < sim->step_count &&
+                                 sim->steps[spare.step + 1].command != NULL;
+                 i++)
                 (void)user_machine_apply(&spare);
             (void)user_disk_sync(&spare);
         } while ((more = user_machine_save_next(&spare, &bytes)) == 1);

@@ -53,19 +53,39 @@ static void machine_open_on_disk(struct user_machine *machine)
     (void)user_disk_open(machine, &position);
 }
 
+const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine)
+{
+    return machine->is_old ? &machine->sim->programs->old : &machine->sim->programs->latest;
+}
+
+void user_machine_name_version(struct user_machine *machine)
+{
+    const struct decree_machine_versions *versions = user_machine_versions(machine);
+
+    if (versions->enter != NULL && !user_failed(machine->sim))
+        versions->enter(machine->state, machine->sim->steps[machine->step].version);
+}
+
 void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uint32_t node)
 {
+    *machine = (struct user_machine){.sim = sim, .node = node};
+    user_machine_make(machine);
+}
+
+void user_machine_make(struct user_machine *machine)
+{
+    struct decree_sim *sim = machine->sim;
     const char *mistake;
     int error;
 
-    *machine = (struct user_machine){.sim = sim, .node = node};
     if (user_failed(sim))
         return;
     if (sim->disk != NULL) {
         machine_open_on_disk(machine);
         return;
     }
-    error = sim->options->open(sim->options->context, sim, node, &machine->calls);
+    sim->upgrade.opens_old = machine->is_old;
+    error = sim->options->open(sim->options->context, sim, machine->node, &machine->calls);
     machine->state = machine->calls.context;
     if (error != 0) {
         user_fail(sim, NULL, "open returns %d (%s)", error, decree_error_name(error));
@@ -80,6 +100,7 @@ void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uin
     mistake = machine_find_mistake(machine);
     if (mistake != NULL)
         user_fail(sim, NULL, "%s", mistake);
+    user_machine_name_version(machine);
 }
 
 void user_machine_close(struct user_machine *machine)
@@ -102,6 +123,21 @@ void user_machine_enter(const struct user_machine *machine)
     machine->sim->place = (struct user_place){machine->node, machine->step};
 }
 
+static void machine_convert(struct user_machine *machine)
+{
+    const struct decree_machine_versions *versions = user_machine_versions(machine);
+    const struct user_step *step = &machine->sim->steps[++machine->step];
+    int error = 0;
+
+    if (machine->sim->disk != NULL)
+        (void)user_disk_convert(machine, step[-1].version, step->version);
+    else if (versions->convert != NULL)
+        error = versions->convert(machine->state, step[-1].version, step->version, NULL);
+    if (error != 0)
+        user_fail(machine->sim, NULL, "convert returns %d (%s)", error, decree_error_name(error));
+    user_machine_name_version(machine);
+}
+
 void *user_machine_apply(struct user_machine *machine)
 {
     struct decree_entry entry = {.is_awaited = false};
@@ -111,9 +147,13 @@ void *user_machine_apply(struct user_machine *machine)
 
     if (user_failed(machine->sim))
         return NULL;
+    assert(machine->step + 1 < machine->sim->step_count);
+    if (machine->sim->steps[machine->step + 1].command == NULL) {
+        machine_convert(machine);
+        return NULL;
+    }
     if (machine->sim->disk != NULL)
         return user_disk_apply(machine, &entry, 1) == 0 ? entry.result : NULL;
-    assert(machine->step + 1 < machine->sim->step_count);
     step = &machine->sim->steps[++machine->step];
     copy = user_lend(step->command->data, step->command->size);
     result = machine->calls.apply(machine->calls.context, step->slot, copy, step->command->size);
@@ -197,6 +237,8 @@ void user_machine_load_begin(struct user_machine *machine)
     if (user_failed(machine->sim))
         return;
     assert(machine->save == NULL && machine->load == NULL);
+    if (user_machine_versions(machine)->loading != NULL)
+        user_machine_versions(machine)->loading(machine->state, machine->loading);
     machine->load = machine->calls.load_begin(machine->calls.context);
     if (machine->load == NULL)
         user_fail(machine->sim, NULL, "load_begin returns NULL, which means that it has no memory");
@@ -229,6 +271,11 @@ int user_machine_load_end(struct user_machine *machine, bool accept, size_t step
     if (machine->load == NULL)
         return DECREE_CLOSED;
     machine->load_step = step;
+    if (accept && machine->sim->programs->newest > 1 &&
+        machine->loading != machine->sim->steps[step].version)
+        user_fail(machine->sim, USER_CAUSE_DECREE,
+                  "a state of version %u is loaded as one of version %u",
+                  machine->sim->steps[step].version, machine->loading);
     accept = accept && !user_failed(machine->sim);
     error = machine->calls.load_end(machine->calls.context, machine->load, accept);
     machine->load = NULL;
@@ -236,6 +283,7 @@ int user_machine_load_end(struct user_machine *machine, bool accept, size_t step
         assert(step < machine->sim->step_count);
         machine->step = step;
         machine->has_loaded = true;
+        user_machine_name_version(machine);
     }
     return user_failed(machine->sim) ? DECREE_CLOSED : error;
 }

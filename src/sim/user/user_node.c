@@ -54,6 +54,7 @@ static void *guest_save_begin(void *context)
     struct guest_save *save;
 
     user_machine_enter(machine);
+    user_expect_version(guest);
     user_try_state(machine);
     user_trace(sim, machine->node, "save_begin at slot %" PRIu64, sim->steps[machine->step].slot);
     machine->has_saved = true;
@@ -261,6 +262,55 @@ static void user_node_add_saving(struct decree_machine *machine)
 
 /* ---- start, apply, stop ---- */
 
+/* Returns false, and fails the run, if the reference has taken another step in this slot. */
+static bool guest_expect_step(struct user_machine *machine, decree_slot slot, bool is_switch)
+{
+    const struct user_step *step = &machine->sim->steps[machine->step + 1];
+
+    if (step->slot != slot || (step->command == NULL) != is_switch)
+        user_fail(machine->sim, USER_CAUSE_DECREE, "the machine gets slot %" PRIu64 " out of turn",
+                  slot);
+    return !user_failed(machine->sim);
+}
+
+static int guest_convert(void *context, uint32_t from, uint32_t to,
+                         const struct decree_position *position)
+{
+    struct user_machine *machine = &((struct user_node *)context)->machine;
+    struct decree_sim *sim = machine->sim;
+    const struct sim_node *node = sim_cluster_node(sim->cluster, machine->node);
+    decree_slot slot = engine_applied(node->engine) + 1;
+
+    (void)position;
+    if (user_failed(sim))
+        return 0;
+    user_machine_enter(machine);
+    user_trace(sim, machine->node, "convert at slot %" PRIu64 " from version %u to %u", slot, from,
+               to);
+    if (machine->save != NULL || from != sim->steps[machine->step].version)
+        user_fail(sim, USER_CAUSE_DECREE,
+                  "convert is called during a save, or from a wrong version");
+    if (user_failed(sim))
+        return 0;
+    sim->place.step = machine->step + 1;
+    if (machine->step + 1 == sim->step_count) {
+        user_reference_switch(sim, slot, to);
+        user_upgrade_on_switch(sim, node, to);
+    }
+    if (!guest_expect_step(machine, slot, true))
+        return 0;
+    (void)user_machine_apply(machine);
+    user_compare(machine, "after convert",
+                 "convert uses a field that is not saved, or not rebuilt by a load");
+    user_machine_check(machine);
+    return 0;
+}
+
+void user_node_started(void *context, struct sim_node *node)
+{
+    user_upgrade_started(context, node);
+}
+
 void user_node_start(void *context, struct sim_node *node)
 {
     struct decree_sim *sim = context;
@@ -270,8 +320,10 @@ void user_node_start(void *context, struct sim_node *node)
     sim->cluster = node->cluster;
     sim->place = (struct user_place){.node = node->id};
     *guest = (struct user_node){.host = sim_state_machine(node)};
+    guest->machine = (struct user_machine){
+        .sim = sim, .node = node->id, .is_old = user_upgrade_start(sim, node, guest_convert)};
     user_trace(sim, node->id, "open");
-    user_machine_open(&guest->machine, sim, node->id);
+    user_machine_make(&guest->machine);
     user_compare(&guest->machine, "after open", NULL);
 }
 
@@ -309,7 +361,9 @@ static void guest_apply_command(struct user_node *guest, decree_slot slot, const
     sim->place.step = step;
     if (step == sim->step_count)
         user_reference_apply(sim, slot, data, size);
-    assert(sim->steps[step].slot == slot); /* the checkers of the log have seen the slot */
+    user_expect_version(guest);
+    if (!guest_expect_step(machine, slot, false))
+        return;
     guest->result = user_machine_apply(machine);
     sim->result->applies++;
     sim->result->applies_during_saves += machine->save != NULL;

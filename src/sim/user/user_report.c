@@ -157,7 +157,9 @@ static void report_write_failure(const struct decree_sim *sim, const char *what,
     if (step != NULL)
         report_add(text, size, ", slot %" PRIu64, result->slot);
     report_add(text, size, ": %s", what);
-    if (step != NULL)
+    if (step != NULL && step->command == NULL)
+        report_add(text, size, "\n  last step: the switch to version %" PRIu32, step->version);
+    else if (step != NULL)
         report_add(text, size, "\n  last command: %s",
                    user_describe(sim, step->command->data, step->command->size, command));
     if (cause != NULL)
@@ -224,6 +226,11 @@ void user_summarize(struct decree_sim_result *result)
                " disk faults, %" PRIu64 " leaders, %" PRIu64 " changes of members",
                result->crashes, result->partitions, result->disk_faults, result->leaders,
                result->member_changes);
+    if (result->switches + result->rollbacks > 0)
+        report_add(text, size,
+                   "\n  upgrades: %" PRIu64 " switches, %" PRIu64 " rollbacks, %" PRIu64
+                   " refusals of the old program",
+                   result->switches, result->rollbacks, result->refusals);
     if (result->comparisons == 0)
         report_add(text, size,
                    "\n  No states were compared: set the option digest, or add save functions.");

@@ -27,6 +27,7 @@ static void user_run_on_event(void *context, unsigned node, const char *text)
 static void user_run_count(struct decree_sim_result *result, const struct sim_result *run)
 {
     result->transfers += run->transfers;
+    result->refusals += run->unfit_programs;
     result->crashes += run->crashes;
     result->partitions += run->partitions;
     result->leaders += run->leaders;
@@ -46,6 +47,7 @@ static void user_run_cluster(struct decree_sim *sim, struct sim_options knobs)
 {
     struct sim_guest guest = {.context = sim,
                               .start = user_node_start,
+                              .started = user_node_started,
                               .stop = user_node_stop,
                               .machine = user_node_machine,
                               .request = user_client_request,
@@ -93,10 +95,12 @@ static void user_run_announce(const struct decree_sim_options *options,
 }
 
 /* Returns true if result->seed passes. */
-static bool user_run_seed(const struct decree_sim_options *options, const struct on_disk *disk,
+static bool user_run_seed(const struct decree_sim_options *options,
+                          const struct user_programs *programs, const struct on_disk *disk,
                           struct decree_sim_result *result)
 {
     struct decree_sim sim = {.options = options,
+                             .programs = programs,
                              .result = result,
                              .portion = calloc(1, USER_PORTION_BYTES),
                              .disk = disk != NULL ? &disk->machine : NULL,
@@ -154,14 +158,19 @@ static int user_run_seeds(const struct decree_sim_options *options, size_t optio
     struct decree_sim_options complete = {0};
     struct decree_sim_result result = {0};
     const char *mistake = user_run_take_options(&complete, options, options_size, disk);
-    int error = mistake != NULL ? DECREE_INVALID : 0;
+    struct user_programs programs;
+    char sentence[SENTENCE_BYTES];
+    int error;
 
+    if (mistake == NULL && user_programs_read(&programs, &complete, disk != NULL, sentence) != 0)
+        mistake = sentence;
+    error = mistake != NULL ? DECREE_INVALID : 0;
     if (mistake != NULL)
-        snprintf(result.text, sizeof(result.text), "decree_sim_run: %s", mistake);
+        snprintf(result.text, sizeof(result.text), "decree_sim_run: %.1000s", mistake);
     while (error == 0 && result.seeds < complete.seeds) {
         result.seed = complete.seed + result.seeds;
         user_run_copy(ret_result, result_size, &result, sizeof(result));
-        if (user_run_seed(&complete, disk, &result))
+        if (user_run_seed(&complete, &programs, disk, &result))
             result.seeds++;
         else
             error = DECREE_CONFLICT;

@@ -11,6 +11,7 @@
  *     user_machine.c      all calls of a user's machine; their answers are untrusted
  *     user_disk.c         those of a machine on disk; user_folder.c has its files
  *     user_compare.c      the reference machine, and comparisons with it
+ *     user_upgrade.c      the operator who upgrades and rolls back, and the checks of a switch
  *     user_trials.c       loads into spare machines, each of which isolates one mistake
  *
  * The reference machine applies each decided command once, and never restarts or loads. The run keeps
@@ -40,9 +41,10 @@ struct user_fingerprint {
     uint64_t unordered; /* of saved bytes: the same for any order of them */
 };
 
-struct user_step { /* a decided command, and the state after it */
+struct user_step { /* a decided command or a switch, and the state after it */
     decree_slot slot;
-    struct decree_value *command;
+    struct decree_value *command; /* NULL: a switch */
+    uint32_t version;
     struct user_fingerprint fingerprint;
     uint64_t history,
         previous; /* on disk: of its position; the result of the simulator's machine */
@@ -57,6 +59,8 @@ struct user_machine {
     void *save, *load; /* the user's pointers; as in a real node, at most one is set */
     uint32_t save_calls;
     bool is_open, has_saved, has_loaded;
+    bool is_old;      /* it is of the old program */
+    uint32_t loading; /* the version of the bytes of its next load */
 
     /* The rest is for a machine on disk. */
     struct user_folder *folder;
@@ -86,7 +90,29 @@ struct user_node {
     struct decree_machine host; /* the simulator's own machine */
     void *result;               /* of the last apply */
     bool refuses;               /* its last save has failed */
+    uint32_t entered;           /* the version that the engine has last named */
     struct user_disk_node disk;
+};
+
+struct user_programs { /* copies of the options; all zero for a program that names no versions */
+    struct decree_machine_versions latest, old;
+    uint32_t oldest, newest, old_newest;
+};
+
+struct user_host { /* the programs that a node has run; it outlives a crash */
+    bool runs_old, has_run_new;
+    bool wants_old, wants_new;  /* at its next start */
+    bool was_set_back;          /* its data directory, which may have lost an agreement */
+    decree_node_id switched_as; /* its id in the roster of the switch; 0: none */
+};
+
+struct user_upgrade {
+    struct prng prng;
+    bool has_begun;
+    uint64_t begins_ns, asks_ns; /* the first upgrade, and the first request to switch */
+    bool is_asked;               /* a switch may be under way from now on */
+    bool opens_old;              /* within open and make */
+    struct user_host hosts[SIM_NODES_MAX + 1];
 };
 
 struct user_request {
@@ -102,6 +128,8 @@ struct user_place { /* for the report of a failure */
 
 struct decree_sim {
     const struct decree_sim_options *options; /* with the defaults */
+    const struct user_programs *programs;
+    struct user_upgrade upgrade;
     struct decree_sim_result *result;
     struct sim_cluster *cluster; /* NULL before the first start and after the last stop */
     struct prng user_prng, prng;
@@ -120,9 +148,10 @@ struct decree_sim {
     const struct decree_disk_machine
         *disk; /* NULL: the machine is in memory, and the rest is unused */
     decree_sim_make *make;
-    struct sim_state log;  /* all decisions */
-    uint64_t next_history; /* of the step that is added next */
-    bool sets_back;        /* this seed deletes the files of machines, or brings back old ones */
+    struct sim_state log;    /* all decisions */
+    uint32_t version_in_log; /* after the last switch; 0: there was none */
+    uint64_t next_history;   /* of the step that is added next */
+    bool sets_back;          /* this seed deletes the files of machines, or brings back old ones */
 };
 
 /* ---- user_options.c ---- */
@@ -160,19 +189,28 @@ const struct byte_buffer *user_client_request(void *context, unsigned client, bo
 void user_client_outcome(void *context, unsigned client, unsigned node, int error,
                          decree_slot slot);
 void user_node_start(void *context, struct sim_node *node);
+void user_node_started(void *context, struct sim_node *node);
 void user_node_stop(void *context, struct sim_node *node);
 struct decree_machine user_node_machine(void *context, struct sim_node *node);
 
 /* ---- user_machine.c; after a failure, these return CLOSED, false or NULL ---- */
 
 void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uint32_t node);
+/* The same for a machine that has its sim, its node and is_old, and is zero otherwise. */
+void user_machine_make(struct user_machine *machine);
 void user_machine_close(struct user_machine *machine);
 bool user_machine_can_save(const struct user_machine *machine);
 
 /* Makes the machine's node and step the place of the next failure. */
 void user_machine_enter(const struct user_machine *machine);
 
-/* Applies the next step of the run. */
+/* Returns the functions of the machine's program; they may be NULL. */
+const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine);
+
+/* Names the version of the machine's step to it. */
+void user_machine_name_version(struct user_machine *machine);
+
+/* Applies the next step of the run, which may be a switch. */
 void *user_machine_apply(struct user_machine *machine);
 
 /* Calls the user's check. */
@@ -220,6 +258,7 @@ void user_disk_close(struct user_machine *machine);
 
 /* Applies the next steps. The caller sets only is_awaited. */
 int user_disk_apply(struct user_machine *machine, struct decree_entry *entries, uint32_t count);
+int user_disk_convert(struct user_machine *machine, uint32_t from, uint32_t to);
 int user_disk_sync(struct user_machine *machine);
 struct decree_position user_disk_position(const struct user_machine *machine, size_t step);
 
@@ -244,11 +283,31 @@ void user_disk_nodes_release(struct decree_sim *sim);
 void user_reference_open(struct decree_sim *sim);
 void user_reference_apply(struct decree_sim *sim, decree_slot slot, const uint8_t *data,
                           uint32_t size);
+void user_reference_switch(struct decree_sim *sim, decree_slot slot, uint32_t version);
 void user_reference_close(struct decree_sim *sim);
 
 /* Fails the run if the state is not that of the reference at the same step. If that also happens
  * without saves and loads, or cause is NULL, the report blames apply instead. */
 void user_compare(struct user_machine *machine, const char *when, const char *cause);
+
+/* ---- user_upgrade.c ---- */
+
+/* Copies and checks the two options. sentence has SENTENCE_BYTES. Errors: INVALID. */
+int user_programs_read(struct user_programs *ret_programs, const struct decree_sim_options *options,
+                       bool is_on_disk, char *sentence);
+
+/* A node starts. Chooses its program, gives it the versions with this convert, and returns true for the old one. */
+bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
+                        int (*convert)(void *, uint32_t, uint32_t, const struct decree_position *));
+
+/* The node's start has succeeded. */
+void user_upgrade_started(struct decree_sim *sim, const struct sim_node *node);
+
+/* This node is the first that applies a switch. */
+void user_upgrade_on_switch(struct decree_sim *sim, const struct sim_node *node, uint32_t version);
+
+/* Fails the run unless the engine has named the version of the machine's present step. */
+void user_expect_version(const struct user_node *guest);
 
 /* ---- user_trials.c ---- */
 

@@ -16,6 +16,7 @@ struct trial {
     bool older;   /* the machine has applied some commands */
     bool dropped; /* load_end does not accept */
     bool cut;     /* the last bytes are missing */
+    bool is_old;  /* the machine is of the old program */
     const char *name, *cause;
 };
 
@@ -37,6 +38,9 @@ static const struct trial trials[] = {
      .cut = true,
      .name = "a load of incomplete bytes",
      .cause = "load_end changes the present state although it returns an error"},
+    {.is_old = true,
+     .name = "a load into the old program",
+     .cause = "before the switch, the new program must save in the form that the old one loads"},
 };
 
 static int trial_load(const struct trial *trial, struct user_machine *spare,
@@ -47,6 +51,7 @@ static int trial_load(const struct trial *trial, struct user_machine *spare,
 
     if (trial->cut && size > 0)
         size = (size_t)prng_below(&spare->sim->prng, size);
+    spare->loading = spare->sim->steps[step].version;
     user_machine_load_begin(spare);
     error = user_machine_load_next(spare, bytes->data, size, trial->split);
     end_error = user_machine_load_end(spare, error == 0 && !trial->dropped, step);
@@ -58,11 +63,11 @@ static void trial_run(const struct trial *trial, struct decree_sim *sim,
 {
     size_t older_max = step < OLDER_STEPS_MAX ? step : OLDER_STEPS_MAX;
     size_t older = trial->older ? (size_t)prng_below(&sim->prng, older_max + 1) : 0;
-    struct user_machine spare;
+    struct user_machine spare = {.sim = sim, .is_old = trial->is_old};
     char when[USER_TEXT_BYTES];
     int error;
 
-    user_machine_open(&spare, sim, 0);
+    user_machine_make(&spare);
     for (size_t i = 0; i < older; i++)
         (void)user_machine_apply(&spare);
     error = trial_load(trial, &spare, bytes, step);
@@ -73,6 +78,17 @@ static void trial_run(const struct trial *trial, struct decree_sim *sim,
     else if (error != 0 || !trial->cut) /* the first bytes of a state may be a valid state */
         user_compare(&spare, when, trial->cause);
     user_machine_close(&spare);
+}
+
+/* A machine on disk gets only checked bytes. */
+static bool trial_is_due(const struct trial *trial, const struct user_machine *machine)
+{
+    const struct decree_sim *sim = machine->sim;
+
+    if (trial->is_old)
+        return sim->programs->old_newest < sim->programs->newest &&
+               sim->steps[machine->step].version <= sim->programs->old_newest;
+    return !trial->cut || sim->disk == NULL;
 }
 
 void user_try_state(struct user_machine *machine)
@@ -86,7 +102,7 @@ void user_try_state(struct user_machine *machine)
     saved = user_machine_save(machine, &bytes);
     user_compare(machine, "after a save", "saving changes the state");
     for (size_t i = 0; saved && i < sizeof(trials) / sizeof(trials[0]); i++)
-        if (!trials[i].cut || sim->disk == NULL) /* a machine on disk gets checked bytes */
+        if (trial_is_due(&trials[i], machine))
             trial_run(&trials[i], sim, &bytes, machine->step);
     byte_buffer_release(&bytes);
 }

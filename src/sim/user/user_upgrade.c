@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: MIT */
+/* user_upgrade.c -- the operator who restarts nodes with the new and the old program, and asks for the switch.
+ *
+ *     time 0        begins_ns                  asks_ns                        the faults end
+ *     all are old   upgrades and rollbacks     the same, and nodes ask        all are new, and ask
+ *
+ * Rollbacks are most frequent while the members agree to a switch, because that is the dangerous moment.
+ */
+#include "user_run.h"
+
+#include <inttypes.h>
+
+#include "engine_machine.h"
+#include "random_range.h"
+#include "sentence.h"
+#include "sim_node_inside.h"
+#include "versions.h"
+
+static bool upgrade_is_planned(const struct decree_sim *sim)
+{
+    return sim->programs->newest > sim->programs->old_newest;
+}
+
+int user_programs_read(struct user_programs *ret_programs, const struct decree_sim_options *options,
+                       bool is_on_disk, char *sentence)
+{
+    struct engine_versions latest, old;
+
+    if (engine_copy_versions(&latest, options->versions, is_on_disk, sentence) != 0 ||
+        engine_copy_versions(&old, options->old_versions, is_on_disk, sentence) != 0)
+        return DECREE_INVALID;
+    if (versions_range(&old).oldest != versions_range(&latest).oldest ||
+        versions_range(&old).newest > versions_range(&latest).newest)
+        return sentence_fail(
+            sentence, DECREE_INVALID,
+            "old_versions must have the same oldest as versions, and no higher newest; NULL stands for version 1");
+    *ret_programs = (struct user_programs){
+        latest.machine, old.machine, versions_range(&latest).oldest, versions_range(&latest).newest,
+        versions_range(&old).newest};
+    return 0;
+}
+
+bool decree_sim_is_old(struct decree_sim *sim)
+{
+    return sim->upgrade.opens_old;
+}
+
+/* ---- the operator ---- */
+
+static bool upgrade_has_faults(const struct decree_sim *sim)
+{
+    return sim->cluster->world->now_ns < sim->cluster->options->seconds;
+}
+
+static void upgrade_restart(struct decree_sim *sim, struct sim_node *node, bool is_old)
+{
+    sim->upgrade.hosts[node->id].wants_old = is_old;
+    sim->upgrade.hosts[node->id].wants_new = !is_old;
+    sim_node_crash(node, (sim->options->without & DECREE_SIM_CRASHES) == 0 &&
+                             prng_below(&sim->upgrade.prng, 2) == 0);
+    sim_node_restart(node);
+}
+
+static void upgrade_tend(struct decree_sim *sim, struct sim_node *node)
+{
+    struct user_upgrade *upgrade = &sim->upgrade;
+    const struct roster *roster = engine_roster(node->engine);
+    bool has_faults = upgrade_has_faults(sim);
+    uint64_t heartbeats = sim->cluster->options->seconds / sim->cluster->options->heartbeat + 1;
+
+    if (upgrade->hosts[node->id].runs_old) {
+        if (!has_faults || prng_below(&upgrade->prng, heartbeats / 16 + 1) == 0)
+            upgrade_restart(sim, node, false);
+    } else if (has_faults &&
+               prng_below(&upgrade->prng,
+                          sim->cluster->node_count *
+                              (roster->next_version != 0 ? 3 : heartbeats / 4 + 1)) == 0) {
+        upgrade_restart(sim, node, true);
+    } else if (upgrade->is_asked && !sim->programs->latest.switches_by_itself) {
+        engine_await(node->engine,
+                     !has_faults || prng_below(&upgrade->prng, 2) == 0 ? sim->programs->newest : 0,
+                     false);
+        sim_node_turn_soon(node);
+    }
+}
+
+static void upgrade_tick(void *context, uint64_t number, void *memory)
+{
+    struct decree_sim *sim = context;
+    struct sim_cluster *cluster = sim->cluster;
+
+    (void)number, (void)memory;
+    if (cluster->world->now_ns >= sim->upgrade.asks_ns)
+        sim->upgrade.is_asked = true;
+    for (unsigned id = 1; id <= cluster->node_count && !user_failed(sim); id++) {
+        struct sim_node *node = sim_cluster_node(cluster, id);
+
+        node->may_be_unfit = sim->upgrade.is_asked && sim->upgrade.hosts[id].runs_old;
+        if (node->state == SIM_NODE_UP && node->member.fate == ENGINE_FATE_NONE)
+            upgrade_tend(sim, node);
+    }
+    world_at(cluster->world, cluster->world->now_ns + cluster->options->heartbeat, upgrade_tick,
+             sim, 0, NULL);
+}
+
+static void upgrade_begin(struct decree_sim *sim)
+{
+    struct user_upgrade *upgrade = &sim->upgrade;
+    struct world *world = sim->cluster->world;
+    uint64_t quarter_ns = sim->cluster->options->seconds / 4;
+
+    upgrade->has_begun = true;
+    prng_init(&upgrade->prng, world_seed(world, "upgrade", 0));
+    upgrade->begins_ns = world->now_ns + random_between(&upgrade->prng, 1, quarter_ns + 1);
+    upgrade->asks_ns = upgrade->begins_ns;
+    if (!sim->programs->latest.switches_by_itself)
+        upgrade->asks_ns += random_between(&upgrade->prng, 0, quarter_ns);
+    world_at(world, upgrade->begins_ns, upgrade_tick, sim, 0, NULL);
+}
+
+/* ---- starts ---- */
+
+/* An old copy of a data directory does not know of a switch. With the old program, it would open files of a machine
+ * on disk that are converted already, and that program may fail as it likes. */
+static bool upgrade_chooses_old(struct decree_sim *sim, const struct sim_node *node)
+{
+    struct user_host *host = &sim->upgrade.hosts[node->id];
+
+    if (node->member.folder == SIM_FOLDER_OUTDATED || node->member.folder == SIM_FOLDER_FOREIGN)
+        host->was_set_back = host->was_set_back || sim->upgrade.is_asked;
+    if (sim->cluster->world->now_ns < sim->upgrade.begins_ns)
+        return true;
+    if (!upgrade_has_faults(sim) || host->was_set_back || host->wants_new)
+        return false;
+    return host->wants_old || prng_below(&sim->upgrade.prng, host->has_run_new ? 8 : 2) == 0;
+}
+
+static void guest_enter(void *context, uint32_t version)
+{
+    ((struct user_node *)context)->entered = version;
+}
+
+static void guest_loading(void *context, uint32_t version)
+{
+    ((struct user_node *)context)->machine.loading = version;
+}
+
+bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
+                        int (*convert)(void *, uint32_t, uint32_t, const struct decree_position *))
+{
+    const struct user_programs *programs = sim->programs;
+    struct user_host *host = &sim->upgrade.hosts[node->id];
+
+    if (upgrade_is_planned(sim) && !sim->upgrade.has_begun)
+        upgrade_begin(sim);
+    host->runs_old = upgrade_is_planned(sim) && upgrade_chooses_old(sim, node);
+    host->wants_old = false;
+    host->wants_new = host->runs_old && sim->upgrade.is_asked; /* if this start is refused */
+    node->may_be_unfit = host->runs_old && sim->upgrade.is_asked;
+    if (programs->newest == 1)
+        return false;
+    node->versions.machine = (struct decree_machine_versions){
+        .oldest = programs->oldest,
+        .newest = host->runs_old ? programs->old_newest : programs->newest,
+        .switches_by_itself =
+            (host->runs_old ? &programs->old : &programs->latest)->switches_by_itself,
+        .enter = guest_enter,
+        .convert = convert,
+        .loading = guest_loading};
+    if (upgrade_is_planned(sim))
+        user_trace(sim, node->id, "runs the %s program", host->runs_old ? "old" : "new");
+    return host->runs_old;
+}
+
+/* ---- checks ---- */
+
+/* Each member of the switch has agreed on its disk, so its old program cannot run any more. */
+static void upgrade_expect_new(struct decree_sim *sim, const struct sim_node *node)
+{
+    const struct user_host *host = &sim->upgrade.hosts[node->id];
+
+    if (host->runs_old && host->switched_as == node->member.id &&
+        node->member.folder != SIM_FOLDER_EMPTIED)
+        user_fail(sim, USER_CAUSE_DECREE,
+                  "the cluster has switched, and its member %u runs the old program", node->id);
+}
+
+void user_upgrade_started(struct decree_sim *sim, const struct sim_node *node)
+{
+    struct user_host *host = &sim->upgrade.hosts[node->id];
+
+    sim->result->rollbacks += host->runs_old && host->has_run_new;
+    host->has_run_new = !host->runs_old;
+    upgrade_expect_new(sim, node);
+}
+
+void user_upgrade_on_switch(struct decree_sim *sim, const struct sim_node *node, uint32_t version)
+{
+    const struct roster *roster = engine_roster(node->engine);
+
+    user_trace(sim, node->id, "the cluster switches to version %" PRIu32, version);
+    if (version <= sim->programs->old_newest)
+        return;
+    sim->result->switches++;
+    if (!sim->upgrade.is_asked)
+        user_fail(sim, USER_CAUSE_DECREE, "the cluster switches before anybody has asked");
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+        const struct sim_node *other = sim_cluster_node(sim->cluster, member->contact.port);
+
+        if ((member->flags & (ROSTER_REPLACED | ROSTER_STARTED)) != ROSTER_STARTED)
+            continue;
+        sim->upgrade.hosts[other->id].switched_as = member->id;
+        if (other->state != SIM_NODE_DOWN)
+            upgrade_expect_new(sim, other);
+    }
+}
+
+void user_expect_version(const struct user_node *guest)
+{
+    struct decree_sim *sim = guest->machine.sim;
+    uint32_t in_force = sim->steps[guest->machine.step].version;
+
+    if (sim->programs->newest > 1 && guest->entered != in_force)
+        user_fail(sim, USER_CAUSE_DECREE,
+                  "the machine runs under version %" PRIu32 ", but version %" PRIu32 " is in force",
+                  guest->entered, in_force);
+}

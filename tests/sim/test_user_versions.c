@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: MIT */
+/* test_user_versions.c -- decree/sim.h upgrades and rolls back a sound machine, and names each typical mistake. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include <decree/sim.h>
+
+#include "purse.h"
+
+struct plan {
+    bool is_on_disk, switches_by_itself;
+    uint32_t oldest, old_newest, newest; /* old_newest 0: that program names no versions */
+    enum purse_flaw flaw;                /* of the new program */
+    uint64_t seed, seeds;
+};
+
+static struct decree_sim_result result;
+
+int fsync(int descriptor)
+{
+    return decree_sim_fsync(descriptor);
+}
+
+static void *make(void *context, struct decree_sim *sim, uint32_t node, const char *folder)
+{
+    const struct plan *plan = context;
+    struct purse *purse = calloc(1, sizeof(*purse));
+
+    (void)node;
+    purse->folder = folder;
+    purse->newest = decree_sim_is_old(sim) ? plan->old_newest : plan->newest;
+    purse->flaw = decree_sim_is_old(sim) ? PURSE_SOUND : plan->flaw;
+    return purse;
+}
+
+static int open_purse(void *context, struct decree_sim *sim, uint32_t node,
+                      struct decree_machine *ret_machine)
+{
+    *ret_machine = purse_in_memory(make(context, sim, node, NULL));
+    return 0;
+}
+
+static void release(void *context, void *state)
+{
+    (void)context;
+    free(state);
+}
+
+static size_t command(void *context, struct decree_sim *sim, uint32_t client, uint8_t *data,
+                      size_t size)
+{
+    (void)context, (void)client, (void)size;
+    data[0] = (uint8_t)decree_sim_random(sim, 256);
+    return 1;
+}
+
+static uint64_t digest(void *context, void *state)
+{
+    (void)context;
+    return ((struct purse *)state)->sum;
+}
+
+static int run(struct plan plan)
+{
+    struct decree_machine_versions versions = purse_versions, old = purse_versions;
+    struct decree_sim_options options = {.context = &plan,
+                                         .open = plan.is_on_disk ? NULL : open_purse,
+                                         .close = release,
+                                         .command = command,
+                                         .query = command,
+                                         .digest = digest,
+                                         .seed = plan.seed,
+                                         .seeds = plan.seeds,
+                                         .requests = 100,
+                                         .command_bytes_max = 16,
+                                         .versions = &versions,
+                                         .old_versions = plan.old_newest != 0 ? &old : NULL};
+
+    versions.oldest = old.oldest = plan.oldest;
+    versions.newest = plan.newest;
+    versions.switches_by_itself = plan.switches_by_itself;
+    old.newest = plan.old_newest;
+    return plan.is_on_disk ? decree_sim_run_disk(&options, &purse_on_disk, make, &result)
+                           : decree_sim_run(&options, &result);
+}
+
+static void expect_pass(struct plan plan)
+{
+    if (run(plan) != 0)
+        fail_msg("%s", result.text);
+    puts(result.text);
+    assert_true(result.switches >= result.seeds * 9 / 10 && result.rollbacks > 0 &&
+                result.refusals > 0);
+}
+
+static void a_sound_machine_passes_in_memory(void **state)
+{
+    (void)state;
+    expect_pass((struct plan){.newest = 2, .seed = 1, .seeds = 24});
+}
+
+static void a_sound_machine_passes_on_disk(void **state)
+{
+    (void)state;
+    expect_pass((struct plan){.is_on_disk = true, .newest = 2, .seed = 101, .seeds = 12});
+}
+
+static void a_sound_machine_without_version_1_switches_by_itself(void **state)
+{
+    struct plan plan = {.switches_by_itself = true,
+                        .oldest = 2,
+                        .old_newest = 3,
+                        .newest = 5,
+                        .seed = 201,
+                        .seeds = 8};
+
+    (void)state;
+    expect_pass(plan);
+    plan.is_on_disk = true;
+    expect_pass(plan);
+}
+
+static void each_mistake_is_named(void **state)
+{
+    static const struct {
+        enum purse_flaw flaw;
+        bool is_on_disk;
+        const char *words;
+    } cases[] = {{PURSE_APPLIES_AS_NEWEST, false, "exactly as the old one does"},
+                 {PURSE_SAVES_AS_NEWEST, false, "likely cause"},
+                 {PURSE_LOADS_AS_PRESENT, false, "disagree about the format"},
+                 {PURSE_CONVERTS_BY_ADDRESS, false, "convert is not deterministic"},
+                 {PURSE_CONVERTS_IN_TWO_STEPS, true, "one atomic step"},
+                 {PURSE_CANNOT_CONVERT, true, "convert returns -3"}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        if (run((struct plan){.is_on_disk = cases[i].is_on_disk,
+                              .newest = 2,
+                              .flaw = cases[i].flaw,
+                              .seeds = 40}) != DECREE_CONFLICT ||
+            strstr(result.text, cases[i].words) == NULL)
+            fail_msg("flaw %d: %s", cases[i].flaw, result.text);
+}
+
+static void programs_without_a_common_beginning_are_refused(void **state)
+{
+    (void)state;
+    assert_int_equal(run((struct plan){.oldest = 2, .newest = 3}), DECREE_INVALID);
+    assert_non_null(strstr(result.text, "the same oldest"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_sound_machine_passes_in_memory),
+        cmocka_unit_test(a_sound_machine_passes_on_disk),
+        cmocka_unit_test(a_sound_machine_without_version_1_switches_by_itself),
+        cmocka_unit_test(each_mistake_is_named),
+        cmocka_unit_test(programs_without_a_common_beginning_are_refused),
+    };
+
+#ifdef CASES
+    cmocka_set_test_filter(CASES);
+#endif
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
