@@ -20,6 +20,11 @@ example_own_storage = executable('own_storage', 'own_storage.c', include_directo
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 example_sim_bank = executable('sim_bank', 'sim_bank.c', include_directories: public_inc,
   dependencies: sim_dep.partial_dependency(link_args: true, links: true))
+example_banks = []
+foreach release : ['1', '2']
+  example_banks += executable('bank' + release, 'bank.c', c_args: '-DRELEASE=' + release, include_directories: public_inc,
+    dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
+endforeach
 example_sharded_store = executable('sharded_store', 'sharded_store.c', include_directories: public_inc,
   dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
 

@@ -31,7 +31,8 @@
 extern "C" {
 #endif
 
-/* All functions are required, and return 0 or a negative errno. After an error of create or write, the node logs it,
+/* All functions are required, and return 0 or a negative errno, such as -ENOSPC. They never return a code of error.h, as
+ * the functions of disk.h do. After an error of create or write, the node logs it,
  * stops voting, and tries again; after -ENOSPC it also frees what it can. An error of sync ends the node with
  * DECREE_FATE_FAILED. */
 struct decree_storage { /* copied */

@@ -29,7 +29,7 @@
  *                   16 wants_renewal, 32 lacks_base, 128 is_volatile, 1024 recognises, 2048 can_exchange,
  *                   4096 leads_first, 8192 leads_last, 16384 is_stalled (from commit 89cd0750); and 64, 256, 512 and 2^17 for the levels
  *                   from FEATURES_USERS up to the sender's. A machine with versions adds 2^20 agrees, 2^21 is_before_oldest,
- *                   and its oldest and its newest version in the 16 bits from bit 32 and from bit 48 on
+ *                   and its oldest and its newest version in the 16 bits from bit 32 and from bit 48 on (commit f5ac819d)
  *     3 samples     run, epoch, base, kind, the number of samples. Then, for each sample in the order of slots: slot,
  *                   backed, and 8 bytes, little-endian, for each of its digests. Later releases may add bytes at the
  *                   end. Commit eca6e676 is the first that sends these notes

@@ -8,6 +8,8 @@ test('broadcast-examples', import('python').find_installation(), suite: ['exampl
     example_consensus])
 test('example-sim_bank', import('python').find_installation(), suite: 'examples', timeout: 120,
   args: [files('test_sim_bank.py'), example_sim_bank])
+test('example-bank', import('python').find_installation(), suite: ['examples', 'processes', 'threads', 'thorough'], timeout: 180,
+  args: [files('test_bank.py'), example_banks])
 test('example-sharded_store', import('python').find_installation(), suite: ['examples', 'threads'], timeout: 120,
   args: [files('test_sharded_store.py'), example_sharded_store])
 

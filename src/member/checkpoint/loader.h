@@ -18,7 +18,7 @@
  *                 4  4  bytes in all: 12
  *                 8  4  the version of the machine's state (versions.h), from 2 on
  *
- * Commit eca6e676 is the first that writes the sum, and 494dda65 the first that writes the mark.
+ * Commit eca6e676 is the first that writes the sum, 494dda65 the mark, and f5ac819d the version.
  *
  * The bytes come in portions of any size. The machine builds the loaded state beside the present one.
  */

@@ -17,7 +17,8 @@
  *     each member: id, flags, public id, folder, renewed, renewed era, name, host, port, urls
  *
  * The bits of the flags from 16 on are next_version. Earlier releases pass them on unchanged. A roster with a
- * machine_version has version 2, and that number follows the version. No release before 0.4.0 can read it.
+ * machine_version has version 2, and that number follows the version. No release before 0.4.0 can read it. Commit
+ * f5ac819d is the first that writes either.
  */
 #ifndef DECREE_NODE_ROSTER_H
 #define DECREE_NODE_ROSTER_H

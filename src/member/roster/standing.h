@@ -8,7 +8,8 @@
  * first that writes them.
  *
  * A node that has agreed to a switch of its machine, or knows of one, writes version 2, and agreed_version follows the
- * version. So a release that knows nothing of switches refuses the folder; see switcher.h.
+ * version. So a release that knows nothing of switches refuses the folder; see switcher.h. Commit f5ac819d is the first
+ * that writes version 2.
  */
 #ifndef DECREE_NODE_STANDING_H
 #define DECREE_NODE_STANDING_H

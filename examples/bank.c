@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: MIT */
+/* bank.c -- two releases of a replicated bank, for a rolling upgrade and the way back (decree/machine.h).
+ *
+ *     cc -DRELEASE=1 -o bank1 bank.c $(pkg-config --cflags --libs decree)       and likewise with RELEASE=2
+ *     ./bank1 n1 n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003
+ *
+ * It reads lines: "deposit TO EUROS", "transfer FROM TO EUROS" and "show"; release 2 also "switch" and "save".
+ * Release 1 counts in euros, and knows nothing of versions. Release 2 adds version 2, which counts in cents, and pays a
+ * fee of 50 cents for each transfer to account 0.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#if RELEASE >= 2
+#include <decree/machine.h>
+#else
+#include <decree/node.h>
+#endif
+
+#define ACCOUNTS 4
+#define FEE_CENTS 50
+#define TIMEOUT_MS 30000
+#define SWITCH_TIMEOUT_MS 2000
+
+struct bank {
+    int64_t balances[ACCOUNTS]; /* this is the state that is saved */
+    uint32_t version;           /* the node names it */
+};
+
+/* ---- the machine ---- */
+
+/* Returns NULL, or the reason for a refusal. */
+static void *bank_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    struct bank *bank = context;
+    unsigned from = 0, to, euros;
+    char line[64];
+    int64_t amount, fee = 0;
+    bool is_transfer;
+
+    (void)slot;
+    snprintf(line, sizeof(line), "%.*s", (int)size, (const char *)data);
+    is_transfer = sscanf(line, "transfer %1u %1u %6u", &from, &to, &euros) == 3;
+    if ((!is_transfer && sscanf(line, "deposit %1u %6u", &to, &euros) != 2) || from >= ACCOUNTS ||
+        to >= ACCOUNTS || euros > 999999)
+        return "invalid command";
+    amount = euros;
+#if RELEASE >= 2
+    if (bank->version >=
+        2) { /* the old rule stays, for old commands and for the time before the switch */
+        amount *= 100;
+        fee = FEE_CENTS;
+    }
+#endif
+    if (is_transfer) {
+        if (bank->balances[from] < amount + fee)
+            return "not enough money";
+        bank->balances[from] -= amount + fee;
+        bank->balances[0] += fee;
+    }
+    bank->balances[to] += amount;
+    return NULL;
+}
+
+static int bank_save(void *context, void **ret_data, size_t *ret_size)
+{
+    struct bank *bank = context;
+
+    *ret_size = sizeof(bank->balances);
+    *ret_data = malloc(*ret_size);
+    if (*ret_data == NULL)
+        return DECREE_NOMEM;
+    memcpy(*ret_data, bank->balances, *ret_size);
+    return 0;
+}
+
+static int bank_load(void *context, const void *data, size_t size)
+{
+    struct bank *bank = context;
+
+    if (size != sizeof(bank->balances))
+        return DECREE_CORRUPT;
+    memcpy(bank->balances, data, size);
+    return 0;
+}
+
+DECREE_MACHINE(bank_machine, bank_apply, bank_save, bank_load)
+
+#if RELEASE >= 2
+static void bank_enter(void *context, uint32_t version)
+{
+    ((struct bank *)context)->version = version;
+}
+
+static int bank_convert(void *context, uint32_t from, uint32_t to,
+                        const struct decree_position *position)
+{
+    struct bank *bank = context;
+
+    (void)position; /* only a machine on disk stores it */
+    if (from < 2 && to >= 2)
+        for (int i = 0; i < ACCOUNTS; i++)
+            bank->balances[i] *= 100;
+    return 0;
+}
+
+static const struct decree_machine_versions bank_versions = {
+    .struct_size = sizeof(bank_versions),
+    .oldest = 1,
+    .newest = 2,
+    .enter = bank_enter,
+    .convert = bank_convert,
+};
+#endif
+
+/* ---- the shell ---- */
+
+static void print_result(void *argument, void *result)
+{
+    (void)argument;
+    puts(result == NULL ? "ok" : (const char *)result);
+}
+
+static void print_balances(void *argument, void *state)
+{
+    const struct bank *bank = state;
+
+    (void)argument;
+    for (int i = 0; i < ACCOUNTS; i++)
+        printf("%" PRId64 " ", bank->balances[i]);
+    puts(bank->version >= 2 ? "cents" : "euros");
+}
+
+static void run_line(struct decree_node *node, const char *line)
+{
+    char *why = NULL;
+    int error;
+
+    if (strcmp(line, "show") == 0) {
+        error = decree_node_read_wait(node, TIMEOUT_MS, print_balances, NULL);
+#if RELEASE >= 2
+    } else if (strcmp(line, "switch") == 0 || strcmp(line, "save") == 0) {
+        error = strcmp(line, "save") == 0
+                    ? decree_node_save_wait(node, TIMEOUT_MS, &why)
+                    : decree_node_switch_wait(node, 2, SWITCH_TIMEOUT_MS, &why);
+        if (error == 0)
+            puts("ok");
+#endif
+    } else {
+        error = decree_node_propose_wait(node, line, strlen(line), TIMEOUT_MS, print_result, NULL);
+    }
+    if (error != 0)
+        puts(why != NULL ? why : decree_error_text(error));
+    free(why);
+    fflush(stdout);
+}
+
+int main(int argc, char **argv)
+{
+    struct bank bank = {.version = 1};
+    char data_dir[80], line[64], *why = NULL;
+    struct decree_node *node;
+    struct decree_node_extras extras = {.struct_size = sizeof(extras)};
+    struct decree_node_options options = {
+        .name = argc == 3 ? argv[1] : "n1",
+        .cluster = argc == 3 ? argv[2] : "n1",
+        .data_dir = data_dir,
+        .machine = bank_machine(&bank),
+    };
+
+#if RELEASE >= 2
+    extras.versions = &bank_versions;
+#endif
+    snprintf(data_dir, sizeof(data_dir), "bank-%s", options.name);
+    if (decree_node_open_with(&node, &options, &extras, &why) != 0) {
+        fprintf(stderr, "bank: %s\n", why);
+        free(why);
+        return 1;
+    }
+    while (fgets(line, sizeof(line), stdin) != NULL) {
+        line[strcspn(line, "\n")] = '\0';
+        run_line(node, line);
+    }
+    decree_node_close(node);
+    return 0;
+}
