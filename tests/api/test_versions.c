@@ -316,6 +316,22 @@ static void a_member_that_joins_needs_only_the_version_in_force(void **state)
     expect_all();
 }
 
+static void a_member_that_has_dropped_the_version_in_force_cannot_join(void **state)
+{
+    const char *text;
+
+    (void)state;
+    start_all(1, 2);
+    pay(0);
+    add_fourth();
+    start(3, 2, 2);
+    WAIT_UNTIL(decree_node_fate(places[3].node, NULL, &text) == DECREE_FATE_UNFIT);
+    expect_words(text, "needs version 1");
+    assert_int_equal(places[3].purse.applies + places[3].purse.loads, 0);
+    start(3, 1, 2);
+    expect_all();
+}
+
 static void a_new_cluster_begins_with_the_oldest_version_without_its_last_founder(void **state)
 {
     (void)state;
@@ -417,6 +433,7 @@ int main(void)
         ALL(a_cluster_switches_by_itself_when_the_last_member_can),
         ALL(a_version_is_dropped_after_a_switch_and_a_save),
         NODES(a_member_that_joins_needs_only_the_version_in_force),
+        NODES(a_member_that_has_dropped_the_version_in_force_cannot_join),
         ALL(a_new_cluster_begins_with_the_oldest_version_without_its_last_founder),
         ALL(a_start_after_a_save_applies_nothing),
         ALL(a_failed_conversion_ends_the_node_and_is_repeated),

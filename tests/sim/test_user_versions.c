@@ -122,7 +122,11 @@ static void a_sound_machine_without_version_1_switches_by_itself(void **state)
 
     (void)state;
     expect_pass(plan);
+    plan.seed = 1004; /* in run 1007, a member joins before the first switch */
     plan.is_on_disk = true;
+    expect_pass(plan);
+    plan.is_on_disk = false;
+    plan.seeds = 4;
     expect_pass(plan);
 }
 

@@ -529,7 +529,8 @@ static int check_base(const struct start_settings *settings, struct start_plan *
     return 0;
 }
 
-/* Whether a member with data needs a version that its program has dropped shows only in the replay. */
+/* Only a command or a state can show that the member needs a version that its program has dropped, because a new cluster
+ * is at version 1 until its first switch. */
 static int check_versions(const struct start_settings *settings, struct start_plan *plan)
 {
     struct version_range range = settings->versions.newest == 0 ? (struct version_range){1, 1}
@@ -541,8 +542,6 @@ static int check_versions(const struct start_settings *settings, struct start_pl
     if (plan->standing.agreed_version > range.newest)
         return refuse_version(&plan->refusal, REFUSAL_VERSION_AGREED, plan->standing.agreed_version,
                               range);
-    if (plan->joins && roster_added_in(plan->id) != 0 && in_force < range.oldest)
-        return refuse_version(&plan->refusal, REFUSAL_VERSION_TOO_OLD, in_force, range);
     return 0;
 }
 
