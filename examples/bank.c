@@ -20,6 +20,7 @@
 #endif
 
 #define ACCOUNTS 4
+#define EUROS_MAX 1000000
 #define FEE_CENTS 50
 #define TIMEOUT_MS 30000
 #define SWITCH_TIMEOUT_MS 2000
@@ -31,22 +32,42 @@ struct bank {
 
 /* ---- the machine ---- */
 
+/* Returns true if the line is the word and so many numbers up to EUROS_MAX. */
+static bool parse(const char *line, const char *word, unsigned long *numbers, int count)
+{
+    if (strncmp(line, word, strlen(word)) != 0)
+        return false;
+    line += strlen(word);
+    for (int i = 0; i < count; i++) {
+        char *end;
+
+        numbers[i] = strtoul(line, &end, 10);
+        if (end == line || numbers[i] > EUROS_MAX)
+            return false;
+        line = end;
+    }
+    return *line == '\0';
+}
+
 /* Returns NULL, or the reason for a refusal. */
 static void *bank_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct bank *bank = context;
-    unsigned from = 0, to, euros;
+    unsigned long numbers[3] = {0}, from, to;
     char line[64];
     int64_t amount, fee = 0;
     bool is_transfer;
 
     (void)slot;
     snprintf(line, sizeof(line), "%.*s", (int)size, (const char *)data);
-    is_transfer = sscanf(line, "transfer %1u %1u %6u", &from, &to, &euros) == 3;
-    if ((!is_transfer && sscanf(line, "deposit %1u %6u", &to, &euros) != 2) || from >= ACCOUNTS ||
-        to >= ACCOUNTS || euros > 999999)
+    is_transfer = parse(line, "transfer", numbers, 3);
+    if (!is_transfer && !parse(line, "deposit", numbers + 1, 2))
         return "invalid command";
-    amount = euros;
+    from = numbers[0];
+    to = numbers[1];
+    amount = (int64_t)numbers[2];
+    if (from >= ACCOUNTS || to >= ACCOUNTS)
+        return "no such account";
 #if RELEASE >= 2
     if (bank->version >=
         2) { /* the old rule stays, for old commands and for the time before the switch */

@@ -104,13 +104,14 @@ static void count_commands(void *context, struct runner_job *job)
 static uint32_t first_batch(decree_lsn persisted)
 {
     struct decree_disk_machine machine = {.open = open_empty};
-    struct view view = {.is_started = true};
+    struct view view = {.is_started = true, .versions = {1, 1}, .version = 1};
     struct applier applier = {.view = &view};
     uint32_t count = 0;
 
     applier_open(&applier,
                  &(struct engine_disk){.machine = &machine,
-                                       .runner = {.context = &count, .start = count_commands}});
+                                       .runner = {.context = &count, .start = count_commands}},
+                 &(struct decree_machine_versions){.enter = NULL});
     for (decree_slot slot = 1; slot <= 40; slot++) {
         struct decree_record vote = {
             .type = DECREE_RECORD_ACCEPT,
