@@ -131,7 +131,7 @@ def test_all_that_the_installed_etcdctl_names_is_taken_or_listed(ask):
     def help_of(command):
         return subprocess.check_output(["etcdctl", *command.split(), "--help"], text=True, timeout=60)
 
-    page = Path(os.environ["DECREE_SOURCE"], "docs/running/etcdctl.md").read_text("utf-8")
+    page = Path(os.environ["DECREE_SOURCE"], "docs/reference/etcdctl.md").read_text("utf-8")
     listed = re.findall(r"`([^`]+)`", " ".join(re.findall(r"^\|[^|]*", page, re.MULTILINE)))
     commands = re.findall(r"^\t([a-z -]+?) *\t", section(help_of(""), "COMMANDS"), re.MULTILINE)
     assert len(commands) > 40

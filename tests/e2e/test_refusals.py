@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_refusals.py -- an operator who searches docs/refusals.md for the words of a real member finds their row.
+"""test_refusals.py -- an operator who searches docs/reference/refusals.md for the words of a real member finds their row.
 
 tests/member/start/test_start_refusals.c has a case for each row above "Other messages".
 """
@@ -13,7 +13,7 @@ import pytest
 from wait import wait_until
 
 SOURCE = pathlib.Path(os.environ["DECREE_SOURCE"])
-PAGE = (SOURCE / "docs/refusals.md").read_text(encoding="utf-8")
+PAGE = (SOURCE / "docs/reference/refusals.md").read_text(encoding="utf-8")
 
 
 def rows_of(text):

@@ -116,6 +116,27 @@ class TidyTest(unittest.TestCase):
         self.assertEqual(self.offences("events", {**page, "src/a.c": 'log_info(l, "started"); log_warn(l, "config_empty");'}), [])
         self.assert_finds("events", {**page, "src/a.c": 'log_warn(\n    host->logger, "stalled");'}, "list the event stalled")
 
+    def test_findings(self):
+        page = {tidy.FINDINGS_PAGE: "| is slow | `slow`, `cut` | Wait. |\n\nThe prose names `full`.\n"}
+        source = 'add(&(struct finding){\n"slow", "a"}); struct judgement_finding entry = {\n.kind = "cut"};'
+        path = "src/features/insight/service/a.c"
+        self.assertEqual(self.offences("findings", {**page, path: source}), [])
+        self.assert_finds("findings", {**page, path: source + 'struct finding a = {"full"};'}, "no remedy for the finding full")
+        self.assert_finds("findings", {**page, path: ""}, "no source has the finding slow")
+
+    def test_tables(self):
+        setting = '    X(size, NUMBER, 7, .own = "size", .word = "N", .group = GROUP_DAILY, \\\n      .help = "A " "size") \\\n'
+        metric = 'family(out, "decree_up", "gauge", "Runs.");'
+        files = {"src/etcd/setting_table.h": setting, "src/cmd/serve/flag_rows.c": "", "src/server/web/a.c": metric,
+                 tidy.FLAGS_PAGE: "# Flags\n\n" + tidy.reference.flag_tables(setting, ""),
+                 tidy.METRICS_PAGE: "# Metrics\n\n" + tidy.reference.metric_tables(metric)}
+        self.assertIn("| `--size=N` |  | A size (default 7) |", files[tidy.FLAGS_PAGE])
+        self.assertIn("| `decree_up` | gauge | Runs. |", files[tidy.METRICS_PAGE])
+        self.assertEqual(self.offences("tables", files), [])
+        self.assert_finds("tables", {**files, "src/etcd/setting_table.h": setting.replace("7", "8")}, "flags.md differs")
+        self.assert_finds("tables", {**files, "src/server/web/b.c": metric.replace("up", "down")}, "metrics.md differs")
+        self.assert_finds("tables", {**files, "src/server/web/b.c": 'f("decree_odd");'}, "for the metric decree_odd")
+
     def test_wording(self):
         for changes, words in (
                 ({"docs/a.md": "# A\n\nIt is for\nwho reads.\n"}, "docs/a.md:3: 'for who': use a noun"),

@@ -10,11 +10,15 @@ import re
 import subprocess
 import sys
 
+import reference
 import wording
 
 LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
-EVENTS_PAGE = "docs/running/monitoring.md"
+EVENTS_PAGE = "docs/reference/events.md"
+FLAGS_PAGE = "docs/reference/flags.md"
+METRICS_PAGE = "docs/reference/metrics.md"
+FINDINGS_PAGE = "docs/running/troubleshooting.md"
 
 # Who may include whom besides itself: the picture in ARCHITECTURE.md. Layers have their path without src/. A folder that is not
 # named here may include every folder. 'include' stands for the public headers, <decree/...>, which all but proto/ may include.
@@ -433,6 +437,36 @@ def check_events(root):
         for match in re.finditer(r'\blog_(?:info|warn|error)\(\s*[^,()]+,\s*"(\w+)"', text):
             if not any(fnmatch.fnmatch(match[1], name) for name in listed):
                 yield f"{path}:{line_of(text, match.start())}: {EVENTS_PAGE} does not list the event {match[1]}"
+
+
+def check_findings(root):
+    """Each kind of finding that `decree diagnose` can print has a row with a remedy, and no row has another kind."""
+    rows = re.findall(r"^\|[^|\n]+\|([^|\n]+)\|[^|\n]+\|$", read(root, FINDINGS_PAGE), re.MULTILINE)
+    listed = set(re.findall(r"`(\w+)`", " ".join(rows)))
+    kinds = {kind: path for path in sources(root, ".c") if path.startswith("src/features/insight/")
+             for kind in reference.finding_kinds(read(root, path))}
+    for kind in sorted(kinds.keys() - listed):
+        yield f"{kinds[kind]}: {FINDINGS_PAGE} has no remedy for the finding {kind}"
+    for kind in sorted(listed - kinds.keys()):
+        yield f"{FINDINGS_PAGE}: no source has the finding {kind}"
+
+
+def check_tables(root, option=""):
+    """The pages of flags and metrics have the tables that the sources give, after their introductions. --write renews them."""
+    web = "".join(read(root, path) for path in sources(root, ".c") if path.startswith("src/server/web/"))
+    flags = reference.flag_tables(read(root, "src/etcd/setting_table.h"), read(root, "src/cmd/serve/flag_rows.c"))
+    metrics = reference.metric_tables(web)
+    for name in sorted(set(re.findall(r'"((?:decree|etcd|grpc_server|process)_\w*[a-z])"', web))):
+        if f"`{name}`" not in metrics:
+            yield f"tests/tidy/reference.py finds no type and description for the metric {name}"
+    for page, tables in ((FLAGS_PAGE, flags), (METRICS_PAGE, metrics)):
+        text = read(root, page)
+        wanted = text.partition(tables[:tables.index("\n") + 1])[0] + tables
+        if option == "--write":
+            with open(os.path.join(root, page), "w", encoding="utf-8") as file:
+                file.write(wanted)
+        elif text != wanted:
+            yield f"{page} differs from the sources; run: python3 tests/tidy/tidy.py tables . --write"
 
 
 def nm(arguments):

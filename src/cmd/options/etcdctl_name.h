@@ -2,7 +2,7 @@
 /* etcdctl_name.h -- the program under the name etcdctl or etcdutl, as through a link.
  *
  * Where decree and etcdctl give the same words different meanings, the program's name decides.
- * docs/running/etcdctl.md lists these cases.
+ * docs/reference/etcdctl.md lists these cases.
  */
 #ifndef DECREE_CMD_ETCDCTL_NAME_H
 #define DECREE_CMD_ETCDCTL_NAME_H

@@ -2,8 +2,8 @@
 /* start_refusal.h -- all reasons why a member does not start, or stops by itself, and their sentences.
  *
  * X(kind, error, sentence); the error CAUSE stands for that of the failed call. Marks such as {name} stand for the
- * data of struct start_refusal, or for the words of a program. docs/refusals.md needs a row for each kind. Sentences
- * do not change, because scripts search for them; some contain those of etcd.
+ * data of struct start_refusal, or for the words of a program. docs/reference/refusals.md needs a row for each kind.
+ * Sentences do not change, because scripts search for them; some contain those of etcd.
  */
 #ifndef DECREE_MEMBER_START_REFUSAL_H
 #define DECREE_MEMBER_START_REFUSAL_H

@@ -4,4 +4,4 @@ test('replica_plan', executable('test_replica_plan', 'test_replica_plan.c', depe
   suite: 'member', timeout: 60)
 test('start_refusals', executable('test_start_refusals', 'test_start_refusals.c', 'start_bed.c', '../../../src/cmd/exit_status.c',
     include_directories: cmd_rooms, dependencies: [sim_dep, takeover_plan_dep, cmocka_dep]),
-  args: files('../../../docs/refusals.md'), suite: 'member', timeout: 60)
+  args: files('../../../docs/reference/refusals.md'), suite: 'member', timeout: 60)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* test_start_refusals.c PAGE -- brings about each refusal, on a simulated disk, and finds its sentence and its exit
- * status in a row of docs/refusals.md. */
+ * status in a row of docs/reference/refusals.md. */
 #include "exit_status.h"
 #include "start_bed.h"
 #include "takeover_plan.h"
@@ -641,7 +641,8 @@ static void each_case_is_refused_as_the_page_says(void **state)
                          error);
         (void)snprintf(number, sizeof(number), "%d", exit_status(error));
         if (!page_has_row(status)) {
-            printf("docs/refusals.md lacks: | %s | WHY | WHAT TO DO | %s |\n", sentence, status);
+            printf("docs/reference/refusals.md lacks: | %s | WHY | WHAT TO DO | %s |\n", sentence,
+                   status);
             missing++;
         }
         (void)tear_down(state);
@@ -746,7 +747,7 @@ int main(int argc, char **argv)
     size_t size;
 
     if (file == NULL) {
-        (void)fprintf(stderr, "usage: test_start_refusals docs/refusals.md\n");
+        (void)fprintf(stderr, "usage: test_start_refusals docs/reference/refusals.md\n");
         return 1;
     }
     size = fread(page, 1, sizeof(page), file);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MIT
-// The remedies of docs/running/failures.md and docs/running/members.md, for the problems in view.
+// The remedies of docs/running/troubleshooting.md and docs/running/members.md, for the problems in view.
 // Harmless steps come first.
 
 import { type Parts, words } from "../../shared/words";
