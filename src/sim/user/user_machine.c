@@ -53,19 +53,6 @@ static void machine_open_on_disk(struct user_machine *machine)
     (void)user_disk_open(machine, &position);
 }
 
-const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine)
-{
-    return machine->is_old ? &machine->sim->programs->old : &machine->sim->programs->latest;
-}
-
-void user_machine_name_version(struct user_machine *machine)
-{
-    const struct decree_machine_versions *versions = user_machine_versions(machine);
-
-    if (versions->enter != NULL && !user_failed(machine->sim))
-        versions->enter(machine->state, machine->sim->steps[machine->step].version);
-}
-
 void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uint32_t node)
 {
     *machine = (struct user_machine){.sim = sim, .node = node};

@@ -109,6 +109,8 @@ struct user_host { /* the programs that a node has run; it outlives a crash */
 struct user_upgrade {
     struct prng prng;
     bool has_begun;
+    bool is_patient;    /* the operator asks only when all nodes have run the new program ... */
+    uint32_t new_ticks; /* ... for a while; they have done so for so many heartbeats */
     uint64_t begins_ns, asks_ns; /* the first upgrade, and the first request to switch */
     bool is_asked;               /* a switch may be under way from now on */
     bool opens_old;              /* within open and make */
@@ -204,12 +206,6 @@ bool user_machine_can_save(const struct user_machine *machine);
 /* Makes the machine's node and step the place of the next failure. */
 void user_machine_enter(const struct user_machine *machine);
 
-/* Returns the functions of the machine's program; they may be NULL. */
-const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine);
-
-/* Names the version of the machine's step to it. */
-void user_machine_name_version(struct user_machine *machine);
-
 /* Applies the next step of the run, which may be a switch. */
 void *user_machine_apply(struct user_machine *machine);
 
@@ -295,6 +291,12 @@ void user_compare(struct user_machine *machine, const char *when, const char *ca
 /* Copies and checks the two options. sentence has SENTENCE_BYTES. Errors: INVALID. */
 int user_programs_read(struct user_programs *ret_programs, const struct decree_sim_options *options,
                        bool is_on_disk, char *sentence);
+
+/* Returns the functions of the machine's program; they may be NULL. */
+const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine);
+
+/* Names the version of the machine's step to it. */
+void user_machine_name_version(struct user_machine *machine);
 
 /* A node starts. Chooses its program, gives it the versions with this convert, and returns true for the old one. */
 bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,

@@ -16,6 +16,8 @@
 #include "sim_node_inside.h"
 #include "versions.h"
 
+#define PATIENT_TICKS 3u /* in which the greetings of the last upgrade arrive */
+
 static bool upgrade_is_planned(const struct decree_sim *sim)
 {
     return sim->programs->newest > sim->programs->old_newest;
@@ -45,6 +47,19 @@ bool decree_sim_is_old(struct decree_sim *sim)
     return sim->upgrade.opens_old;
 }
 
+const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine)
+{
+    return machine->is_old ? &machine->sim->programs->old : &machine->sim->programs->latest;
+}
+
+void user_machine_name_version(struct user_machine *machine)
+{
+    const struct decree_machine_versions *versions = user_machine_versions(machine);
+
+    if (versions->enter != NULL && !user_failed(machine->sim))
+        versions->enter(machine->state, machine->sim->steps[machine->step].version);
+}
+
 /* ---- the operator ---- */
 
 static bool upgrade_has_faults(const struct decree_sim *sim)
@@ -59,6 +74,30 @@ static void upgrade_restart(struct decree_sim *sim, struct sim_node *node, bool 
     sim_node_crash(node, (sim->options->without & DECREE_SIM_CRASHES) == 0 &&
                              prng_below(&sim->upgrade.prng, 2) == 0);
     sim_node_restart(node);
+}
+
+static bool upgrade_asks(struct user_upgrade *upgrade)
+{
+    return upgrade->is_patient ? upgrade->new_ticks >= PATIENT_TICKS
+                               : prng_below(&upgrade->prng, 2) == 0;
+}
+
+/* A patient operator may roll one node back in the moment of the request, when the others still trust its greeting. */
+static void upgrade_be_patient(struct decree_sim *sim)
+{
+    struct user_upgrade *upgrade = &sim->upgrade;
+    struct sim_cluster *cluster = sim->cluster;
+    struct sim_node *node = sim_cluster_node(
+        cluster, 1 + (unsigned)prng_below(&upgrade->prng, cluster->node_count));
+
+    upgrade->new_ticks++;
+    for (unsigned id = 1; id <= cluster->node_count; id++)
+        if (cluster->nodes[id].member.id != 0 &&
+            (upgrade->hosts[id].runs_old || cluster->nodes[id].state != SIM_NODE_UP))
+            upgrade->new_ticks = 0;
+    if (upgrade->new_ticks == PATIENT_TICKS && node->state == SIM_NODE_UP &&
+        prng_below(&upgrade->prng, 4) != 0)
+        upgrade_restart(sim, node, true);
 }
 
 static void upgrade_tend(struct decree_sim *sim, struct sim_node *node)
@@ -77,8 +116,7 @@ static void upgrade_tend(struct decree_sim *sim, struct sim_node *node)
                               (roster->next_version != 0 ? 3 : heartbeats / 4 + 1)) == 0) {
         upgrade_restart(sim, node, true);
     } else if (upgrade->is_asked && !sim->programs->latest.switches_by_itself) {
-        engine_await(node->engine,
-                     !has_faults || prng_below(&upgrade->prng, 2) == 0 ? sim->programs->newest : 0,
+        engine_await(node->engine, !has_faults || upgrade_asks(upgrade) ? sim->programs->newest : 0,
                      false);
         sim_node_turn_soon(node);
     }
@@ -92,6 +130,8 @@ static void upgrade_tick(void *context, uint64_t number, void *memory)
     (void)number, (void)memory;
     if (cluster->world->now_ns >= sim->upgrade.asks_ns)
         sim->upgrade.is_asked = true;
+    if (sim->upgrade.is_asked && sim->upgrade.is_patient && upgrade_has_faults(sim))
+        upgrade_be_patient(sim);
     for (unsigned id = 1; id <= cluster->node_count && !user_failed(sim); id++) {
         struct sim_node *node = sim_cluster_node(cluster, id);
 
@@ -113,6 +153,7 @@ static void upgrade_begin(struct decree_sim *sim)
     prng_init(&upgrade->prng, world_seed(world, "upgrade", 0));
     upgrade->begins_ns = world->now_ns + random_between(&upgrade->prng, 1, quarter_ns + 1);
     upgrade->asks_ns = upgrade->begins_ns;
+    upgrade->is_patient = prng_below(&upgrade->prng, 3) != 0;
     if (!sim->programs->latest.switches_by_itself)
         upgrade->asks_ns += random_between(&upgrade->prng, 0, quarter_ns);
     world_at(world, upgrade->begins_ns, upgrade_tick, sim, 0, NULL);
