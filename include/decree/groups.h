@@ -25,8 +25,18 @@
  * time. Its next request wakes it without an election, and so does the failure of a member's process. After such
  * a failure, and after an open, groups without requests wake about 100 at a time.
  *
- * If the disk fails a sync, all groups end with DECREE_FATE_FAILED. Then close the groups, and open them
- * again.
+ * LEADERS spread evenly over the processes by themselves. One that you have chosen with decree_node_hand_over() stays
+ * until it fails or its group is closed, and so does one that extras.lead prefers.
+ *
+ * FATES. A group that has ended must be closed with decree_node_close(). The next step depends on its fate:
+ *
+ *     OUTDATED, DIVERGED    Open it again, with an empty machine. It repairs itself.
+ *     FAILED                Open it again, with an empty machine. If the disk has failed a sync, all groups have ended:
+ *                           first call decree_groups_close() and decree_groups_open().
+ *     UNFIT                 Open it with a program that can run the machine's version; see machine.h.
+ *     REMOVED               Delete it with decree_group_remove().
+ *     EMPTIED               The process has lost its disk. Replace this member at a peer, and open the group with join.
+ *     FOREIGN, SUPERSEDED   Do not open it again. The text of the fate says which data to give up.
  */
 #ifndef DECREE_GROUPS_H
 #define DECREE_GROUPS_H
@@ -61,7 +71,8 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
 };
 
 /* Locks the data directory, listens, and starts the threads. No group runs yet. ret_error_text and the
- * errors are those of decree_node_open(). */
+ * errors are those of decree_node_open(). A full disk is no error if the directory has been used before,
+ * so you can list and remove groups. */
 int decree_groups_open(struct decree_groups **ret_groups,
                        const struct decree_groups_options *options, char **ret_error_text);
 
@@ -73,14 +84,20 @@ int decree_groups_open(struct decree_groups **ret_groups,
  *
  * options.cluster lists the founders, in the same order at each of them; names alone are enough for those
  * in the cluster of the process. NULL stands for the members that the group has on disk, and for a new
- * group for the cluster of the process. A member that a change has added sets members.join, as a node does.
+ * group for the cluster of the process.
  * options.cluster_token is by default that on disk, or that of the process; see decree_group_remove().
  * name, data_dir, network, hub, transport, tls, heartbeat_ms and election_ms belong to the process: leave
  * them empty, and also listen and storage in extras, which may be NULL. journal_bytes is 8 MiB by default,
  * or the size of the state if that is more.
  *
+ * To join a group after a change has added this process, set members.join, and the group's cluster_token if it has
+ * its own. options.cluster then only says whom to ask: this process and at least one running member, in any order.
+ * NULL asks the cluster of the process. The open waits up to 4 s for an answer, and takes members and quorums from it.
+ * Later opens ignore join. On a hub, set members.join_as instead, as for a node.
+ *
  * decree_node_close() closes the group, and keeps its data. Errors: those of decree_node_open(); CONFLICT:
- * the group is open; FULL: its last close still waits for a full disk. */
+ * the group is open; FULL: the disk is full, and has no room for the records of the group's last run or of
+ * another group's; try again when it has. */
 int decree_group_open(struct decree_node **ret_node, struct decree_groups *groups, const char *name,
                       const struct decree_node_options *options,
                       const struct decree_node_extras *extras, char **ret_error_text);

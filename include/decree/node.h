@@ -439,6 +439,22 @@ int decree_node_hand_over(struct decree_node *node, decree_node_id to, uint64_t 
 /* The same, blocking. Errors: all of these; MISUSE on the loop thread. */
 int decree_node_hand_over_wait(struct decree_node *node, decree_node_id to, uint64_t timeout_ms);
 
+/* decree_node_change(), blocking for at most the timeout of the change. ret_added and ret_error_text may be NULL. After an
+ * error, the caller frees the text with free(). Errors: those of the call and of its completion; MISUSE on the loop thread. */
+int decree_node_change_wait(struct decree_node *node, const struct decree_change *change,
+                            decree_node_id *ret_added, char **ret_error_text);
+
+/* Blocks until all changes of the members that were decided before this call are over: the new members vote, and the former
+ * ones may be closed. At a member that a change removes, it returns 0 when that member has ended with DECREE_FATE_REMOVED.
+ * Errors: LOST after the timeout, for example because a new member does not run; CLOSED: the node has ended for another
+ * reason; FULL, NOMEM; MISUSE on the loop thread. */
+int decree_node_settle_wait(struct decree_node *node, uint64_t timeout_ms);
+
+/* Ends the functions named decree_node_*_wait() for this node, so that you can join your threads before you close it. Those
+ * that block now return LOST, and their requests may still take effect. All later ones return CLOSED, and request nothing.
+ * The node continues, and so do the functions with completions. Any thread may call this, but no signal handler. */
+void decree_node_end_waits(struct decree_node *node);
+
 struct decree_recovery {
     decree_slot decided; /* the member knew all slots up to this one as decided */
     uint64_t kept;       /* later commands that it had voted for; they are decided now */

@@ -200,6 +200,11 @@ bool node_is_loop_thread(const struct decree_node *node)
     return node->group != NULL ? node_of_thread == node : node->loop_thread == &node_of_thread;
 }
 
+struct node_members *node_members_of(struct decree_node *node)
+{
+    return &node->members;
+}
+
 void *node_machine_context(const struct decree_node *node)
 {
     return node->options.machine.context;

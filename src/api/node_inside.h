@@ -10,6 +10,8 @@ bool node_is_loop_thread(const struct decree_node *node);
 
 void *node_machine_context(const struct decree_node *node);
 
+struct node_members *node_members_of(struct decree_node *node);
+
 struct cluster_spec;
 struct hosted_group;
 

@@ -41,7 +41,15 @@ static bool lists_have_same_members(const struct decree_member_list *a,
     return same;
 }
 
-static void node_members_publish(void *context)
+void node_waits_wake(struct node_waits *waits)
+{
+    uv_mutex_lock(&waits->lock);
+    for (struct list_link *at = waits->sleepers.next; at != &waits->sleepers; at = at->next)
+        uv_cond_signal(&list_owner(at, struct node_sleeper, link)->woken);
+    uv_mutex_unlock(&waits->lock);
+}
+
+void node_members_publish(void *context)
 {
     struct node_members *members = context;
     struct decree_member_list list;
@@ -55,6 +63,11 @@ static void node_members_publish(void *context)
     uv_mutex_lock(&members->lock);
     members->list = list;
     uv_mutex_unlock(&members->lock);
+    uv_mutex_lock(&members->waits.lock);
+    members->waits.is_changing = list.changing || roster_has_dismissed(host_roster(members->host),
+                                                                       host_self(members->host));
+    uv_mutex_unlock(&members->waits.lock);
+    node_waits_wake(&members->waits);
     if (members->options.changed != NULL)
         members->options.changed(members->options.context, &list);
 }
@@ -248,6 +261,7 @@ static void node_members_end(struct node_members *members)
     struct node_change *change;
 
     members->has_ended = true;
+    node_waits_wake(&members->waits);
     while ((change = node_members_unasked(members)) != NULL)
         member_change_report(DECREE_LOST, NULL, node_change_complete, change);
 }
@@ -286,12 +300,19 @@ int node_members_init(struct node_members *members, const struct decree_node_opt
     host_options->members.on_roster = node_members_publish;
     host_options->members.on_fate = node_members_on_fate;
     host_options->members.context = members;
-    return uv_mutex_init(&members->lock) == 0 ? 0 : DECREE_NOMEM;
+    list_init(&members->waits.sleepers);
+    if (uv_mutex_init(&members->lock) != 0)
+        return DECREE_NOMEM;
+    if (uv_mutex_init(&members->waits.lock) == 0)
+        return 0;
+    uv_mutex_destroy(&members->lock);
+    return DECREE_NOMEM;
 }
 
 void node_members_release(struct node_members *members)
 {
     assert(members->changes == NULL);
+    uv_mutex_destroy(&members->waits.lock);
     uv_mutex_destroy(&members->lock);
 }
 

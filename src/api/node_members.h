@@ -9,8 +9,23 @@
 #define DECREE_NODE_NODE_MEMBERS_H
 
 #include "host.h"
+#include "linked_list.h"
 
 struct node_change;
+
+/* A thread that blocks in a function of node_wait.c. */
+struct node_sleeper {
+    struct list_link link;
+    uv_cond_t woken;
+};
+
+/* No other lock is taken, and no callback runs, while this one is held. */
+struct node_waits {
+    uv_mutex_t lock;
+    struct list_link sleepers;
+    bool is_changing;      /* the list of members says so, or lacks this node */
+    atomic_bool are_ended; /* by decree_node_end_waits() */
+};
 
 struct node_members {
     struct decree_member_options options;
@@ -25,6 +40,7 @@ struct node_members {
     _Atomic enum decree_fate fate; /* 0: none; set once, after the next two */
     int fate_errno;
     const char *fate_text; /* the host's */
+    struct node_waits waits;
     uv_mutex_t lock;
     /* Under the lock; the loop thread reads the list without it: */
     struct decree_member_list list;
@@ -42,6 +58,12 @@ void node_members_release(struct node_members *members);
 void node_members_start(struct node_members *members, uv_loop_t *loop, struct host *host);
 void node_members_turn(struct node_members *members);
 void node_members_stop(struct node_members *members);
+
+/* On the loop thread: brings the list up to date, which otherwise happens after the turn. */
+void node_members_publish(void *context);
+
+/* Makes all sleepers look at their conditions again. */
+void node_waits_wake(struct node_waits *waits);
 
 /* A group has no loop. This follows when its carrier was called. */
 void node_members_on_call(struct node_members *members);

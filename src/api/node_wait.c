@@ -2,8 +2,10 @@
 /* node_wait.c -- the blocking forms of requests.
  *
  * A request cannot be taken back, so its completion may come after the caller has gone. Both share a waiter, and the
- * later one frees it. The completion calls take under the lock, so the caller does not leave meanwhile.
+ * later one frees it. The completion calls take under the waiter's lock, so the caller does not leave meanwhile. The caller
+ * sleeps under another lock, that of the node's waits, so take may call any function of the node.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,39 +14,45 @@
 #include <decree/machine.h>
 
 #include "node_inside.h"
+#include "node_members.h"
 
 #define MS_NS UINT64_C(1000000)
 #define WAIT_NS_MAX (3600000 * MS_NS) /* libuv adds the clock to it */
 
 struct waiter {
     uv_mutex_t lock;
-    uv_cond_t completed;
+    struct node_members *members;
+    struct node_sleeper sleeper;
     uint64_t ends_ns;
     decree_take *take;
     void *argument;
     void *state; /* of a read */
-    bool is_read, is_done, is_abandoned;
+    bool is_read, is_abandoned;
+    bool is_done; /* it is set under both locks */
     int error;
 };
 
-static int waiter_new(struct waiter **ret_waiter, const struct decree_node *node,
-                      uint64_t timeout_ms)
+static int waiter_new(struct waiter **ret_waiter, struct decree_node *node, uint64_t timeout_ms)
 {
     uint64_t now_ns = uv_hrtime();
     struct waiter *waiter;
 
     if (node_is_loop_thread(node))
         return DECREE_MISUSE;
+    if (node_members_of(node)->waits.are_ended)
+        return DECREE_CLOSED;
     waiter = calloc(1, sizeof(*waiter));
     if (waiter == NULL || uv_mutex_init(&waiter->lock) != 0) {
         free(waiter);
         return DECREE_NOMEM;
     }
-    if (uv_cond_init(&waiter->completed) != 0) {
+    if (uv_cond_init(&waiter->sleeper.woken) != 0) {
         uv_mutex_destroy(&waiter->lock);
         free(waiter);
         return DECREE_NOMEM;
     }
+    waiter->members = node_members_of(node);
+    list_init(&waiter->sleeper.link);
     waiter->ends_ns = timeout_ms < (UINT64_MAX - now_ns) / MS_NS ? now_ns + timeout_ms * MS_NS
                                                                  : UINT64_MAX;
     *ret_waiter = waiter;
@@ -53,27 +61,61 @@ static int waiter_new(struct waiter **ret_waiter, const struct decree_node *node
 
 static void waiter_free(struct waiter *waiter)
 {
-    uv_cond_destroy(&waiter->completed);
+    uv_cond_destroy(&waiter->sleeper.woken);
     uv_mutex_destroy(&waiter->lock);
     free(waiter);
 }
 
-static void waiter_complete(void *argument, int error, decree_slot slot, void *result)
+/* takes: the caller wants the result, also of a request that has failed. */
+static void waiter_finish(struct waiter *waiter, int error, bool takes, void *result)
 {
-    struct waiter *waiter = argument;
+    struct node_waits *waits = &waiter->members->waits;
     bool is_abandoned;
 
-    (void)slot;
     uv_mutex_lock(&waiter->lock);
     is_abandoned = waiter->is_abandoned;
-    if (!is_abandoned && error == 0 && waiter->take != NULL)
+    if (!is_abandoned && takes && waiter->take != NULL)
         waiter->take(waiter->argument, waiter->is_read ? waiter->state : result);
     waiter->error = error;
+    uv_mutex_lock(&waits->lock);
     waiter->is_done = true;
-    uv_cond_signal(&waiter->completed);
+    uv_cond_signal(&waiter->sleeper.woken);
+    uv_mutex_unlock(&waits->lock);
     uv_mutex_unlock(&waiter->lock);
     if (is_abandoned)
         waiter_free(waiter);
+}
+
+static void waiter_complete(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)slot;
+    waiter_finish(argument, error, error == 0, result);
+}
+
+static bool waiter_is_done(const struct waiter *waiter)
+{
+    return waiter->is_done;
+}
+
+/* Returns true when the condition holds, and false if the time is up or the waits are ended before that. */
+static bool waiter_sleep(struct waiter *waiter, bool (*condition)(const struct waiter *waiter))
+{
+    struct node_waits *waits = &waiter->members->waits;
+    uint64_t now_ns;
+    bool holds;
+
+    uv_mutex_lock(&waits->lock);
+    list_append(&waits->sleepers, &waiter->sleeper.link);
+    while (!(holds = condition(waiter)) && !waits->are_ended &&
+           (now_ns = uv_hrtime()) < waiter->ends_ns) {
+        uint64_t left_ns = waiter->ends_ns - now_ns;
+
+        (void)uv_cond_timedwait(&waiter->sleeper.woken, &waits->lock,
+                                left_ns < WAIT_NS_MAX ? left_ns : WAIT_NS_MAX);
+    }
+    list_remove(&waiter->sleeper.link);
+    uv_mutex_unlock(&waits->lock);
+    return holds;
 }
 
 /* error is that of the call that has sent the request. */
@@ -81,14 +123,11 @@ static int waiter_wait(struct waiter *waiter, int error)
 {
     bool is_abandoned = false;
 
+    if (error == DECREE_FULL && waiter->members->waits.are_ended)
+        error = DECREE_CLOSED;
     if (error == 0) {
+        (void)waiter_sleep(waiter, waiter_is_done);
         uv_mutex_lock(&waiter->lock);
-        for (uint64_t now_ns; !waiter->is_done && (now_ns = uv_hrtime()) < waiter->ends_ns;) {
-            uint64_t left_ns = waiter->ends_ns - now_ns;
-
-            (void)uv_cond_timedwait(&waiter->completed, &waiter->lock,
-                                    left_ns < WAIT_NS_MAX ? left_ns : WAIT_NS_MAX);
-        }
         waiter->is_abandoned = is_abandoned = !waiter->is_done;
         error = is_abandoned ? DECREE_LOST : waiter->error;
         uv_mutex_unlock(&waiter->lock);
@@ -101,7 +140,7 @@ static int waiter_wait(struct waiter *waiter, int error)
 /* Returns true, after a pause, if the request has found no room and should be sent again. */
 static bool waiter_retries(const struct waiter *waiter, int error)
 {
-    if (error != DECREE_FULL || uv_hrtime() >= waiter->ends_ns)
+    if (error != DECREE_FULL || uv_hrtime() >= waiter->ends_ns || waiter->members->waits.are_ended)
         return false;
     uv_sleep(1);
     return true;
@@ -159,60 +198,150 @@ int decree_node_hand_over_wait(struct decree_node *node, decree_node_id to, uint
                        decree_node_hand_over(node, to, timeout_ms, waiter_on_handed_over, waiter));
 }
 
-/* ---- orders; the loop ends each of them in time, with its reason, so the caller needs no limit of its own ---- */
+/* ---- orders and changes; the loop ends each of them in time, with its reason, so the caller needs no limit of its own ---- */
+
+struct order_outcome {
+    decree_node_id added;
+    char text[SENTENCE_BYTES];
+};
+
+static void order_take(void *argument, void *result)
+{
+    *(struct order_outcome *)argument = *(const struct order_outcome *)result;
+}
+
+static void waiter_on_changed(void *argument, int error, decree_node_id added, const char *text)
+{
+    struct order_outcome outcome = {.added = added};
+
+    (void)snprintf(outcome.text, sizeof(outcome.text), "%s", error != 0 ? text : "");
+    waiter_finish(argument, error, true, &outcome);
+}
 
 static void waiter_on_order_done(void *argument, int error, const char *text)
 {
-    struct waiter *waiter = argument;
-    char **ret_error_text = waiter->argument;
-
-    if (error != 0 && ret_error_text != NULL)
-        *ret_error_text = strdup(text);
-    waiter_complete(waiter, error, 0, NULL);
+    waiter_on_changed(argument, error, 0, text);
 }
 
-static int waiter_new_for_order(struct waiter **ret_waiter, const struct decree_node *node,
-                                char **ret_error_text)
+static int waiter_new_for_order(struct waiter **ret_waiter, struct decree_node *node,
+                                struct order_outcome *outcome)
 {
     int error = waiter_new(ret_waiter, node, DECREE_FOREVER);
 
-    if (error == 0)
-        (*ret_waiter)->argument = ret_error_text;
-    else if (ret_error_text != NULL)
-        *ret_error_text = strdup(decree_error_text(error));
+    if (error == 0) {
+        (*ret_waiter)->take = order_take;
+        (*ret_waiter)->argument = outcome;
+    }
     return error;
 }
 
-/* error is that of the call that has queued the order. */
-static int waiter_wait_for_order(struct waiter *waiter, int error)
+static int order_report(int error, const char *text, char **ret_error_text)
 {
-    char **ret_error_text = waiter->argument;
-
     if (error != 0 && ret_error_text != NULL)
-        *ret_error_text = strdup(error == DECREE_INVALID ? "this program cannot run that version"
-                                                         : decree_error_text(error));
-    return waiter_wait(waiter, error);
+        *ret_error_text = strdup(text[0] != '\0' ? text : decree_error_text(error));
+    return error;
 }
 
 int decree_node_switch_wait(struct decree_node *node, uint32_t version, uint64_t timeout_ms,
                             char **ret_error_text)
 {
+    struct order_outcome outcome = {.added = 0};
     struct waiter *waiter;
-    int error = waiter_new_for_order(&waiter, node, ret_error_text);
+    int error = waiter_new_for_order(&waiter, node, &outcome);
 
-    if (error != 0)
-        return error;
-    return waiter_wait_for_order(
-        waiter, decree_node_switch(node, version, timeout_ms, waiter_on_order_done, waiter));
+    if (error == 0)
+        error = waiter_wait(
+            waiter, decree_node_switch(node, version, timeout_ms, waiter_on_order_done, waiter));
+    if (error == DECREE_INVALID && outcome.text[0] == '\0')
+        return order_report(error, "this program cannot run that version", ret_error_text);
+    return order_report(error, outcome.text, ret_error_text);
 }
 
 int decree_node_save_wait(struct decree_node *node, uint64_t timeout_ms, char **ret_error_text)
 {
+    struct order_outcome outcome = {.added = 0};
     struct waiter *waiter;
-    int error = waiter_new_for_order(&waiter, node, ret_error_text);
+    int error = waiter_new_for_order(&waiter, node, &outcome);
+
+    if (error == 0)
+        error = waiter_wait(waiter,
+                            decree_node_save(node, timeout_ms, waiter_on_order_done, waiter));
+    return order_report(error, outcome.text, ret_error_text);
+}
+
+int decree_node_change_wait(struct decree_node *node, const struct decree_change *change,
+                            decree_node_id *ret_added, char **ret_error_text)
+{
+    struct order_outcome outcome = {.added = 0};
+    struct waiter *waiter;
+    int error = waiter_new_for_order(&waiter, node, &outcome);
+
+    if (error == 0)
+        error = waiter_wait(waiter, decree_node_change(node, change, waiter_on_changed, waiter));
+    if (error == 0 && ret_added != NULL)
+        *ret_added = outcome.added;
+    return order_report(error, outcome.text, ret_error_text);
+}
+
+/* ---- the end of a change ---- */
+
+/* The list must have all changes that the read has brought, before the caller looks at it. */
+static void waiter_on_read_members(void *argument, int error, decree_slot slot, void *result)
+{
+    struct waiter *waiter = argument;
+
+    if (error == 0)
+        node_members_publish(waiter->members);
+    waiter_complete(waiter, error, slot, result);
+}
+
+static int node_read_members(struct decree_node *node, uint64_t timeout_ms)
+{
+    struct waiter *waiter;
+    int error = waiter_new(&waiter, node, timeout_ms);
 
     if (error != 0)
         return error;
-    return waiter_wait_for_order(waiter,
-                                 decree_node_save(node, timeout_ms, waiter_on_order_done, waiter));
+    do
+        error = decree_node_read(node, waiter_on_read_members, waiter);
+    while (waiter_retries(waiter, error));
+    return waiter_wait(waiter, error);
+}
+
+static bool waiter_sees_end(const struct waiter *waiter)
+{
+    return waiter->members->has_ended;
+}
+
+/* A member that is gone from its own list is about to end. */
+static bool waiter_sees_rest(const struct waiter *waiter)
+{
+    return waiter_sees_end(waiter) || !waiter->members->waits.is_changing;
+}
+
+/* A node that ends fails its reads just before it sets its fate. So after such a failure, this waits for the fate. */
+int decree_node_settle_wait(struct decree_node *node, uint64_t timeout_ms)
+{
+    struct waiter *waiter;
+    enum decree_fate fate;
+    int error = waiter_new(&waiter, node, timeout_ms);
+
+    if (error != 0)
+        return error;
+    error = node_read_members(node, timeout_ms);
+    if (error == 0 && !waiter_sleep(waiter, waiter_sees_rest))
+        error = DECREE_LOST;
+    else if (error == DECREE_LOST || error == DECREE_CLOSED)
+        (void)waiter_sleep(waiter, waiter_sees_end);
+    waiter_free(waiter);
+    fate = decree_node_fate(node, NULL, NULL);
+    return fate == 0 ? error : fate == DECREE_FATE_REMOVED ? 0 : DECREE_CLOSED;
+}
+
+void decree_node_end_waits(struct decree_node *node)
+{
+    struct node_waits *waits = &node_members_of(node)->waits;
+
+    waits->are_ended = true;
+    node_waits_wake(waits);
 }

@@ -133,8 +133,10 @@ static void hand_over_ask(struct node_watch *watch, struct engine *engine)
                                                : "no other voter answers");
 }
 
-static bool hand_over_is_complete(const struct node_watch *watch)
+static bool hand_over_is_complete(const struct node_watch *watch, struct engine *engine)
 {
+    if (watch->hand_over.to == host_self(watch->host))
+        return watch->leader == watch->hand_over.to && engine_choose_own_lead(engine);
     if (watch->hand_over.to != 0)
         return watch->leader == watch->hand_over.to;
     return watch->leader != host_self(watch->host) &&
@@ -147,7 +149,7 @@ static void hand_over_turn(struct node_watch *watch)
 
     if (engine == NULL)
         hand_over_end(watch, DECREE_LOST, "the node has ended");
-    else if (hand_over_is_complete(watch))
+    else if (hand_over_is_complete(watch, engine))
         hand_over_end(watch, 0, "");
     else if (watch_now_ms() >= watch->hand_over.ends_ms)
         hand_over_end(watch, DECREE_LOST,

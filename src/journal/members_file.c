@@ -50,11 +50,11 @@ static int members_decode(const struct directory *directory, const uint8_t *data
 }
 
 /* A copy with a lost sector has a wrong checksum too. Then the read error takes the place of that message. */
-static int members_find_cause(const struct directory *directory)
+static int members_find_cause(const struct directory *directory, const char *name)
 {
     uint8_t *data;
     size_t size;
-    int result = directory_read_all(directory, MEMBERS_NAME, FILE_BYTES_MAX, &data, &size);
+    int result = directory_read_all(directory, name, FILE_BYTES_MAX, &data, &size);
 
     if (result != 0)
         return result;
@@ -62,11 +62,12 @@ static int members_find_cause(const struct directory *directory)
     return DECREE_CORRUPT;
 }
 
-static int members_load(const struct directory *directory, struct decree_value **ret_contents)
+int members_file_read_named(const struct directory *directory, const char *name,
+                            struct decree_value **ret_contents)
 {
     uint8_t *data;
     size_t size;
-    int result = directory_read(directory, MEMBERS_NAME, FILE_BYTES_MAX, &data, &size);
+    int result = directory_read(directory, name, FILE_BYTES_MAX, &data, &size);
 
     if (result != 0)
         return result;
@@ -74,7 +75,7 @@ static int members_load(const struct directory *directory, struct decree_value *
     if (result == DECREE_CORRUPT)
         result = members_decode(directory, data + size / 2, size / 2, ret_contents);
     free(data);
-    return result == DECREE_CORRUPT ? members_find_cause(directory) : result;
+    return result == DECREE_CORRUPT ? members_find_cause(directory, name) : result;
 }
 
 int members_file_read(struct fs *fs, const char *directory, struct decree_value **ret_contents,
@@ -88,7 +89,7 @@ int members_file_read(struct fs *fs, const char *directory, struct decree_value 
     if (result == 0)
         result = identity_read(files.fs, directory, &identity, ret_error);
     if (result == 0)
-        result = members_load(&files, ret_contents);
+        result = members_file_read_named(&files, MEMBERS_NAME, ret_contents);
     if (result != DECREE_NOT_FOUND)
         return result;
     if (identity_has(&identity, IDENTITY_MEMBERS))

@@ -16,6 +16,7 @@
 #ifndef DECREE_STORE_MEMBERS_FILE_H
 #define DECREE_STORE_MEMBERS_FILE_H
 
+#include "directory.h"
 #include "disk_journal.h"
 #include "journal.h"
 
@@ -23,6 +24,10 @@
  * lock. Errors: IO, NOMEM, VERSION; CORRUPT, also if the file is missing where it is binding. */
 int members_file_read(struct fs *fs, const char *directory, struct decree_value **ret_contents,
                       struct store_error *ret_error);
+
+/* Reads such a file under any name, and does not look at the identity. Also returns NOT_FOUND. */
+int members_file_read_named(const struct directory *directory, const char *name,
+                            struct decree_value **ret_contents);
 
 /* Replaces the contents durably, at any time after disk_journal_open(), and then does what the flags of
  * members ask for. Only `recovered` acts first, so that no start after a crash deletes those files.

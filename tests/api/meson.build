@@ -23,6 +23,9 @@ test('driven_member', executable('test_member', 'test_member.c', '../io/loop/fak
   dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180)
 test('groups', executable('test_groups', 'test_groups.c', include_directories: '..', dependencies: [node_dep, cmocka_dep],
   link_args: '-Wl,--wrap=fdatasync,--wrap=fsync'), suite: ['api', 'threads'], timeout: 120)
+test('groups_process', executable('test_groups_process', 'test_groups_process.c', include_directories: '..',
+  dependencies: [node_dep, cmocka_dep], link_args: '-Wl,--wrap=fdatasync,--wrap=fsync,--wrap=os_write_at,--wrap=os_reserve'),
+  suite: ['api', 'threads', 'thorough'], timeout: 180)
 test('library_lost_links', executable('test_lost_links', 'test_lost_links.c', include_directories: '..',
   dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads', 'thorough'], timeout: 120)
 test('disk_machine', executable('test_disk_machine', 'test_disk_machine.c', '../sim/ledger.c', include_directories: '../sim',

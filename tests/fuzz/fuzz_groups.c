@@ -16,6 +16,18 @@ static void ignore_sync(struct log_share *share, decree_lsn lsn)
     (void)share, (void)lsn;
 }
 
+/* The links only queue these sections for the clerk or a group. */
+static void read_body(const struct section *section)
+{
+    struct inquiry inquiry;
+    struct reply reply;
+
+    if (section->kind == SECTION_INQUIRY)
+        (void)inquiry_decode(section, &inquiry);
+    else if (section->kind == SECTION_REPLY)
+        (void)reply_decode(section, &reply);
+}
+
 static bool take_bundle(const uint8_t *data, size_t size)
 {
     static const struct shared_links_limits limits = {1, 10, 1000, 1000, 1000, 1000};
@@ -42,7 +54,8 @@ static bool take_bundle(const uint8_t *data, size_t size)
     shared_links_release(&links);
     is_valid = bundle_open(&message, &sections, &run, &number);
     while (is_valid && reader_left(&sections) > 0)
-        is_valid = section_read(&sections, &section);
+        if ((is_valid = section_read(&sections, &section)))
+            read_body(&section);
     free(empty);
     return is_valid;
 }
@@ -82,7 +95,7 @@ void fuzz_make_seeds(void)
     struct log_share share;
     decree_lsn sync_lsn;
 
-    for (uint64_t kind = SECTION_MESSAGE; kind <= SECTION_ROSTER; kind++)
+    for (uint64_t kind = SECTION_MESSAGE; kind <= SECTION_REPLY; kind++)
         if (!bundle_add(&bundle, &(struct section){1, 1, 0, kind, 2, 1, NULL, 0}, NULL, 0))
             abort();
     (void)bundle_seal(bundle, 2, 1, &carrier);

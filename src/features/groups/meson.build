@@ -3,9 +3,10 @@
 
 # What the groups of a process share, without threads and sockets.
 sharing_needs = [engine_dep, journal_dep, net_dep]
-sharing_pure = files('sharing/bundle.c', 'sharing/group_sleep.c', 'sharing/shared_links.c', 'sharing/shared_log.c')
-sharing_lib = static_library('sharing', sharing_pure, 'sharing/group.c', 'sharing/group_folders.c', 'sharing/group_journal.c',
-  'sharing/parked_fs.c', 'sharing/shared_replay.c', 'sharing/sharing.c', 'sharing/waking_line.c',
+sharing_pure = files('sharing/bundle.c', 'sharing/disk_notes.c', 'sharing/founding.c', 'sharing/group_lead.c', 'sharing/group_sleep.c',
+  'sharing/lead_spread.c', 'sharing/shared_links.c', 'sharing/shared_log.c')
+sharing_lib = static_library('sharing', sharing_pure, 'sharing/group.c', 'sharing/group_clerk.c', 'sharing/group_folders.c',
+  'sharing/group_journal.c', 'sharing/log_fold.c', 'sharing/parked_fs.c', 'sharing/shared_replay.c', 'sharing/sharing.c', 'sharing/waking_line.c',
   dependencies: sharing_needs, kwargs: library_rules)
 # Only tests/tidy uses it.
 sharing_pure_lib = static_library('sharing_pure', objects: [sharing_lib.extract_objects(sharing_pure), journal_lib.extract_objects('record.c')])

@@ -282,6 +282,31 @@ void members_on_note(struct engine *engine, const struct decree_message *message
     engine_save_standing(engine); /* the node may be closed before its next turn */
 }
 
+void engine_learn_roster(struct engine *engine, const struct roster *roster)
+{
+    const struct roster *own = &engine->view.standing.roster;
+
+    assert(!engine->view.is_busy);
+    if (engine->view.fate != ENGINE_FATE_NONE || engine->view.standing.recovering ||
+        roster->wire_id != own->wire_id || roster->former != own->former ||
+        (own->identity != 0 && roster->identity != own->identity))
+        return;
+    members_learn(engine, roster);
+    if (engine->new_roster)
+        members_spread_roster(engine);
+    engine_save_standing(engine);
+}
+
+bool engine_lead_is_chosen(const struct engine *engine)
+{
+    return engine->preference.is_chosen;
+}
+
+bool engine_choose_own_lead(struct engine *engine)
+{
+    return preference_choose_own_lead(&engine->preference);
+}
+
 void members_on_heartbeat(struct engine *engine, const struct decree_message *heartbeat)
 {
     if (!peers_on_heartbeat(&engine->peers, heartbeat))

@@ -90,6 +90,18 @@ enum feature_level engine_started_level(const struct engine *engine);
 
 struct engine_recovery engine_recovery(const struct engine *engine);
 
+/* ---- for an owner of many engines ---- */
+
+/* Takes in a decided roster that has come from another member's files, as if it had come with a greeting. The node may end.
+ * A roster of another cluster, or an older one, is ignored. */
+void engine_learn_roster(struct engine *engine, const struct roster *roster);
+
+/* A lead is chosen if somebody has asked for this very node to lead, until the node loses that lead. engine_campaign() and a
+ * peer's engine_hand_over() choose it. engine_choose_own_lead() does so for a node that leads already; it returns false
+ * while a hand-over that the node has just begun may still take the lead away. */
+bool engine_lead_is_chosen(const struct engine *engine);
+bool engine_choose_own_lead(struct engine *engine);
+
 /* ---- changes ---- */
 
 /* Asks for a change, which is copied. It waits for earlier changes, and for the end of a move. Errors,

@@ -3,6 +3,7 @@
 #include "preference.h"
 
 #include "arithmetic.h"
+#include "ballot.h"
 #include "give_way.h"
 #include "repair.h"
 
@@ -57,6 +58,8 @@ static void preference_note_leader(struct preference *preference, decree_node_id
     }
     if (present != NULL)
         present->offers = 0;
+    if (leader != preference->view->self)
+        preference->handing_until_ns = 0;
     preference->leader = leader;
 }
 
@@ -91,6 +94,7 @@ void preference_hand_over(struct preference *preference, decree_node_id to, bool
     struct decree_event event = {.type = DECREE_EVENT_HAND_OVER, .u.hand_over = to};
 
     preference->is_requested = is_requested;
+    preference->handing_until_ns = preference->view->now_ns + preference->view->election_ns / 2;
     log_core_step_surely(preference->log, &event);
 }
 
@@ -125,6 +129,9 @@ void preference_tick(struct preference *preference)
     decree_paxos_status(preference->log->paxos, &status);
     if (status.leader != 0 && status.leader != preference->leader)
         preference_note_leader(preference, status.leader);
+    if (status.leader != 0 && status.leader != view->self &&
+        ballot_compare(preference->chosen_at, status.leader_ballot) < 0)
+        preference->is_chosen = false;
     for (uint32_t i = 0; i < roster->count; i++) {
         struct candidate *candidate = preference_candidate(preference, roster->members[i].id);
         enum engine_rank rank = preference_rank_of(preference, roster->members[i].id);
@@ -154,8 +161,21 @@ static void preference_let_rest(struct preference *preference, decree_node_id id
                                     REST_ELECTIONS * preference->view->election_ns;
 }
 
+bool preference_choose_own_lead(struct preference *preference)
+{
+    struct decree_status status;
+
+    decree_paxos_status(preference->log->paxos, &status);
+    preference->is_chosen = true;
+    preference->chosen_at = ballot_compare(status.promised, status.leader_ballot) < 0
+                                ? status.leader_ballot
+                                : status.promised;
+    return preference->view->now_ns >= preference->handing_until_ns;
+}
+
 void preference_keep_lead(struct preference *preference)
 {
+    (void)preference_choose_own_lead(preference);
     for (uint32_t i = 0; i < preference->peers->count; i++)
         preference_let_rest(preference, preference->peers->all[i].id);
 }

@@ -37,6 +37,11 @@ struct preference {
     bool is_requested;     /* the last hand-over that this node has begun */
     decree_node_id leader; /* the last one that was known */
     struct candidate candidates[DECREE_MEMBERS_MAX]; /* by seat */
+
+    /* Somebody has asked for this node to lead, when it had promised this ballot. A later leader ends that. */
+    bool is_chosen;
+    struct decree_ballot chosen_at;
+    uint64_t handing_until_ns; /* its own hand-over may take effect until then */
 };
 
 /* Once in a heartbeat. */
@@ -49,6 +54,9 @@ void preference_hand_over(struct preference *preference, decree_node_id to, bool
 
 /* The leader asks this node to take over. */
 void preference_on_hand_over(struct preference *preference, decree_node_id from, bool is_requested);
+
+/* As engine_choose_own_lead(). */
+bool preference_choose_own_lead(struct preference *preference);
 
 /* Somebody wants this node to lead, whatever its rank. */
 void preference_keep_lead(struct preference *preference);

@@ -6,6 +6,7 @@
 
 #include "arithmetic.h"
 #include "checksum.h"
+#include "group_clerk.h"
 #include "shared_replay.h"
 #include "start.h"
 
@@ -78,6 +79,11 @@ static void wake_disk(struct sharing *sharing, struct group_journal *journal)
 {
     (void)sharing;
     wake_within(&list_owner(journal, struct sim_group, journal)->disk_ns, 20 * MS);
+}
+
+static void wake_clerk(struct sharing *sharing)
+{
+    wake_within(&((struct sim_process *)sharing)->clerk_ns, 20 * MS);
 }
 
 static void on_trouble(struct sharing *sharing)
@@ -302,6 +308,7 @@ void process_open_group(struct sim_group *member)
     member->tally = (struct tally){0, 0};
     member->wishes = 0;
     member->group = (struct group){.sharing = &process->sharing,
+                                   .name = member->name,
                                    .keep_life = keep_life,
                                    .tenant.key.hash = shared_links_key(member->name)};
     parked_fs_init(&member->fs, process->folders.fs, &process->open_files);
@@ -311,7 +318,7 @@ void process_open_group(struct sim_group *member)
         disk_journal_close(opening.disk);
         return;
     }
-    EXPECT(opening.is_repaired ? process->was_damaged
+    EXPECT(opening.is_repaired ? process->was_damaged || process->was_wiped
                                : disk_journal_synced_lsn(opening.disk) >= member->promised);
     world.repairs += opening.is_repaired;
     member->promised = 0;
@@ -358,28 +365,33 @@ void process_init(struct sim_process *process, unsigned index)
 
 void process_start(struct sim_process *process)
 {
-    static const struct sharing_executor executor = {lock,       unlock,    now,       wake_centre,
-                                                     wake_group, wake_disk, on_trouble};
+    static const struct sharing_executor executor = {lock,       unlock,    now,        wake_centre,
+                                                     wake_group, wake_disk, wake_clerk, on_trouble};
     static const struct journal_executor writer = {driver_needs_no_lock, driver_needs_no_lock,
                                                    driver_now, driver_wake};
     struct replay_options replay = {&process->folders, process->name, "token", small_files,
                                     own_files,         NULL,          NULL};
     struct journal_thread_options options = {.sink = sharing_journal_sink(&process->sharing)};
-    struct disk_journal *disk;
+    struct disk_journal *disk = NULL;
     struct store_error error;
 
-    if (shared_replay(&replay, &disk, &error) != 0) {
+    process->sharing = (struct sharing){.executor = &executor, .limits = limits};
+    sharing_init(&process->sharing, process->name, prng_next(&world.prng) | 1);
+    if (shared_replay(&replay, &disk, &error) != 0 ||
+        group_clerk_start(&process->sharing, &process->folders, &error) != 0) {
+        disk_journal_close(disk);
         disk_restart(process->disk);
         return;
     }
-    process->sharing = (struct sharing){.executor = &executor, .limits = limits};
-    sharing_init(&process->sharing, process->name, prng_next(&world.prng) | 1,
-                 disk_journal_synced_lsn(disk));
+    sharing_begin_log(&process->sharing, disk_journal_synced_lsn(disk));
+    for (unsigned i = 0; i < PROCESSES; i++)
+        EXPECT(shared_links_keep(&process->sharing.links, world.processes[i].name,
+                                 &(struct process_address){.port = 0}) == 0);
     memset(&process->driver, 0, sizeof(process->driver));
     driver_init(&process->driver, &writer, disk, &options, &limits.own);
     process->driver.ops.flush = NULL;
     process->sharing.journal = &process->driver.port;
-    process->centre_ns = process->writer_ns = world.now_ns;
+    process->centre_ns = process->writer_ns = process->clerk_ns = world.now_ns;
     process->is_up = true;
 }
 
@@ -402,6 +414,14 @@ void process_end(struct sim_process *process, bool loses_power)
     (loses_power ? disk_crash : disk_restart)(process->disk);
 }
 
+void process_wipe(struct sim_process *process)
+{
+    disk_wipe(process->disk);
+    process->was_wiped = true;
+    for (unsigned i = 0; i < GROUPS; i++)
+        process->groups[i].promised = 0;
+}
+
 /* ---- work ---- */
 
 void process_propose(struct sim_group *member, unsigned count)
@@ -421,12 +441,14 @@ static void member_propose_one(struct sim_group *member)
 {
     uint8_t bytes[COMMAND_BYTES_MAX] = {0};
     uint64_t most = prng_chance(&world.prng, 100000) ? COMMAND_BYTES_MAX : 300;
+    uint64_t size = world.are_commands_large ? COMMAND_BYTES_MAX
+                                             : 8 + prng_below(&world.prng, most - 8);
     struct decree_value *value;
     struct writer writer;
 
     writer_init(&writer, bytes, sizeof(bytes));
     write_u64(&writer, prng_next(&world.prng));
-    value = decree_value_copy(bytes, 8 + (uint32_t)prng_below(&world.prng, most - 8));
+    value = decree_value_copy(bytes, (uint32_t)size);
     EXPECT(value != NULL);
     (void)engine_propose(member->engine, value, on_done, member);
     decree_value_unref(value);
@@ -443,7 +465,12 @@ static void member_turn(struct sim_group *member)
         (void)engine_turn(member->engine);
     }
     member->promised = member->journal.reported;
-    EXPECT(engine_fate(member->engine) == ENGINE_FATE_NONE);
+    if (engine_fate(member->engine) != ENGINE_FATE_NONE) {
+        member->is_emptied = engine_fate(member->engine) != ENGINE_FATE_OUTDATED;
+        EXPECT(member->process->was_wiped);
+        process_close_group(member);
+        return;
+    }
     due_ns = group_end_turn(&member->group, world.now_ns, false);
     member->turn_ns = min_u64(member->turn_ns, due_ns);
 }
@@ -484,7 +511,7 @@ static void process_turn_centre(struct sim_process *process)
     process->centre_ns = NEVER;
     (void)driver_poll(&process->driver);
     if (world.now_ns >= links->tick_ns)
-        shared_links_tick(links, world.now_ns);
+        sharing_tick(&process->sharing, world.now_ns);
     for (uint32_t i = 0; i < links->neighbour_count; i++) {
         links->neighbours[i]->is_linked = true;
         links->neighbours[i]->link_bytes = 0;
@@ -495,6 +522,13 @@ static void process_turn_centre(struct sim_process *process)
         if (links->neighbours[i]->flow_count > 0)
             wake_centre(&process->sharing);
     process->centre_ns = min_u64(process->centre_ns, links->tick_ns);
+}
+
+static void process_run_clerk(struct sim_process *process)
+{
+    lock(&process->sharing);
+    process->clerk_ns = group_clerk_work(&process->sharing, &process->folders);
+    unlock(&process->sharing);
 }
 
 uint64_t process_work(struct sim_process *process)
@@ -508,6 +542,8 @@ uint64_t process_work(struct sim_process *process)
         return NEVER;
     if (process->writer_ns <= world.now_ns)
         process_write(process);
+    if (process->clerk_ns <= world.now_ns)
+        process_run_clerk(process);
     if (process->centre_ns <= world.now_ns)
         process_turn_centre(process);
     for (struct sim_group *member = process->groups; member < process->groups + GROUPS; member++) {
@@ -516,7 +552,7 @@ uint64_t process_work(struct sim_process *process)
         if (member->has_journal && max_u64(member->disk_ns, member->slow_until_ns) <= world.now_ns)
             member_work_on_disk(member);
     }
-    due_ns = min_u64(process->centre_ns, process->writer_ns);
+    due_ns = min_u64(min_u64(process->centre_ns, process->writer_ns), process->clerk_ns);
     for (struct sim_group *member = process->groups; member < process->groups + GROUPS; member++) {
         if (member->engine != NULL)
             due_ns = min_u64(due_ns, member->turn_ns);

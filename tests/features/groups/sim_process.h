@@ -42,6 +42,7 @@ struct sim_group {
     uint64_t life;
     decree_lsn promised; /* the engine was told that this record is durable */
     bool may_be_gone;    /* its removal has begun */
+    bool is_emptied;     /* it has ended for the loss of its disk, and stays closed */
 };
 
 struct sim_process {
@@ -52,8 +53,8 @@ struct sim_process {
     struct group_folders folders;
     atomic_uint open_files;
     char name[8];
-    bool is_up, is_locked, was_damaged;
-    uint64_t centre_ns, writer_ns;
+    bool is_up, is_locked, was_damaged, was_wiped;
+    uint64_t centre_ns, writer_ns, clerk_ns;
     struct sim_group groups[GROUPS];
 };
 
@@ -67,6 +68,7 @@ struct world {
     struct sim_process processes[PROCESSES];
     struct history histories[GROUPS][LIVES];
     uint64_t repairs;
+    bool are_commands_large;
 };
 
 extern struct world world;
@@ -84,6 +86,9 @@ void process_remove_group(struct sim_group *member);
 
 /* Its files are closed later; then has_journal is false. */
 void process_close_group(struct sim_group *member);
+
+/* For a process that is down: replaces its disk with an empty one. */
+void process_wipe(struct sim_process *process);
 
 void process_end(struct sim_process *process, bool loses_power);
 void process_propose(struct sim_group *member, unsigned count);

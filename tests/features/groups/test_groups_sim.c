@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* test_groups_sim.c [FIRST_SEED [LAST_SEED]] -- three processes with four groups each, under faults.
  *
- *     faults -> calm: all groups agree -> one works, and the journals stay small -> all sleep -> a leader dies in silence
+ *     faults -> calm: all groups agree -> one works, and the journals stay small -> all sleep, and the leaders are spread
+ *            -> a leader dies in silence
+ *
+ * Some seeds also run shorter stories: a process loses its disk; the links of a leader lose large messages.
  *
  * sim_process.c checks meanwhile that members apply the same commands, and lose no record that was reported as durable.
  */
@@ -15,6 +18,7 @@
 
 #define SEEDS 40u
 #define FAULT_STEPS 500u
+#define LARGE_BYTES 2500u
 
 struct packet {
     struct packet *next;
@@ -27,6 +31,7 @@ static struct {
     struct packet *first[PROCESSES][PROCESSES]; /* by sender and receiver */
     uint32_t loss;                              /* per million */
     bool is_cut_off[PROCESSES], is_silent[PROCESSES];
+    bool loses_large[PROCESSES]; /* by sender; its transport notices that */
     uint64_t bytes;
 } network;
 
@@ -57,6 +62,10 @@ void world_send(struct transport *transport, const struct peer_message *message)
     while (shared_links_id(world.processes[to].name) != message->u.paxos->to)
         to++;
     network.bytes += value->size;
+    if (network.loses_large[from] && value->size > LARGE_BYTES) {
+        sharing_on_link_failure(&world.processes[from].sharing, message->u.paxos->to);
+        return;
+    }
     if (network.is_cut_off[from] || network.is_cut_off[to] ||
         prng_chance(&world.prng, network.loss))
         return;
@@ -276,9 +285,11 @@ static void expect_sleep_and_new_leaders(void)
 
     network.bytes = 0;
     run_for(ELECTION_NS);
-    EXPECT(network.bytes < 1000);
+    EXPECT(network.bytes < 4000); /* the reports of the processes */
     for (unsigned i = 0; i < PROCESSES * GROUPS; i++)
         EXPECT(member_at(i)->group.sleep.is_asleep);
+    for (unsigned i = 0; i < PROCESSES; i++)
+        EXPECT(world.processes[i].sharing.links.leads >= GROUPS / PROCESSES);
     while (!member_leads(member_at(dead * GROUPS)))
         EXPECT(++dead < PROCESSES);
     network.is_silent[dead] = true;
@@ -290,7 +301,112 @@ static void expect_sleep_and_new_leaders(void)
                1);
 }
 
-static void run_seed(uint64_t seed)
+/* ---- a lost disk ---- */
+
+static void start_and_open(unsigned process, unsigned group)
+{
+    struct sim_group *member = member_at(process * GROUPS + group);
+
+    if (!member->process->is_up)
+        process_start(member->process);
+    if (member->engine == NULL && !member->has_journal && !member->is_emptied)
+        process_open_group(member);
+}
+
+static void end_if_up(unsigned process)
+{
+    if (world.processes[process].is_up)
+        process_end(&world.processes[process], true);
+}
+
+/* A member that has just started refuses commands. */
+static void propose_until_done(struct sim_group *member)
+{
+    for (unsigned i = 0, done = member->done; member->done == done; i++) {
+        EXPECT(i < 100);
+        process_propose(member, 1);
+        run_for(ELECTION_NS / 10);
+    }
+}
+
+/* n1 and n2 make all groups but the last. n3 has the first of them, or has never run. */
+static void make_groups_with_two_copies(bool has_third_run)
+{
+    for (unsigned i = 0; i < 2u + has_third_run; i++)
+        start_and_open(i, 0);
+    run_for(2 * ELECTION_NS);
+    end_if_up(2);
+    for (unsigned group = 0; group + 1 < GROUPS; group++) {
+        start_and_open(0, group);
+        start_and_open(1, group);
+        propose_until_done(member_at(group));
+        run_for(draw(2) * draw(4) * ELECTION_NS);
+    }
+}
+
+/* sim_process.c notices a group that is founded anew, because its commands differ from the earlier ones. */
+static void lose_a_disk(void)
+{
+    bool has_third_run = draw(3) != 0;
+
+    make_groups_with_two_copies(has_third_run);
+    end_if_up(0);
+    end_if_up(1);
+    process_wipe(&world.processes[0]);
+    if (!has_third_run || draw(2) == 0)
+        process_start(&world.processes[1]);
+    for (unsigned step = 0; step < 120; step++) {
+        unsigned process = step < 60 ? 2 * draw(2) : draw(PROCESSES), group = draw(GROUPS - 1);
+
+        if (process != 1 && draw(20) == 0)
+            end_if_up(process);
+        start_and_open(process, group);
+        if (member_at(process * GROUPS + group)->engine != NULL)
+            process_propose(member_at(process * GROUPS + group), 1);
+        run_for(draw(100) * MS);
+    }
+    for (unsigned i = 0; i < PROCESSES * (GROUPS - 1); i++)
+        start_and_open(i % PROCESSES, i / PROCESSES);
+    run_for(10 * ELECTION_NS);
+    for (unsigned i = GROUPS; i < PROCESSES * GROUPS; i++)
+        EXPECT(member_at(i)->tally.count == world.histories[i % GROUPS][0].count);
+
+    end_if_up(0); /* the censuses are durable, so a new group needs only a quorum */
+    end_if_up(1);
+    start_and_open(0, GROUPS - 1);
+    start_and_open(2, GROUPS - 1);
+    propose_until_done(member_at(GROUPS - 1));
+}
+
+/* ---- failed links ---- */
+
+/* The leader waits five seconds. Without word of the failure, it would add the time of the commands on a slow line. */
+static void lose_large_messages(void)
+{
+    unsigned leader = 0;
+
+    for (unsigned i = 0; i < PROCESSES; i++)
+        start_and_open(i, 0);
+    run_for(4 * ELECTION_NS);
+    while (!member_leads(member_at(leader * GROUPS)))
+        EXPECT(++leader < PROCESSES);
+    network.loses_large[leader] = world.are_commands_large = true;
+    process_propose(member_at(leader * GROUPS), 2);
+    run_for(5500 * MS);
+    EXPECT(!member_leads(member_at(leader * GROUPS)));
+}
+
+/* ---- the seeds ---- */
+
+static void suffer_and_calm_down(void)
+{
+    run_faults();
+    expect_agreement();
+    expect_cuts();
+    expect_sleep_and_new_leaders();
+}
+
+static void run_story(uint64_t seed, void (*story)(void))
 {
     memset(&world, 0, sizeof(world));
     memset(&network, 0, sizeof(network));
@@ -300,10 +416,7 @@ static void run_seed(uint64_t seed)
     prng_init(&world.prng, seed);
     for (unsigned i = 0; i < PROCESSES; i++)
         process_init(&world.processes[i], i);
-    run_faults();
-    expect_agreement();
-    expect_cuts();
-    expect_sleep_and_new_leaders();
+    story();
     for (unsigned i = 0; i < PROCESSES; i++) {
         if (world.processes[i].is_up)
             process_end(&world.processes[i], false);
@@ -319,7 +432,11 @@ int main(int argc, char **argv)
     uint64_t commands = 0, repairs = 0;
 
     for (uint64_t seed = first; seed <= last; seed++) {
-        run_seed(seed);
+        if (seed % 3 == 1)
+            run_story(seed, lose_a_disk);
+        if (seed % 10 == 1)
+            run_story(seed, lose_large_messages);
+        run_story(seed, suffer_and_calm_down);
         for (unsigned i = 0; i < GROUPS * LIVES; i++)
             commands += world.histories[i / LIVES][i % LIVES].count;
         repairs += world.repairs;

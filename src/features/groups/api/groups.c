@@ -118,6 +118,7 @@ static int open_host(struct decree_groups *groups, char *sentence)
     const struct decree_groups_options *options = &groups->options;
     struct groups_host_options host = {.name = options->name,
                                        .token = groups->token,
+                                       .cluster = &groups->cluster,
                                        .data_dir = groups->data_dir,
                                        .network = peer_network_find(groups->network),
                                        .listen_host = own_entry(groups)->host,
@@ -381,6 +382,9 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
         plan->options = *options;
     error = plan == NULL ? DECREE_NOMEM
                          : plan_group(plan, groups, hosted_group_path(group), sentence);
+    if (options->log == NULL || (options->log == groups->options.log &&
+                                 options->log_context == groups->options.log_context))
+        hosted_group_share_log(group);
     if (report(error, sentence, ret_error_text) == 0)
         error = node_open_in_group(ret_node, group, &groups->cluster, &plan->options, extras,
                                    ret_error_text);

@@ -8,6 +8,8 @@
 #define BUNDLE_HEAD_BYTES_MAX (1u + 8u + VARINT_BYTES_MAX)
 #define SECTION_HEAD_BYTES_MAX (2u * 8u + 5u * VARINT_BYTES_MAX)
 
+enum { REPORT_BEGAN_EMPTY = 1, REPORT_WANTS_CENSUS = 2, REPORT_TAKES_LEADS = 4 };
+
 struct bundle *bundle_new(uint64_t run, uint64_t number, size_t room)
 {
     size_t capacity = BUNDLE_HEAD_BYTES_MAX + SECTION_HEAD_BYTES_MAX + room;
@@ -105,5 +107,121 @@ bool section_read(struct reader *sections, struct section *ret_section)
     section.size = (size_t)size;
     section.body = read_bytes(sections, section.size);
     *ret_section = section;
+    return true;
+}
+
+/* ---- the bodies of sections ---- */
+
+size_t report_encode(const struct process_report *report, uint8_t data[REPORT_BYTES_MAX])
+{
+    struct writer writer;
+
+    writer_init(&writer, data, REPORT_BYTES_MAX);
+    write_u64(&writer, report->disk);
+    write_u64(&writer, report->your_disk);
+    write_varint(&writer, (report->began_empty ? REPORT_BEGAN_EMPTY : 0u) |
+                              (report->wants_census ? REPORT_WANTS_CENSUS : 0u) |
+                              (report->takes_leads ? REPORT_TAKES_LEADS : 0u));
+    write_varint(&writer, report->leads);
+    assert(!writer.failed);
+    return (size_t)(writer.at - data);
+}
+
+bool report_decode(const struct section *section, struct process_report *report)
+{
+    struct reader body;
+    uint64_t flags;
+
+    reader_init(&body, section->body, section->size);
+    report->disk = read_u64(&body);
+    report->your_disk = read_u64(&body);
+    flags = read_varint(&body);
+    report->began_empty = (flags & REPORT_BEGAN_EMPTY) != 0;
+    report->wants_census = (flags & REPORT_WANTS_CENSUS) != 0;
+    report->takes_leads = (flags & REPORT_TAKES_LEADS) != 0;
+    report->leads = read_varint(&body);
+    return !body.failed && report->leads <= UINT32_MAX;
+}
+
+static void text_write(struct writer *writer, const char *text)
+{
+    write_varint(writer, strlen(text));
+    write_bytes(writer, text, strlen(text));
+}
+
+/* The text may end up in a log line, so it must have no control characters. */
+static bool text_read(struct reader *reader, char *text, size_t room)
+{
+    uint64_t size = read_varint(reader);
+    const uint8_t *bytes = size < room ? read_bytes(reader, (size_t)size) : NULL;
+
+    if (bytes == NULL || reader->failed)
+        return false;
+    for (size_t i = 0; i < size; i++)
+        if (bytes[i] < ' ' || bytes[i] == 0x7f)
+            return false;
+    memcpy(text, bytes, (size_t)size);
+    text[size] = '\0';
+    return true;
+}
+
+size_t inquiry_encode(const struct inquiry *inquiry, uint8_t data[INQUIRY_BYTES_MAX])
+{
+    struct writer writer;
+
+    writer_init(&writer, data, INQUIRY_BYTES_MAX);
+    write_u64(&writer, inquiry->run);
+    write_varint(&writer, inquiry->epoch);
+    write_varint(&writer, inquiry->address.port);
+    write_varint(&writer, inquiry->address.is_https);
+    text_write(&writer, inquiry->address.host);
+    text_write(&writer, inquiry->name);
+    assert(!writer.failed);
+    return (size_t)(writer.at - data);
+}
+
+bool inquiry_decode(const struct section *section, struct inquiry *inquiry)
+{
+    struct reader body;
+    uint64_t port;
+
+    reader_init(&body, section->body, section->size);
+    inquiry->run = read_u64(&body);
+    inquiry->epoch = read_varint(&body);
+    port = read_varint(&body);
+    inquiry->address.port = (uint16_t)port;
+    inquiry->address.is_https = read_varint(&body) != 0;
+    return port <= UINT16_MAX && text_read(&body, inquiry->address.host, ROSTER_HOST_BYTES) &&
+           text_read(&body, inquiry->name, GROUP_NAME_BYTES) &&
+           (port == 0 || inquiry->address.host[0] != '\0');
+}
+
+size_t reply_encode_head(const struct reply *reply, uint8_t data[REPLY_HEAD_BYTES_MAX])
+{
+    struct writer writer;
+
+    writer_init(&writer, data, REPLY_HEAD_BYTES_MAX);
+    write_u64(&writer, reply->run);
+    write_varint(&writer, reply->holding);
+    write_varint(&writer, reply->life);
+    assert(!writer.failed);
+    return (size_t)(writer.at - data);
+}
+
+bool reply_decode(const struct section *section, struct reply *reply)
+{
+    struct reader body;
+    uint64_t holding;
+
+    reader_init(&body, section->body, section->size);
+    reply->run = read_u64(&body);
+    holding = read_varint(&body);
+    reply->life = read_varint(&body);
+    if (body.failed || holding < HOLDING_NOTHING || holding > HOLDING_REMOVED ||
+        reply->life >= INT64_MAX)
+        return false;
+    reply->holding = (enum holding)holding;
+    reply->roster_size = reader_left(&body);
+    reply->roster = read_bytes(&body, reply->roster_size);
     return true;
 }

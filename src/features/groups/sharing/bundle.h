@@ -20,6 +20,19 @@
  *                   5 absent             the varint life + 1 if the sender has another life of the group, else 0;
  *                                        wire id and life in the head are those of the receiver
  *                   7 roster             as roster_encode() writes it
+ *
+ * Release 0.3.0 ignores the following kinds. The first two concern the process, so their heads have only kind and size.
+ *
+ *      8 report    is the first section of each urgent bundle. 8 bytes each: the sender's disk, and the disk that it has noted
+ *                  for the receiver. Varints: flags (1 began_empty, 2 wants_census, 4 takes_leads), and leads
+ *      9 census    8 bytes: the receiver's disk; then the filter of disk_notes.h. The bits of a key are its first three
+ *                  groups of 16 bits, modulo 32768
+ *     10 inquiry   8 bytes: the sender's run. Varints: the epoch of its roster, its port, and 1 for https or else 0. Two
+ *                  texts, each as the varint of its size and its bytes: its host, and the group's name
+ *     11 reply     has wire id and life of the inquiry in its head. 8 bytes: the run of the inquiry. Varints: enum holding,
+ *                  and the life that the sender has or has removed; then its roster, if that is later than the inquirer's
+ *
+ * Later releases may add bytes at the end of a report or an inquiry.
  */
 #ifndef DECREE_GROUPS_BUNDLE_H
 #define DECREE_GROUPS_BUNDLE_H
@@ -28,6 +41,12 @@
 
 #include "bytes.h"
 #include "peer_message.h"
+#include "roster.h"
+
+#define GROUP_NAME_BYTES 65u /* with the zero at the end */
+#define REPORT_BYTES_MAX (2u * 8u + 2u * VARINT_BYTES_MAX)
+#define INQUIRY_BYTES_MAX (8u + 5u * VARINT_BYTES_MAX + ROSTER_HOST_BYTES + GROUP_NAME_BYTES)
+#define REPLY_HEAD_BYTES_MAX (8u + 2u * VARINT_BYTES_MAX)
 
 enum section_kind {
     SECTION_MESSAGE = 1,
@@ -36,7 +55,42 @@ enum section_kind {
     SECTION_WAKE,   /* likewise */
     SECTION_ABSENT, /* the sender does not run this member of this group */
     SECTION_ASK,    /* of a member that joins, ... */
-    SECTION_ROSTER  /* ... and the answer */
+    SECTION_ROSTER, /* ... and the answer */
+    SECTION_REPORT,
+    SECTION_CENSUS,
+    SECTION_INQUIRY,
+    SECTION_REPLY
+};
+
+/* What a process says of itself. disk_notes.h explains the disks, and lead_spread.h the leads. */
+struct process_report {
+    uint64_t disk, your_disk;
+    bool began_empty, wants_census;
+    bool takes_leads;
+    uint64_t leads; /* the number of groups that it leads */
+};
+
+struct process_address {
+    char host[ROSTER_HOST_BYTES];
+    uint16_t port;
+    bool is_https;
+};
+
+/* A member asks another process what it has of the group on its disk. That process may not know where to answer. */
+struct inquiry {
+    uint64_t run, epoch;
+    struct process_address address;
+    char name[GROUP_NAME_BYTES];
+};
+
+enum holding { HOLDING_NOTHING = 1, HOLDING_GROUP, HOLDING_REMOVED };
+
+struct reply {
+    uint64_t run;
+    enum holding holding;
+    uint64_t life;
+    const uint8_t *roster; /* borrowed */
+    size_t roster_size;    /* 0: there is none */
 };
 
 struct section {
@@ -70,5 +124,15 @@ struct decree_message bundle_seal(struct bundle *bundle, decree_node_id from, de
 bool bundle_open(const struct peer_message *message, struct reader *ret_sections, uint64_t *ret_run,
                  uint64_t *ret_number);
 bool section_read(struct reader *sections, struct section *ret_section);
+
+/* These write the bodies of sections, and return their sizes. The roster of a reply is a piece of its own. */
+size_t report_encode(const struct process_report *report, uint8_t data[REPORT_BYTES_MAX]);
+size_t inquiry_encode(const struct inquiry *inquiry, uint8_t data[INQUIRY_BYTES_MAX]);
+size_t reply_encode_head(const struct reply *reply, uint8_t data[REPLY_HEAD_BYTES_MAX]);
+
+/* Input is untrusted. They return false if it is invalid, and the output is undefined then. */
+bool report_decode(const struct section *section, struct process_report *report);
+bool inquiry_decode(const struct section *section, struct inquiry *inquiry);
+bool reply_decode(const struct section *section, struct reply *reply);
 
 #endif

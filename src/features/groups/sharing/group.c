@@ -5,14 +5,19 @@
 #include <inttypes.h>
 
 #include "ballot.h"
+#include "engine_cores.h"
 #include "engine_members.h"
 #include "engine_rest.h"
+#include "give_way.h"
 #include "group_journal.h"
 
 #define MAIL_KEPT_BYTES (64u << 10)
 #define RISE_AGAIN_NS UINT64_C(10000000) /* without memory */
 #define FRAME_TYPE_AT 3u
 #define PLACE_ELECTIONS 3u /* then a group that is still awake gives up its place in the line */
+
+/* A founder that is not cleared after so many inquiries says so in the log. It would fall asleep after the next one. */
+#define QUIET_INQUIRIES 2u
 
 static const struct shared_links_limits *group_limits(const struct group *group)
 {
@@ -73,14 +78,22 @@ static const struct frame *group_encode(struct group *group, const struct peer_m
     return group->frame = frame;
 }
 
+static bool group_admits(const struct group *group, const struct route *route,
+                         const struct peer_message *message)
+{
+    return founding_admits(group->founding, route) || peer_message_is_greeting(message);
+}
+
 static void group_send(struct transport *transport, const struct peer_message *message)
 {
     struct group *group = (struct group *)transport;
     struct route *route = tenant_route(&group->tenant, peer_message_to(message));
-    const struct frame *frame = route == NULL ? NULL : group_encode(group, message);
+    const struct frame *frame;
 
-    if (frame == NULL)
+    if (route == NULL || !group_admits(group, route, message) ||
+        (frame = group_encode(group, message)) == NULL)
         return;
+    group_lead_on_send(&group->lead, group->sharing, group->engine, message);
     sharing_lock(group->sharing);
     shared_links_post(
         &group->sharing->links, route,
@@ -138,16 +151,6 @@ void group_on_mail(struct tenant *tenant)
     group->sharing->executor->wake_group(group->sharing, group);
 }
 
-static bool mail_next(struct reader *mail, decree_node_id *ret_sender, struct section *ret_section)
-{
-    const uint8_t *sender = read_bytes(mail, sizeof(*ret_sender));
-
-    if (sender == NULL)
-        return false;
-    memcpy(ret_sender, sender, sizeof(*ret_sender));
-    return section_read(mail, ret_section);
-}
-
 static struct reader group_mail(const struct group *group)
 {
     struct reader mail = {.failed = true};
@@ -172,6 +175,7 @@ static void group_take_news(struct group *group)
         return;
     group->has_news = false;
     group->sleep.check_ns = 0;
+    group->inquiry_ns = 0;
     for (struct route *route = group->tenant.routes; route != NULL; route = route->next) {
         if (route_has_gone(route, ROUTE_REFUSED | ROUTE_ABSENT))
             sink->unreachable(sink->context, route->member);
@@ -228,6 +232,14 @@ static void group_leave_line(struct group *group)
     group->place_ends_ns = 0;
 }
 
+static void group_judge_founding(struct group *group)
+{
+    for (struct route *route = group->tenant.routes; route != NULL; route = route->next)
+        route->has_cleared = route->has_cleared ||
+                             engine_progress(group->engine, route->member).heard;
+    group->founding = founding_judge(&group->tenant, engine_roster(group->engine));
+}
+
 static void group_take_message(struct group *group, const struct section *section)
 {
     const struct transport_sink *sink = engine_transport_sink(group->engine);
@@ -242,8 +254,11 @@ static void group_take_message(struct group *group, const struct section *sectio
                        section->to, &decoded) != 0)
         return;
     message = peer_letter_message(&decoded);
-    sink->message(sink->context, &message);
+    if (group_admits(group, tenant_route(&group->tenant, section->from), &message))
+        sink->message(sink->context, &message);
     decoder_drop(&group->decoder, &decoded);
+    if (group->founding.is_unproved)
+        group_judge_founding(group);
 }
 
 /* An untouched member has no part in any life yet, so it may take the one of its peers. */
@@ -315,6 +330,95 @@ static void group_answer(struct group *group, decree_node_id sender)
     decree_value_unref(roster);
 }
 
+/* ---- inquiries; see group_clerk.h ---- */
+
+static const char *group_name_of(const struct group *group, decree_node_id id)
+{
+    const struct roster_member *member = roster_find(engine_roster(group->engine), id);
+
+    return member != NULL ? member->contact.name : "?";
+}
+
+static void group_inquire(struct group *group)
+{
+    struct shared_links *links = &group->sharing->links;
+    struct inquiry inquiry = {links->run, engine_roster(group->engine)->epoch, links->address, ""};
+    uint8_t body[INQUIRY_BYTES_MAX];
+    struct iovec piece = {body, 0};
+
+    assert(strlen(group->name) < sizeof(inquiry.name));
+    memcpy(inquiry.name, group->name, strlen(group->name) + 1);
+    piece.iov_len = inquiry_encode(&inquiry, body);
+    sharing_lock(group->sharing);
+    for (struct route *route = group->tenant.routes; route != NULL; route = route->next)
+        if (!engine_progress(group->engine, route->member).heard)
+            shared_links_post(
+                links, route,
+                &(struct posting){SECTION_INQUIRY, true, false, &piece, 1, piece.iov_len});
+    group_unlock_to_send(group);
+}
+
+static void group_inquire_if_due(struct group *group, uint64_t now_ns)
+{
+    struct decree_status status;
+
+    if (now_ns < group->inquiry_ns)
+        return;
+    group->inquiry_ns = now_ns + group_limits(group)->election_ns / 3;
+    engine_status(group->engine, &status);
+    if (status.leader == 0)
+        group_inquire(group);
+    if (group->founding.waits_for != 0 && group->inquiries++ == QUIET_INQUIRIES)
+        log_warn(
+            group->logger, "group_waits",
+            "peer=%s reason=\"this process may have had the group on an earlier disk, and only "
+            "the peer can know\" hint=\"start the peer, and open the group there\"",
+            group_name_of(group, group->founding.waits_for));
+}
+
+static void group_take_roster(struct group *group, const struct reply *reply, uint64_t now_ns)
+{
+    struct roster *roster = malloc(sizeof(*roster));
+
+    if (roster != NULL && roster_decode(reply->roster, reply->roster_size, roster)) {
+        group_wake(group, now_ns);
+        engine_learn_roster(group->engine, roster);
+    }
+    free(roster);
+}
+
+/* A peer that has removed the group has no votes to protect, but it may know where the group has moved. So it clears this
+ * member only when it has no later roster. A roster or a life changes the routes, so they come last. */
+static void group_take_reply(struct group *group, struct route *route,
+                             const struct section *section, uint64_t now_ns)
+{
+    uint64_t life = group->tenant.life;
+    struct reply reply;
+
+    if (route == NULL || !reply_decode(section, &reply) || reply.run != group->sharing->links.run)
+        return;
+    if ((reply.holding != HOLDING_GROUP || reply.life < life) && reply.roster_size == 0) {
+        route->has_cleared = true;
+        if (group->founding.waits_for != 0)
+            group_wake(group, now_ns);
+    }
+    if (reply.roster_size > 0 && reply.life == life) {
+        group_take_roster(group, &reply, now_ns);
+    } else if (reply.holding == HOLDING_GROUP && reply.life > life) {
+        group_meet_life(group, reply.life, now_ns);
+    } else if (reply.holding == HOLDING_REMOVED && reply.life >= life && !group->knows_removal) {
+        group->knows_removal = true;
+        log_warn(
+            group->logger, "group_removed_at_peer",
+            "peer=%s hint=\"if the group has ended, remove it here too; otherwise replace that "
+            "member\"",
+            group_name_of(group, section->from));
+    }
+    group_judge_founding(group);
+}
+
+/* ---- sections ---- */
+
 /* The group may have taken another life since the section came. */
 static void group_take_section(struct group *group, decree_node_id sender,
                                const struct section *section, uint64_t now_ns)
@@ -324,6 +428,8 @@ static void group_take_section(struct group *group, decree_node_id sender,
 
     if (section->kind == SECTION_ASK)
         group_answer(group, sender);
+    if (section->kind == SECTION_REPLY && section->life == group->tenant.life)
+        group_take_reply(group, route, section, now_ns);
     if (section->kind > SECTION_ABSENT || section->life != group->tenant.life)
         return;
     if (section->kind == SECTION_ABSENT) {
@@ -346,6 +452,14 @@ static void group_take_section(struct group *group, decree_node_id sender,
 
 /* ---- turns ---- */
 
+/* The hint only counts during a wait for a decision, which begins after it for a group that sleeps. */
+static void group_report_link_failures(struct group *group)
+{
+    for (const struct route *route = group->tenant.routes; route != NULL; route = route->next)
+        if (route->has_taken_link_failure && !group->sleep.is_asleep)
+            paxos_on_link_failure(engine_log_core(group->engine), route->member);
+}
+
 bool group_begin_turn(struct group *group, uint64_t now_ns)
 {
     struct section section;
@@ -353,10 +467,15 @@ bool group_begin_turn(struct group *group, uint64_t now_ns)
     bool is_stirred, has_namesake;
     decree_lsn durable;
 
+    assert(group->has_entered && group->tenant.self != 0);
     if (group->sleep.is_asleep && !engine_rise(group->engine))
         return false;
     sharing_lock(group->sharing);
-    group->has_news = tenant_take(&group->tenant, &group->mail) || group->has_news;
+    group->has_news = tenant_take(&group->sharing->links, &group->tenant, &group->mail) ||
+                      group->has_news;
+    if (group->tenant.successor != 0)
+        group->lead.successor = group->tenant.successor;
+    group->tenant.successor = 0;
     is_stirred = group->is_stirred;
     group->is_stirred = false;
     has_namesake = group->tenant.has_namesake;
@@ -369,18 +488,24 @@ bool group_begin_turn(struct group *group, uint64_t now_ns)
                  "the group where it is wrong, and open it with the right cluster; a member that "
                  "was added needs members.join\"");
     group->knows_namesake = has_namesake;
+    if (group->founding.is_unproved)
+        group_judge_founding(group);
+    group_report_link_failures(group);
     if (!group->sleep.is_asleep)
         sleep_set_clock(group->engine, group_limits(group), now_ns);
     group_journal_poll(group->journal, durable);
     if (!group->sleep.is_asleep || is_stirred ||
         (group->sleep.since_ns != 0 && engine_due_at(group->engine) == 0))
         group_wake(group, now_ns);
-    for (struct reader mail = group_mail(group); mail_next(&mail, &sender, &section);)
+    for (struct reader mail = group_mail(group); inbox_next(&mail, &sender, &section);)
         group_take_section(group, sender, &section, now_ns);
     byte_buffer_reset(&group->mail, MAIL_KEPT_BYTES);
     if (group->has_news && (!group->sleep.is_asleep || group_ask_for_place(group)))
         group_wake(group, now_ns);
-    return !group->sleep.is_asleep;
+    if (group->sleep.is_asleep)
+        return false;
+    group_lead_begin_turn(&group->lead, group->engine, &group->tenant);
+    return true;
 }
 
 static void group_free_buffers(struct group *group)
@@ -430,11 +555,14 @@ uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy)
         return group_stay_asleep(group, now_ns);
     if (now_ns >= group->sleep.check_ns)
         group_sync_the_rest(group);
+    group_inquire_if_due(group, now_ns);
     step = sleep_decide(&group->sleep, group->engine, &group->tenant, group_limits(group), now_ns,
                         is_busy, &notice);
     if (step == SLEEP_REFUSE || !group->sleep.has_announced)
         group_tell_all(group, SECTION_WAKE, (struct iovec){NULL, 0});
     group->sleep.has_announced = true;
+    group_lead_end_turn(&group->lead, group->sharing, group->engine, &group->tenant,
+                        step == SLEEP_LEAD || step == SLEEP_BEGIN, now_ns);
     if (step == SLEEP_LEAD)
         group_tell_sleep(group, &notice);
     if (group->place_ends_ns != 0 && (step == SLEEP_LEAD || step == SLEEP_BEGIN ||
@@ -454,6 +582,8 @@ static int group_enter_as(struct group *group, decree_node_id self, uint64_t wir
         .send = group_send, .flush = group_flush, .close = group_close_transport};
     int error;
 
+    assert(!group->has_entered);
+    assert(group->tenant.key.hash == shared_links_key(group->name));
     group->transport.ops = &ops;
     encoder_init(&group->encoder, FRAME_BYTES_MAX_DEFAULT);
     sharing_lock(group->sharing);
@@ -469,10 +599,12 @@ static int group_enter_as(struct group *group, decree_node_id self, uint64_t wir
 int group_enter(struct group *group, struct engine *engine, struct group_journal *journal,
                 decree_node_id self, uint64_t life)
 {
+    assert(self != 0);
     group->engine = engine;
     group->journal = journal;
     group->sleep = (struct group_sleep){.is_asleep = true};
     group->has_news = true;
+    group->founding = (struct founding){.is_unproved = true};
     return group_enter_as(group, self, engine_roster(engine)->wire_id, life);
 }
 
@@ -493,9 +625,9 @@ void group_take_answers(struct group *group,
     decree_node_id sender;
 
     sharing_lock(group->sharing);
-    (void)tenant_take(&group->tenant, &group->mail);
+    (void)tenant_take(&group->sharing->links, &group->tenant, &group->mail);
     sharing_unlock(group->sharing);
-    for (struct reader mail = group_mail(group); mail_next(&mail, &sender, &section);)
+    for (struct reader mail = group_mail(group); inbox_next(&mail, &sender, &section);)
         take(context, &section);
     byte_buffer_release(&group->mail);
 }
@@ -510,12 +642,15 @@ int group_route(struct group *group, const struct route_wish *wishes, uint32_t c
     return error;
 }
 
+/* A peer of release 0.3.0 can expose a lost disk only in this way. */
 void group_leave(struct group *group)
 {
     if (!group->has_entered)
         return;
     group_leave_line(group);
     sharing_lock(group->sharing);
+    if (group->tenant.self != 0 && engine_fate(group->engine) == ENGINE_FATE_EMPTIED)
+        shared_links_doubt(&group->sharing->links);
     shared_links_leave(&group->sharing->links, &group->tenant);
     group->has_entered = false;
     group_unlock_to_send(group);

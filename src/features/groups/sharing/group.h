@@ -12,6 +12,8 @@
 
 #include "codec.h"
 #include "engine.h"
+#include "founding.h"
+#include "group_lead.h"
 #include "group_sleep.h"
 #include "sharing.h"
 
@@ -19,12 +21,13 @@ struct group {
     struct transport transport; /* first */
     /* The owner sets these, and the key of the tenant. */
     struct sharing *sharing;
+    const char *name;
     void *turn_task;             /* the executor's */
     const struct logger *logger; /* may be NULL */
     /* Makes another life durable as that of this group; see group_folders.h. Returns false if it cannot. */
     bool (*keep_life)(struct group *group, uint64_t life);
-    bool
-        takes_any_life; /* the member was added to a running group, and could not ask for its life */
+    /* The member was added to a running group, and could not ask for its life. */
+    bool takes_any_life;
 
     struct engine *engine;
     struct group_journal *journal;
@@ -36,7 +39,11 @@ struct group {
     struct group_sleep sleep;
     bool has_news;          /* it is new, or its routes have news; that waits until it wakes */
     uint64_t place_ends_ns; /* by the clock of the engine; 0: it knows of no place in the line */
-    bool knows_other_life, knows_namesake; /* the log has them */
+    struct founding founding;
+    struct group_lead lead;
+    uint64_t inquiry_ns; /* the group sends no inquiry before this time */
+    unsigned inquiries;  /* that it has sent while it has waited to be cleared */
+    bool knows_other_life, knows_namesake, knows_removal; /* the log has them */
 
     /* Under the lock. */
     struct tenant tenant;

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -12,10 +13,13 @@
 #include "checksum.h"
 #include "cluster_spec.h"
 #include "directory.h"
+#include "members_file.h"
 
 #define GROUPS_NAME "groups"
 #define GROUP_ENDING ".group"
 #define REMOVED_ENDING ".removed"
+#define MEMBERS_ENDING_BYTES 32u
+#define NOTES_NAME "process"
 #define LIFE_NAME "life"
 #define REMOVING_NAME "removing"
 #define LIFE_BYTES 16u
@@ -42,8 +46,8 @@ static void name_encode(const char *name, const char *ending, char text[FILE_NAM
     (void)snprintf(text + used, FILE_NAME_BYTES - used, "%s", ending);
 }
 
-/* Returns false unless the text is exactly the name of a group's directory. */
-static bool name_decode(const char *text, char name[GROUP_NAME_BYTES])
+/* Returns false unless the text is exactly a group's name with this ending. */
+static bool name_decode(const char *text, const char *ending, char name[GROUP_NAME_BYTES])
 {
     char again[FILE_NAME_BYTES];
     size_t used = 0;
@@ -57,7 +61,7 @@ static bool name_decode(const char *text, char name[GROUP_NAME_BYTES])
         }
     }
     name[used] = '\0';
-    name_encode(name, GROUP_ENDING, again);
+    name_encode(name, ending, again);
     return strcmp(again, text) == 0 && group_name_is_valid(name);
 }
 
@@ -182,24 +186,71 @@ static int folder_delete_files(const struct directory *folder)
     return result == 0 ? 0 : fs_fail(folder->error, result, "empty", folder->path);
 }
 
-/* The file is made in the group's directory, whose names are short enough for directory.h, and then moves. */
+/* Errors: those of members_file_read(); NOT_FOUND. */
+static int standing_read(const struct directory *directory, const char *file,
+                         struct standing *standing)
+{
+    struct decree_value *contents;
+    int result = members_file_read_named(directory, file, &contents);
+
+    if (result != 0)
+        return result;
+    result = standing_decode(contents, standing);
+    decree_value_unref(contents);
+    return result == 0 ? 0
+                       : store_error_set(directory->error, result, 0, "%s/%s cannot be decoded",
+                                         directory->path, file);
+}
+
+static const char *members_ending(uint64_t life, char ending[MEMBERS_ENDING_BYTES])
+{
+    (void)snprintf(ending, MEMBERS_ENDING_BYTES, ".members-%" PRIu64, life);
+    return ending;
+}
+
+/* A member that was down while the group moved on asks here where it has gone. next follows the life that was removed before. */
+static int folder_leave_members(const struct group_folders *folders, const struct directory *folder,
+                                const char *name, uint64_t life, uint64_t next)
+{
+    struct standing *standing = malloc(sizeof(*standing));
+    char from[FS_PATH_MAX], to[FS_PATH_MAX], ending[MEMBERS_ENDING_BYTES];
+    struct fs *fs = folders->fs;
+    bool has_changed;
+    int result;
+
+    if (standing == NULL)
+        return store_error_set(folder->error, DECREE_NOMEM, 0, "out of memory");
+    result = standing_read(folder, MEMBERS_NAME, standing);
+    has_changed = result == 0 && (standing->roster.flags & ROSTER_CHANGED) != 0;
+    free(standing);
+    if (next > 0) {
+        folders_path(folders, name, members_ending(next - 1, ending), to);
+        (void)fs->ops->unlink(fs, to);
+    }
+    fs_path(from, folder->path, MEMBERS_NAME);
+    folders_path(folders, name, members_ending(life, ending), to);
+    result = has_changed ? fs->ops->rename(fs, from, to) : 0;
+    return result == 0 ? 0 : fs_fail(folder->error, result, "rename to", to);
+}
+
+/* The file "life" becomes the trace, so that a full disk needs no new block. The life 0 has an empty one. */
 static int folder_leave_trace(const struct group_folders *folders, const struct directory *folder,
                               const char *name)
 {
     char from[FS_PATH_MAX], to[FS_PATH_MAX];
-    uint8_t data[LIFE_BYTES];
     uint64_t life = 0, next = 0;
     int result = folder_read_life(folder, &life);
 
     if (result == 0 || result == DECREE_CORRUPT)
         result = folders_next_life(folders, name, &next, folder->error);
+    if (result == 0 && life >= next)
+        result = folder_leave_members(folders, folder, name, life, next);
     if (result != 0)
         return result;
     if (life >= next) {
-        fs_path(from, folder->path, &REMOVED_ENDING[1]);
+        fs_path(from, folder->path, LIFE_NAME);
         folders_path(folders, name, REMOVED_ENDING, to);
-        if ((result = directory_replace(folder, &REMOVED_ENDING[1], data,
-                                        life_encode(life, data))) != 0)
+        if (life == 0 && (result = directory_replace(folder, LIFE_NAME, NULL, 0)) != 0)
             return result;
         if ((result = folders->fs->ops->rename(folders->fs, from, to)) != 0)
             return fs_fail(folder->error, result, "rename to", to);
@@ -289,13 +340,69 @@ int group_folder_find(const struct group_folders *folders, const char *name, boo
                        : folders_next_life(folders, name, ret_life, ret_error);
 }
 
+/* A removal moves the files of the directory, so they are looked for in both places. */
+int group_folder_inspect(const struct group_folders *folders, const char *name,
+                         struct group_trace *trace, struct store_error *ret_error)
+{
+    char path[FS_PATH_MAX], file[FILE_NAME_BYTES] = MEMBERS_NAME, ending[MEMBERS_ENDING_BYTES];
+    struct directory folder = {folders->fs, path, ret_error};
+    bool exists, is_removed = false;
+    uint64_t next;
+    int result;
+
+    group_folder_path(folders, name, path);
+    if ((result = folder_look(&folder, &exists, &is_removed)) != 0 ||
+        (result = folder_read_life(&folder, &trace->life)) != 0 ||
+        (result = folders_next_life(folders, name, &next, ret_error)) != 0)
+        return result;
+    trace->holding = exists || is_removed ? HOLDING_GROUP
+                     : next > 0           ? HOLDING_REMOVED
+                                          : HOLDING_NOTHING;
+    if (trace->holding == HOLDING_REMOVED) {
+        trace->life = next - 1;
+        folders_path(folders, NULL, "", path);
+        name_encode(name, members_ending(trace->life, ending), file);
+    } else if (trace->holding == HOLDING_GROUP && trace->life < next) {
+        trace->life = next - 1;
+    }
+    result = standing_read(&folder, file, &trace->standing);
+    trace->has_standing = result == 0;
+    return result == DECREE_NOT_FOUND ? 0 : result;
+}
+
+struct name_visit {
+    void (*each)(void *context, const char *name);
+    void *context;
+};
+
+static int visit_name(void *context, const char *text)
+{
+    const struct name_visit *visit = context;
+    char name[GROUP_NAME_BYTES];
+
+    if (name_decode(text, GROUP_ENDING, name) || name_decode(text, REMOVED_ENDING, name))
+        visit->each(visit->context, name);
+    return 0;
+}
+
+int group_folders_each_name(const struct group_folders *folders,
+                            void (*each)(void *context, const char *name), void *context,
+                            struct store_error *ret_error)
+{
+    char path[FS_PATH_MAX];
+
+    folders_path(folders, NULL, "", path);
+    return directory_list(&(struct directory){folders->fs, path, ret_error}, visit_name,
+                          &(struct name_visit){each, context});
+}
+
 static int note_group(void *context, const char *text)
 {
     struct group_names *names = context;
 
     if (!ARRAY_RESERVE(names->names, names->room, names->count + 1, 16))
         return -ENOMEM;
-    names->count += name_decode(text, names->names[names->count]);
+    names->count += name_decode(text, GROUP_ENDING, names->names[names->count]);
     return 0;
 }
 
@@ -357,4 +464,26 @@ int group_folders_tidy(const struct group_folders *folders, struct store_error *
         result = group_folder_remove(folders, names.names[i], ret_error);
     free(names.names);
     return result;
+}
+
+/* ---- the notes of the process ---- */
+
+int group_folders_read_notes(const struct group_folders *folders, size_t bytes_max,
+                             uint8_t **ret_data, size_t *ret_size, struct store_error *ret_error)
+{
+    char path[FS_PATH_MAX];
+
+    folders_path(folders, NULL, "", path);
+    return directory_read(&(struct directory){folders->fs, path, ret_error}, NOTES_NAME, bytes_max,
+                          ret_data, ret_size);
+}
+
+int group_folders_write_notes(const struct group_folders *folders, const uint8_t *data, size_t size,
+                              struct store_error *ret_error)
+{
+    char path[FS_PATH_MAX];
+
+    folders_path(folders, NULL, "", path);
+    return directory_replace(&(struct directory){folders->fs, path, ret_error}, NOTES_NAME, data,
+                             size);
 }

@@ -6,6 +6,8 @@
  *         life                   its life; without the file, 0
  *         removing               the directory is being deleted
  *       groups/NAME.removed      the last life of this name that was removed here
+ *       groups/NAME.members-LIFE the file "members" of that life, if its members had changed; release 0.3.0 ignores it
+ *       groups/process           see disk_notes.h
  *
  * In NAME, each byte but a-z, 0-9, - and _ is written as % and two capital hexadecimal digits. A life is a number of 8 bytes,
  * little-endian, and the checksum of these with seed 0; an empty file stands for 0. Commit b8a7f54d is the first that writes
@@ -19,11 +21,12 @@
 #ifndef DECREE_GROUPS_GROUP_FOLDERS_H
 #define DECREE_GROUPS_GROUP_FOLDERS_H
 
+#include "bundle.h"
 #include "fs_util.h"
+#include "standing.h"
 
-#define GROUP_NAME_BYTES 65u /* with the zero at the end */
-#define GROUP_PATH_BYTES_MORE \
-    300u /* the path of any file is at most so much longer than DATA_DIR */
+/* The path of any file is at most so much longer than DATA_DIR. */
+#define GROUP_PATH_BYTES_MORE 300u
 
 struct group_folders { /* all borrowed; any thread may use it, but only one for each name */
     struct fs *fs;
@@ -34,6 +37,14 @@ struct group_folders { /* all borrowed; any thread may use it, but only one for 
 struct group_names { /* the caller frees names */
     char (*names)[GROUP_NAME_BYTES];
     size_t count, room;
+};
+
+/* What the disk has of a name. */
+struct group_trace {
+    enum holding holding;
+    uint64_t life; /* of the group, or the last one that was removed */
+    bool has_standing;
+    struct standing standing;
 };
 
 bool group_name_is_valid(const char *name);
@@ -54,6 +65,21 @@ int group_folders_list(const struct group_folders *folders, struct group_names *
 int group_folder_find(const struct group_folders *folders, const char *name, bool *ret_exists,
                       uint64_t *ret_life, struct store_error *ret_error);
 
+/* Only reads, so another thread may use the name meanwhile. The trace is undefined after an error. Also returns VERSION. */
+int group_folder_inspect(const struct group_folders *folders, const char *name,
+                         struct group_trace *trace, struct store_error *ret_error);
+
+/* Calls each, perhaps twice, with every name that has a directory or was removed here. */
+int group_folders_each_name(const struct group_folders *folders,
+                            void (*each)(void *context, const char *name), void *context,
+                            struct store_error *ret_error);
+
+/* These read and durably replace the file "process". The caller frees the data. The first also returns NOT_FOUND. */
+int group_folders_read_notes(const struct group_folders *folders, size_t bytes_max,
+                             uint8_t **ret_data, size_t *ret_size, struct store_error *ret_error);
+int group_folders_write_notes(const struct group_folders *folders, const uint8_t *data, size_t size,
+                              struct store_error *ret_error);
+
 /* Durably. For a new group this comes before its first start. */
 int group_folder_keep_life(const struct group_folders *folders, const char *name, uint64_t life,
                            struct store_error *ret_error);
@@ -61,7 +87,7 @@ int group_folder_keep_life(const struct group_folders *folders, const char *name
 /* After a first start has failed: deletes the directory, unless it has data. */
 void group_folder_drop_unused(const struct group_folders *folders, const char *name);
 
-/* Of a closed group. After a crash it exists as before, or not at all. Also returns NOT_FOUND. */
+/* Of a closed group. After a crash it exists as before, or not at all. This needs no room on the disk. Also returns NOT_FOUND. */
 int group_folder_remove(const struct group_folders *folders, const char *name,
                         struct store_error *ret_error);
 

@@ -97,6 +97,7 @@ static void port_append_twice(struct journal *port, const struct decree_record *
 
     journal->inner.append(port, records, count, 0);
     sharing_lock(sharing);
+    assert(journal->state == GROUP_JOURNAL_OPEN);
     if (journal->driver.schedule.failure.code == 0)
         shared_log_append(&sharing->log, &journal->share, records, count,
                           sync_lsn > journal->share.durable);
@@ -132,6 +133,7 @@ static void port_finish_later(struct journal *port, decree_lsn first_lsn, uint64
 {
     struct group_journal *journal = journal_of(port);
 
+    assert(!journal->finish.waits);
     journal->finish.waits = true;
     journal->finish.after = journal->driver.schedule.appended;
     journal->finish.first_lsn = first_lsn;
@@ -297,6 +299,7 @@ static uint64_t journal_leave(struct group_journal *journal)
 {
     struct sharing *sharing = journal->sharing;
 
+    assert(journal->state == GROUP_JOURNAL_LEAVING && journal->group == NULL);
     if (!journal->share.is_leaving && shared_log_leave(&sharing->log, &journal->share))
         sharing->executor->wake_centre(sharing);
     if (journal->share.has_left)

@@ -22,6 +22,13 @@ enum group_journal_state {
     GROUP_JOURNAL_ABANDONED /* that must stay until the shared log is released */
 };
 
+/* An order to finish a checkpoint. It waits until the own journal has all records up to after. */
+struct waiting_finish {
+    bool waits;
+    decree_lsn after, first_lsn;
+    uint64_t again_bytes;
+};
+
 struct group_journal {
     struct journal_driver driver; /* first */
     struct journal_ops inner;     /* the driver's own functions */
@@ -33,12 +40,7 @@ struct group_journal {
     void (*persisted)(void *context, decree_lsn lsn);
     decree_lsn reported;
     bool has_default_bytes;
-    struct
-    { /* an order to finish a checkpoint, which waits until the own journal has all records */
-        bool waits;
-        decree_lsn after, first_lsn;
-        uint64_t again_bytes;
-    } finish;
+    struct waiting_finish finish;
 
     /* Under the lock. */
     struct group *group; /* NULL once it is closed */

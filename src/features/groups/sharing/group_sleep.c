@@ -79,6 +79,7 @@ void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_
     struct decree_status status;
     uint64_t shape;
 
+    assert(!sleep->is_asleep);
     engine_status(engine, &status);
     shape = 1 + status.promised.round + engine_roster(engine)->epoch;
     if (shape != sleep->trimmed)
@@ -115,6 +116,7 @@ void sleep_end(struct group_sleep *sleep, struct engine *engine,
     uint64_t silence_ns = min_u64(limits->election_ns / 2, limits->election_ns - margin_ns);
     uint64_t slept_ns = engine_behind_ns(engine, now_ns);
 
+    assert(sleep->is_asleep);
     engine_pause(engine, slept_ns - (after_silence ? min_u64(silence_ns, slept_ns) : 0));
     engine_set_now(engine, now_ns);
     sleep->is_asleep = false;

@@ -10,8 +10,12 @@
 #define URGENT_BYTES_MAX (32u << 10) /* a transport takes only small messages from a stranger */
 #define ORDINARY_BYTES_MAX (256u << 10)
 #define BUNDLE_FIRST_BYTES 900u
-#define LINGER_ELECTIONS \
-    5u /* a neighbour without routes stays so long, and gets the last notices */
+
+/* A neighbour without routes stays for so many election timeouts, and gets the last notices. */
+#define LINGER_ELECTIONS 5u
+
+/* So many bytes of inquiries may wait, which is some thousands. A member repeats one that is dropped. */
+#define INQUIRIES_BYTES_MAX (512u << 10)
 
 decree_node_id shared_links_id(const char *process_name)
 {
@@ -50,6 +54,8 @@ static struct bundle *flow_pop(struct route *route)
     struct neighbour *neighbour = route->neighbour;
     struct bundle *bundle = queue_pop(&route->queue);
 
+    assert(bundle != NULL && neighbour->flow_count > 0);
+    assert(neighbour->flow_bytes >= bundle->value.size);
     neighbour->flow_bytes -= bundle->value.size;
     list_remove(&route->flow);
     if (route->queue.first != NULL)
@@ -74,6 +80,29 @@ static void neighbour_close_bundle(struct neighbour *neighbour, struct bundle **
     *open = NULL;
 }
 
+/* Returns NULL without memory. A bundle without the report would pass for one of release 0.3.0. */
+static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
+                                             struct neighbour *neighbour)
+{
+    const struct disk_notes *notes = &links->notes;
+    struct process_report report = {.disk = disk_notes_own(notes),
+                                    .your_disk = disk_notes_of(notes, neighbour->id),
+                                    .began_empty = notes->began_empty,
+                                    .wants_census = notes->is_in_doubt &&
+                                                    !disk_notes_have_census(notes, neighbour->id),
+                                    .takes_leads = links->takes_leads,
+                                    .leads = links->leads};
+    uint8_t body[REPORT_BYTES_MAX];
+    struct iovec piece = {body, report_encode(&report, body)};
+    struct section section = {.kind = SECTION_REPORT, .size = piece.iov_len};
+    struct bundle *bundle = bundle_new(links->run, ++neighbour->sent, BUNDLE_FIRST_BYTES);
+
+    if (bundle == NULL || bundle_add(&bundle, &section, &piece, 1))
+        return bundle;
+    free(bundle);
+    return NULL;
+}
+
 /* An urgent section that is lost leaves a gap in the numbers, so the receiver knows. */
 static void neighbour_add(const struct shared_links *links, struct neighbour *neighbour,
                           const struct section *section, const struct posting *posting)
@@ -84,8 +113,8 @@ static void neighbour_add(const struct shared_links *links, struct neighbour *ne
     if (*open != NULL && (*open)->value.size + section->size > bytes_max)
         neighbour_close_bundle(neighbour, open);
     if (*open == NULL)
-        *open = bundle_new(links->run, posting->is_urgent ? ++neighbour->sent : 0,
-                           BUNDLE_FIRST_BYTES);
+        *open = posting->is_urgent ? neighbour_begin_urgent(links, neighbour)
+                                   : bundle_new(links->run, 0, BUNDLE_FIRST_BYTES);
     if (*open != NULL && !bundle_add(open, section, posting->pieces, posting->piece_count))
         neighbour->sent += posting->is_urgent;
 }
@@ -171,6 +200,7 @@ static void links_drop(struct shared_links *links, uint32_t index)
     struct neighbour *neighbour = links->neighbours[index];
 
     assert(list_alone(&neighbour->routes));
+    assert(neighbour->flow_count == 0 && neighbour->flow_bytes == 0);
     free(neighbour->urgent);
     free(neighbour->ordinary);
     while (neighbour->ready.first != NULL)
@@ -227,6 +257,61 @@ void shared_links_on_refused(struct shared_links *links, decree_node_id id)
     neighbour_tell(links, neighbour, ROUTE_REFUSED);
 }
 
+void shared_links_on_link_failure(struct shared_links *links, decree_node_id id)
+{
+    struct neighbour *neighbour = links_find(links, id);
+
+    if (neighbour == NULL)
+        return;
+    for (struct list_link *at = neighbour->routes.next; at != &neighbour->routes; at = at->next)
+        list_owner(at, struct route, of_neighbour)->has_link_failed = true;
+}
+
+void shared_links_doubt(struct shared_links *links)
+{
+    if (links->notes.is_in_doubt)
+        return;
+    disk_notes_doubt(&links->notes);
+    for (uint32_t i = 0; i < links->neighbour_count; i++)
+        neighbour_tell(links, links->neighbours[i], ROUTE_STIRRED);
+}
+
+/* sections begins behind the head of an urgent bundle. */
+static void neighbour_take_report(struct shared_links *links, struct neighbour *neighbour,
+                                  struct reader sections, uint64_t now_ns)
+{
+    struct process_report *report = &neighbour->report;
+    struct section first;
+    bool has_report = section_read(&sections, &first) && first.kind == SECTION_REPORT;
+
+    if (!has_report || !report_decode(&first, report))
+        *report = (struct process_report){.disk = 0};
+    disk_notes_see(&links->notes, neighbour->id, report->disk, report->began_empty, now_ns);
+    if (disk_notes_contradict(&links->notes, report->your_disk))
+        shared_links_doubt(links);
+    neighbour->has_noted_disk = !has_report || report->your_disk != 0;
+    if (report->wants_census && report->disk != 0 && now_ns >= neighbour->census_again_ns) {
+        neighbour->is_owed_census = true;
+        neighbour->census_again_ns = now_ns + links->limits.election_ns;
+    }
+}
+
+/* A census for an earlier disk of this process may lack groups that were made since. */
+static void neighbour_take_census(struct shared_links *links, struct neighbour *neighbour,
+                                  const struct section *section)
+{
+    const uint8_t *bits;
+    struct reader body;
+    uint64_t disk;
+
+    reader_init(&body, section->body, section->size);
+    disk = read_u64(&body);
+    bits = read_bytes(&body, CENSUS_BYTES);
+    if (reader_done(&body) && disk == links->notes.disk &&
+        disk_notes_take_census(&links->notes, neighbour->id, bits))
+        neighbour_tell(links, neighbour, ROUTE_STIRRED);
+}
+
 static void neighbour_hear(const struct shared_links *links, struct neighbour *neighbour,
                            uint64_t run, uint64_t number, uint64_t now_ns)
 {
@@ -258,8 +343,8 @@ void shared_links_tick(struct shared_links *links, uint64_t now_ns)
             neighbour_tell(links, neighbour, ROUTE_SILENT);
         }
         if (neighbour->urgent == NULL)
-            neighbour->urgent = bundle_new(links->run, ++neighbour->sent, 0);
-        if (!list_alone(&neighbour->routes))
+            neighbour->urgent = neighbour_begin_urgent(links, neighbour);
+        if (neighbour->is_kept || !list_alone(&neighbour->routes))
             continue;
         if (neighbour->unused_ns == 0)
             neighbour->unused_ns = now_ns;
@@ -272,8 +357,8 @@ void shared_links_tick(struct shared_links *links, uint64_t now_ns)
 
 static bool place_is_at(const struct neighbour_place *place, const struct route_wish *wish)
 {
-    return place->port == wish->port && place->is_https == wish->is_https &&
-           strcmp(place->host, wish->host) == 0;
+    return place->address.port == wish->port && place->address.is_https == wish->is_https &&
+           strcmp(place->address.host, wish->host) == 0;
 }
 
 static uint32_t neighbour_take_place(struct shared_links *links, struct neighbour *neighbour,
@@ -292,12 +377,37 @@ static uint32_t neighbour_take_place(struct shared_links *links, struct neighbou
         return index;
     place = &neighbour->places[index];
     if (place->routes++ == 0) {
-        (void)snprintf(place->host, sizeof(place->host), "%s", wish->host);
-        place->port = wish->port;
-        place->is_https = wish->is_https;
+        (void)snprintf(place->address.host, sizeof(place->address.host), "%s", wish->host);
+        place->address.port = wish->port;
+        place->address.is_https = wish->is_https;
         links->has_moved = true;
     }
     return index;
+}
+
+/* Meets a process for the sake of the processes themselves. The addresses of routes go first. */
+static int links_visit(struct shared_links *links, decree_node_id id,
+                       const struct process_address *address, struct neighbour **ret_neighbour)
+{
+    bool is_new = links_find(links, id) == NULL;
+    int error = links_meet(links, id, ret_neighbour);
+
+    if (error == 0 && is_new)
+        (*ret_neighbour)->places[0].address = *address;
+    return error;
+}
+
+int shared_links_keep(struct shared_links *links, const char *name,
+                      const struct process_address *address)
+{
+    struct neighbour *neighbour = NULL;
+    int error;
+
+    if (shared_links_id(name) == links->self)
+        return 0;
+    if ((error = links_visit(links, shared_links_id(name), address, &neighbour)) == 0)
+        neighbour->is_kept = true;
+    return error;
 }
 
 static void route_drop(struct shared_links *links, struct route **link)
@@ -305,6 +415,7 @@ static void route_drop(struct shared_links *links, struct route **link)
     struct route *route = *link;
     struct neighbour *neighbour = route->neighbour;
 
+    assert(route->place == NEIGHBOUR_PLACES || neighbour->places[route->place].routes > 0);
     *link = route->next;
     flow_clear(route);
     list_remove(&route->of_neighbour);
@@ -419,6 +530,9 @@ void shared_links_leave(struct shared_links *links, struct tenant *tenant)
 {
     static const struct posting empty = {.kind = SECTION_ABSENT};
 
+    assert(links_tenant(links, tenant->key.hash) == tenant);
+    assert(links->leads >= tenant->leads);
+    links->leads -= tenant->leads;
     while (tenant->routes != NULL) {
         if (tenant->self != 0)
             neighbour_report_absent(links, tenant->routes->neighbour,
@@ -429,7 +543,7 @@ void shared_links_leave(struct shared_links *links, struct tenant *tenant)
     byte_buffer_release(&tenant->inbox);
 }
 
-bool tenant_take(struct tenant *tenant, struct byte_buffer *inbox)
+bool tenant_take(const struct shared_links *links, struct tenant *tenant, struct byte_buffer *inbox)
 {
     struct byte_buffer empty = *inbox;
     bool has_news = tenant->has_news;
@@ -438,7 +552,17 @@ bool tenant_take(struct tenant *tenant, struct byte_buffer *inbox)
     *inbox = tenant->inbox;
     tenant->inbox = empty;
     tenant->has_news = false;
-    for (struct route *route = tenant->routes; has_news && route != NULL; route = route->next) {
+    tenant->is_in_doubt = links->notes.is_in_doubt;
+    tenant->is_in_census = tenant->is_in_doubt &&
+                           census_may_have(&links->notes.census, tenant->key.hash);
+    for (struct route *route = tenant->routes; route != NULL; route = route->next) {
+        route->has_noted_disk = route->neighbour->has_noted_disk;
+        route->has_census = tenant->is_in_doubt &&
+                            disk_notes_have_census(&links->notes, route->neighbour->id);
+        route->has_taken_link_failure = route->has_link_failed;
+        route->has_link_failed = false;
+        if (!has_news)
+            continue;
         route->taken_news |= route->news;
         route->news = 0;
         route->is_up = route->neighbour->is_up;
@@ -458,22 +582,55 @@ void shared_links_answer(struct shared_links *links, const struct tenant *tenant
         neighbour_add(links, neighbour, &section, posting);
 }
 
+void shared_links_send(struct shared_links *links, decree_node_id id,
+                       const struct process_address *address, const struct section *section,
+                       const struct posting *posting)
+{
+    struct neighbour *neighbour = links_find(links, id);
+
+    assert(posting->is_urgent && section->size == posting->size);
+    if (address != NULL && id != links->self) {
+        struct process_address secured = *address;
+
+        secured.is_https = secured.is_https || links->demands_tls;
+        (void)links_visit(links, id, &secured, &neighbour);
+    }
+    if (neighbour != NULL)
+        neighbour_add(links, neighbour, section, posting);
+}
+
+/* Returns false if the inbox has no room. */
+static bool inbox_add(struct byte_buffer *inbox, size_t bytes_max, decree_node_id sender,
+                      const uint8_t *section, size_t size)
+{
+    uint8_t *room = inbox->size < bytes_max ? byte_buffer_reserve(inbox, sizeof(sender) + size)
+                                            : NULL;
+
+    inbox->failed = false;
+    if (room == NULL)
+        return false;
+    memcpy(room, &sender, sizeof(sender));
+    memcpy(room + sizeof(sender), section, size);
+    byte_buffer_grew(inbox, sizeof(sender) + size);
+    return true;
+}
+
+bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section *ret_section)
+{
+    const uint8_t *sender = read_bytes(inbox, sizeof(*ret_sender));
+
+    if (sender == NULL)
+        return false;
+    memcpy(ret_sender, sender, sizeof(*ret_sender));
+    return section_read(inbox, ret_section);
+}
+
 /* A section that finds no room may have been a notice. */
 static void tenant_deliver(const struct shared_links *links, struct tenant *tenant,
                            decree_node_id sender, const uint8_t *section, size_t size)
 {
-    uint8_t *room = tenant->inbox.size < links->limits.inbox_bytes
-                        ? byte_buffer_reserve(&tenant->inbox, sizeof(sender) + size)
-                        : NULL;
-
-    if (room != NULL) {
-        memcpy(room, &sender, sizeof(sender));
-        memcpy(room + sizeof(sender), section, size);
-        byte_buffer_grew(&tenant->inbox, sizeof(sender) + size);
-    } else {
-        tenant->inbox.failed = false;
+    if (!inbox_add(&tenant->inbox, links->limits.inbox_bytes, sender, section, size))
         tenant->has_news = true;
-    }
     links->on_mail(tenant);
 }
 
@@ -523,13 +680,20 @@ void shared_links_receive(struct shared_links *links, const struct peer_message 
 
     if (!bundle_open(message, &sections, &run, &number))
         return;
-    if (neighbour != NULL && number != 0)
+    if (neighbour != NULL && number != 0) {
         neighbour_hear(links, neighbour, run, number, now_ns);
+        neighbour_take_report(links, neighbour, sections, now_ns);
+    }
     for (const uint8_t *at = sections.at; section_read(&sections, &section); at = sections.at) {
         struct tenant *tenant = links_tenant(links, section.key);
+        size_t size = (size_t)(sections.at - at);
 
-        if (tenant != NULL && tenant_takes(tenant, &section))
-            tenant_deliver(links, tenant, sender, at, (size_t)(sections.at - at));
+        if (section.kind == SECTION_CENSUS && neighbour != NULL)
+            neighbour_take_census(links, neighbour, &section);
+        else if (section.kind == SECTION_INQUIRY)
+            (void)inbox_add(&links->inquiries, INQUIRIES_BYTES_MAX, sender, at, size);
+        else if (tenant != NULL && tenant_takes(tenant, &section))
+            tenant_deliver(links, tenant, sender, at, size);
         else
             links_refuse(links, neighbour, tenant, section);
     }
@@ -544,7 +708,8 @@ void shared_links_init(struct shared_links *links, const struct shared_links_lim
 
 void shared_links_release(struct shared_links *links)
 {
-    assert(links->tenants.count == 0);
+    assert(links->tenants.count == 0 && links->leads == 0);
+    byte_buffer_release(&links->inquiries);
     while (links->neighbour_count > 0)
         links_drop(links, 0);
     hash_table_release(&links->tenants);

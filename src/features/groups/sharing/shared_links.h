@@ -12,12 +12,17 @@
  * NEWS. Sleeping groups send nothing (group_sleep.h), so the processes watch each other: each sends an urgent bundle in
  * every heartbeat. All routes to a neighbour get news when it falls silent, refuses a connection, returns, or has started
  * again; and when an urgent bundle from it was lost, because that may have had a notice for any group.
+ *
+ * REPORTS. Each urgent bundle begins with a report of the process (bundle.h). The processes of the cluster stay neighbours
+ * without a route, so they exchange reports before any group is open. Inquiries and wishes for a census wait for the clerk
+ * (group_clerk.h).
  */
 #ifndef DECREE_GROUPS_SHARED_LINKS_H
 #define DECREE_GROUPS_SHARED_LINKS_H
 
 #include "bundle.h"
 #include "byte_buffer.h"
+#include "disk_notes.h"
 #include "hash_table.h"
 #include "linked_list.h"
 #include "roster.h"
@@ -46,10 +51,15 @@ struct bundle_queue {
 };
 
 struct neighbour_place {
-    char host[ROSTER_HOST_BYTES];
-    uint16_t port;
-    bool is_https;
+    struct process_address address;
     uint32_t routes;
+};
+
+/* How reliably a neighbour has run; see lead_spread.h. */
+struct steadiness {
+    uint64_t run;
+    uint64_t since_ns; /* 0: it is down */
+    uint32_t losses;   /* how often it has gone down since it was last steady for long */
 };
 
 struct neighbour {
@@ -58,9 +68,15 @@ struct neighbour {
     uint32_t last_place; /* the one that stays in use without a route */
     struct list_link routes;
     uint64_t unused_ns; /* since when it has no route; 0: not noticed yet */
+    bool is_kept;       /* it stays without a route */
 
     uint64_t run, heard_ns, received;
     bool is_up, has_refused;
+    struct process_report report; /* its latest one; all zero if it runs release 0.3.0 */
+    bool has_noted_disk;          /* that of this process; also true if it runs release 0.3.0 */
+    bool is_owed_census;
+    uint64_t census_again_ns; /* it gets no further census before this time */
+    struct steadiness steadiness;
 
     bool is_linked; /* the transport knows it; the owner sets this */
     uint64_t sent;
@@ -81,9 +97,13 @@ struct route {
     struct list_link of_neighbour, flow;
     struct bundle_queue queue;
     unsigned news;
+    bool has_link_failed;
+    bool may_lead; /* the group leads, and could hand over to this member */
     /* Only the group's turns use these, so they need no lock. */
     unsigned taken_news;
     bool is_up, is_absent;
+    bool has_noted_disk, has_census, has_cleared; /* see founding.h */
+    bool has_taken_link_failure;
 };
 
 struct tenant {
@@ -94,6 +114,14 @@ struct tenant {
     struct byte_buffer inbox; /* for each section: the sender's id in 4 bytes, and the section */
     bool has_news;
     bool has_namesake; /* a neighbour has a group of this name with another wire id */
+
+    /* See lead_spread.h. */
+    bool leads;
+    decree_node_id successor; /* the group is asked to hand over to this member; 0: it is not */
+    uint64_t rests_until_ns;  /* it is not asked again before this time */
+
+    /* Only the group's turns use these; see founding.h. */
+    bool is_in_doubt, is_in_census;
 };
 
 struct route_wish {
@@ -105,8 +133,8 @@ struct route_wish {
 
 struct shared_links {
     struct shared_links_limits limits;
-    void (*on_mail)(
-        struct tenant *tenant); /* for its inbox or its routes; must not call the links */
+    /* The tenant has something in its inbox, or news. This must not call the links. */
+    void (*on_mail)(struct tenant *tenant);
     decree_node_id self;
     uint64_t run;
     struct hash_table tenants;
@@ -114,6 +142,15 @@ struct shared_links {
     uint32_t neighbour_count;
     bool has_moved; /* the neighbours or their addresses have changed; the owner clears it */
     uint64_t tick_ns;
+
+    /* The owner sets these after the init. */
+    struct process_address address; /* where the others reach this process */
+    bool demands_tls;               /* of the address in an inquiry */
+    struct disk_notes notes;
+
+    struct byte_buffer inquiries; /* for the clerk, in the form of an inbox */
+    uint64_t leads;               /* the number of tenants that lead */
+    bool takes_leads;
 };
 
 decree_node_id shared_links_id(const char *process_name);
@@ -123,6 +160,13 @@ uint64_t shared_links_key(const char *group_name);
 void shared_links_init(struct shared_links *links, const struct shared_links_limits *limits,
                        void (*on_mail)(struct tenant *tenant), const char *name, uint64_t run);
 void shared_links_release(struct shared_links *links);
+
+/* Makes a process of the cluster a neighbour for good. Errors: NOMEM; FULL: too many neighbours. */
+int shared_links_keep(struct shared_links *links, const char *name,
+                      const struct process_address *address);
+
+/* Puts the process in doubt (disk_notes.h), and tells all groups. */
+void shared_links_doubt(struct shared_links *links);
 
 /* ---- a group ---- */
 
@@ -155,13 +199,27 @@ void shared_links_answer(struct shared_links *links, const struct tenant *tenant
 
 /* Exchanges the inbox for an empty buffer, and moves the news of the routes to the fields of the group's turns. Returns true if
  * there is other news than the inbox. */
-bool tenant_take(struct tenant *tenant, struct byte_buffer *inbox);
+bool tenant_take(const struct shared_links *links, struct tenant *tenant,
+                 struct byte_buffer *inbox);
+
+/* Reads the next section of an inbox, and the id of the process that has sent it. Returns false at the end. */
+bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section *ret_section);
+
+/* ---- the clerk ---- */
+
+/* Sends an urgent section to a process. Unless address is NULL, a stranger becomes a neighbour for a while. */
+void shared_links_send(struct shared_links *links, decree_node_id id,
+                       const struct process_address *address, const struct section *section,
+                       const struct posting *posting);
 
 /* ---- the transport ---- */
 
 void shared_links_receive(struct shared_links *links, const struct peer_message *message,
                           uint64_t now_ns);
 void shared_links_on_refused(struct shared_links *links, decree_node_id id);
+
+/* The connection for commands to this process has failed. That is only a hint (give_way.h), so it wakes no group. */
+void shared_links_on_link_failure(struct shared_links *links, decree_node_id id);
 
 /* Call it at tick_ns. */
 void shared_links_tick(struct shared_links *links, uint64_t now_ns);

@@ -105,6 +105,7 @@ static void share_update(const struct shared_log *log, struct log_share *share)
     decree_lsn durable = share->own < share->bypassed ? share->own
                                                       : max_u64(share->own, share->shared);
 
+    assert(durable <= share->appended);
     if (durable <= share->durable)
         return;
     share->durable = durable;
@@ -178,9 +179,11 @@ void shared_log_on_own(struct shared_log *log, struct log_share *share, decree_l
     }
     if (freed > 0)
         share->spill_lsn = 0;
+    assert(freed <= share->backlog && share->backlog <= log->backlog);
     share->backlog -= freed;
     log->backlog -= freed;
     if (share->cut_needs != 0 && lsn >= share->cut_needs) {
+        assert(log->cut_waits > 0);
         share->cut_needs = 0;
         log->cut_waits--;
     }
@@ -192,15 +195,17 @@ void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn)
 {
     size_t done = 0;
 
-    assert(lsn <= log->appended);
+    assert(lsn >= log->persisted && lsn <= log->appended);
     log->persisted = lsn;
     for (; done < log->flight_count && log->flights[done].batch <= lsn; done++) {
         struct log_flight flight = log->flights[done];
 
         if (flight.last != 0) {
+            assert(flight.last > flight.share->shared && !flight.share->has_left);
             flight.share->shared = flight.last;
             share_update(log, flight.share);
         } else {
+            assert(flight.share->is_leaving);
             flight.share->has_left = true;
             log->hooks.on_news(flight.share);
         }
@@ -213,7 +218,8 @@ void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn)
 /* (4) */
 bool shared_log_leave(struct shared_log *log, struct log_share *share)
 {
-    assert(share->own == share->appended);
+    assert(share->own == share->appended && !share->is_leaving);
+    assert(share->backlog == 0 && share->cut_needs == 0 && list_alone(&share->unspilled));
     if (share->has_copies && !batch_add(log, share, NULL, 0, 0))
         return false;
     share->is_leaving = true;
@@ -232,6 +238,7 @@ void shared_log_begin_cut(struct shared_log *log)
     for (struct list_link *at = log->unspilled.next; at != &log->unspilled; at = at->next) {
         struct log_share *share = list_owner(at, struct log_share, unspilled);
 
+        assert(share->cut_needs == 0 && share->copied > share->own);
         share->cut_needs = share->copied;
         log->cut_waits++;
         log->hooks.sync_own(share, share->copied);

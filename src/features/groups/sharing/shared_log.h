@@ -51,13 +51,13 @@ struct log_share { /* of one group; lsns are those of its own journal, unless sa
     decree_lsn durable;   /* by rule 1 */
     decree_lsn cut_needs; /* the cut waits until the own journal has this record; 0: it does not */
     uint64_t backlog;     /* memory of the records that wait for the own journal, at most */
-    decree_lsn
-        spill_lsn; /* it was asked to sync this record, which frees spill_bytes; 0: it was not */
+    /* The own journal was asked to sync this record, which frees spill_bytes; 0: it was not. */
+    decree_lsn spill_lsn;
     uint64_t spill_bytes;
     bool has_copies;           /* in this run */
     bool is_leaving, has_left; /* by rule 4 */
-    struct list_link
-        unspilled; /* in the list while it has a copy of a record that its own journal lacks */
+    /* The share is in this list while it has a copy of a record that its own journal lacks. */
+    struct list_link unspilled;
 };
 
 struct shared_log_hooks { /* they must not call the log */

@@ -393,7 +393,9 @@ int shared_replay(const struct replay_options *options, struct disk_journal **re
         result = replay_void_all(&replay);
     replay_forget(&replay);
     free(replay.entries);
-    if (result == 0)
+    if (result == DECREE_IO && store_errno_is_full(ret_error->system_errno) && replay.disk != NULL)
+        result = DECREE_FULL;
+    if (result == 0 || result == DECREE_FULL)
         *ret_disk = replay.disk;
     else
         disk_journal_close(replay.disk);

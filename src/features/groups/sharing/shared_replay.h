@@ -28,7 +28,8 @@ struct replay_options {
     void (*run_together)(void (*work)(void *context), void *context);
 };
 
-/* Returns the shared journal, open and recovered. Errors: those of disk_journal_open(). */
+/* Returns the shared journal, open and recovered. Errors: those of disk_journal_open(); FULL: the disk has no room for
+ * the records. Then *ret_disk is set too, but only holds the lock: the caller may remove groups, close it, and try again. */
 int shared_replay(const struct replay_options *options, struct disk_journal **ret_disk,
                   struct store_error *ret_error);
 

@@ -5,11 +5,16 @@
 #include "group.h"
 #include "group_journal.h"
 
-void sharing_init(struct sharing *sharing, const char *name, uint64_t run, decree_lsn lsn)
+void sharing_begin_log(struct sharing *sharing, decree_lsn lsn)
 {
     static const struct shared_log_hooks hooks = {group_journal_sync, group_journal_on_news};
 
+    assert(sharing->links.tenants.count == 0 && sharing->log.appended == 0);
     shared_log_init(&sharing->log, &sharing->limits.log, &hooks, lsn);
+}
+
+void sharing_init(struct sharing *sharing, const char *name, uint64_t run)
+{
     shared_links_init(&sharing->links, &sharing->limits.links, group_on_mail, name, run);
     waking_line_init(&sharing->line, sharing->limits.waking_places);
 }
@@ -109,6 +114,39 @@ void sharing_flush_journal(struct sharing *sharing)
 
 /* ---- the transport ---- */
 
+/* With the lock. After a failed write of the notes, the clerk comes back by itself. */
+static void sharing_wake_clerk_if_due(struct sharing *sharing)
+{
+    const struct shared_links *links = &sharing->links;
+    bool is_due = links->inquiries.size > 0 ||
+                  (links->notes.is_in_doubt && !sharing->has_logged_doubt) ||
+                  (links->notes.changes > links->notes.kept_changes &&
+                   sharing->notes_again_ns == 0);
+
+    for (uint32_t i = 0; i < links->neighbour_count && !is_due; i++)
+        is_due = links->neighbours[i]->is_owed_census;
+    if (is_due)
+        sharing->executor->wake_clerk(sharing);
+}
+
+void sharing_tick(struct sharing *sharing, uint64_t now_ns)
+{
+    bool is_well = !sharing->is_stuck && !sharing->is_closing && sharing->failure.code == 0;
+
+    lead_spread_tick(&sharing->spread, &sharing->links, is_well, now_ns);
+    shared_links_tick(&sharing->links, now_ns);
+    sharing_wake_clerk_if_due(sharing);
+}
+
+void sharing_on_link_failure(void *context, decree_node_id peer)
+{
+    struct sharing *sharing = context;
+
+    sharing_lock(sharing);
+    shared_links_on_link_failure(&sharing->links, peer);
+    sharing_unlock(sharing);
+}
+
 static void sharing_on_message(void *context, const struct peer_message *message)
 {
     struct sharing *sharing = context;
@@ -116,6 +154,7 @@ static void sharing_on_message(void *context, const struct peer_message *message
 
     sharing_lock(sharing);
     shared_links_receive(&sharing->links, message, now_ns);
+    sharing_wake_clerk_if_due(sharing);
     sharing_unlock(sharing);
 }
 

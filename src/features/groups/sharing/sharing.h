@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* sharing.h -- what the groups of a process have in common, without threads, sockets or clock. Three kinds of work use it:
+/* sharing.h -- what the groups of a process have in common, without threads, sockets or clock. Four kinds of work use it:
  *
  *     the centre       one at a time: polls the shared journal and the transport, and calls the functions below
  *     a group's turn   one at a time for each group; see group.h
  *     a group's disk   likewise; see group_journal.h
+ *     the clerk        one at a time; see group_clerk.h
  *
  * An executor runs them under one lock, which is never held during a system call or a call of the user: threads
  * (io/groups/), or a simulation. Values are never shared between them, only bytes.
@@ -12,6 +13,7 @@
 #define DECREE_GROUPS_SHARING_H
 
 #include "journal_schedule.h"
+#include "lead_spread.h"
 #include "logger.h"
 #include "shared_links.h"
 #include "shared_log.h"
@@ -30,6 +32,7 @@ struct sharing_executor {
     void (*wake_centre)(struct sharing *sharing);
     void (*wake_group)(struct sharing *sharing, struct group *group);
     void (*wake_disk)(struct sharing *sharing, struct group_journal *journal);
+    void (*wake_clerk)(struct sharing *sharing);
     /* With the lock: failure or is_stuck has changed. */
     void (*on_trouble)(struct sharing *sharing);
 };
@@ -37,8 +40,8 @@ struct sharing_executor {
 struct sharing_limits {
     struct shared_log_limits log;
     struct shared_links_limits links;
-    struct schedule_limits
-        own;                /* of the groups' own journals; checkpoint_bytes is the least default */
+    /* These are for the groups' own journals. Their checkpoint_bytes is the least default. */
+    struct schedule_limits own;
     uint64_t segment_bytes; /* their segments grow to this size */
     uint32_t write_records; /* a group's own journal writes so many, without a sync */
     uint32_t waking_places; /* see waking_line.h */
@@ -53,6 +56,10 @@ struct sharing {
     struct shared_log log;
     struct shared_links links;
     struct waking_line line;
+    struct lead_spread spread;
+    uint64_t
+        notes_again_ns; /* the clerk has failed to write, and tries again then; 0: it has not */
+    bool has_logged_doubt;
     struct store_error failure; /* of any journal; it ends all groups. code 0: none; written once */
     bool is_stuck;              /* the shared journal cannot write */
     bool is_closing;            /* a group's journal does not wait for a full disk any more */
@@ -82,14 +89,23 @@ static inline void sharing_fail(struct sharing *sharing, const struct store_erro
     sharing->executor->on_trouble(sharing);
 }
 
-/* The owner has set the first three fields, and zeroed the others. lsn: see shared_log_init(); run: random. */
-void sharing_init(struct sharing *sharing, const char *name, uint64_t run, decree_lsn lsn);
+/* The owner has set the first three fields, and zeroed the others. run: random. */
+void sharing_init(struct sharing *sharing, const char *name, uint64_t run);
+
+/* This comes before the first group opens. lsn: see shared_log_init(). */
+void sharing_begin_log(struct sharing *sharing, decree_lsn lsn);
 void sharing_release(struct sharing *sharing);
 
 struct journal_sink sharing_journal_sink(struct sharing *sharing);
 struct transport_sink sharing_transport_sink(struct sharing *sharing);
 
-/* Passes the bundles to the transport, and flushes it. The owner calls shared_links_tick() before, when that is due. */
+/* The transport's watch calls this, with the sharing as its context. */
+void sharing_on_link_failure(void *context, decree_node_id peer);
+
+/* With the lock, at the tick_ns of the links. */
+void sharing_tick(struct sharing *sharing, uint64_t now_ns);
+
+/* Passes the bundles to the transport, and flushes it. The owner calls sharing_tick() before, when that is due. */
 void sharing_flush_links(struct sharing *sharing, struct transport *transport);
 
 /* Passes the batch to the shared journal, and continues its cut. */

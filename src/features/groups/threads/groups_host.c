@@ -8,6 +8,7 @@
 #include "arithmetic.h"
 #include "checksum.h"
 #include "group.h"
+#include "group_clerk.h"
 #include "group_journal.h"
 #include "memory_hub.h"
 #include "os.h"
@@ -65,6 +66,11 @@ static void executor_wake_disk(struct sharing *sharing, struct group_journal *jo
     crew_wake(&host_of(sharing)->crew, journal->disk_task);
 }
 
+static void executor_wake_clerk(struct sharing *sharing)
+{
+    crew_wake(&host_of(sharing)->crew, &host_of(sharing)->clerk);
+}
+
 static void executor_on_trouble(struct sharing *sharing)
 {
     struct groups_host *host = host_of(sharing);
@@ -97,11 +103,12 @@ static void link_list_add(struct link_list *list, const struct neighbour *neighb
     *peer = (struct peer_address){.peer = neighbour->id, .host = host, .more_urls = more};
     more[0] = '\0';
     for (uint32_t i = 0; i < NEIGHBOUR_PLACES; i++) {
-        const struct neighbour_place *place = &neighbour->places[i];
+        const struct process_address *place = &neighbour->places[i].address;
         char address[CLUSTER_ADDRESS_BYTES];
         size_t used = strlen(more);
 
-        if (place->port == 0 || (is_used ? place->routes == 0 : i != neighbour->last_place))
+        if (place->port == 0 ||
+            (is_used ? neighbour->places[i].routes == 0 : i != neighbour->last_place))
             continue;
         cluster_address_write(place->host, place->port, place->is_https, address);
         if (peer->port == 0) {
@@ -166,7 +173,42 @@ static bool host_measure_links(struct groups_host *host)
     return waits;
 }
 
+/* ---- the log ---- */
+
+bool groups_host_fold(struct groups_host *host, const struct group_line *line)
+{
+    bool is_folded;
+
+    if (line->level < DECREE_LOG_WARN || line->level < host->options.logger->level)
+        return false;
+    pthread_mutex_lock(&host->folding);
+    is_folded = log_fold_add(&host->fold, line, uv_hrtime());
+    pthread_mutex_unlock(&host->folding);
+    return is_folded;
+}
+
+static void host_write_folds(struct groups_host *host, uint64_t now_ns)
+{
+    struct fold fold;
+
+    pthread_mutex_lock(&host->folding);
+    while (log_fold_take(&host->fold, now_ns, &fold)) {
+        pthread_mutex_unlock(&host->folding);
+        fold_write(&fold, host->options.logger);
+        pthread_mutex_lock(&host->folding);
+    }
+    pthread_mutex_unlock(&host->folding);
+}
+
 /* ---- the centre ---- */
+
+static uint64_t host_run_clerk(struct crew_task *task, uint64_t now_ns)
+{
+    struct groups_host *host = list_owner(task, struct groups_host, clerk);
+
+    (void)now_ns;
+    return group_clerk_work(&host->sharing, &host->folders);
+}
 
 /* The buffers that groups free for their sleep lie between blocks that stay. The C library would keep them. */
 static uint64_t host_trim(struct crew_task *task, uint64_t now_ns)
@@ -196,12 +238,14 @@ static void host_trim_if_due(struct groups_host *host)
 /* With the lock. */
 static void host_tick(struct groups_host *host, uint64_t now_ns)
 {
-    struct journal_metrics metrics;
+    struct journal_metrics metrics = {.journal_bytes = 0};
 
-    shared_links_tick(&host->sharing.links, now_ns);
+    sharing_tick(&host->sharing, now_ns);
     host_trim_if_due(host);
     crew_unlock(&host->crew);
-    journal_thread_metrics(host->journal, &metrics);
+    host_write_folds(host, now_ns);
+    if (host->journal != NULL)
+        journal_thread_metrics(host->journal, &metrics);
     crew_lock(&host->crew);
     host->syncs = histogram_count(&metrics.sync_ns);
     host->journal_bytes = metrics.journal_bytes;
@@ -215,6 +259,8 @@ static uint64_t centre_flush(void *context, uint64_t now_ns)
     bool waits;
 
     crew_lock(&host->crew);
+    if (host->journal == NULL && (host->journal = host->started_journal) != NULL)
+        host->sharing.journal = journal_thread_port(host->journal);
     if (now_ns >= links->tick_ns)
         host_tick(host, now_ns);
     if (links->has_moved)
@@ -222,7 +268,8 @@ static uint64_t centre_flush(void *context, uint64_t now_ns)
     waits = host_measure_links(host);
     crew_unlock(&host->crew);
     sharing_flush_links(&host->sharing, host->transport);
-    sharing_flush_journal(&host->sharing);
+    if (host->journal != NULL)
+        sharing_flush_journal(&host->sharing);
     return waits ? min_u64(links->tick_ns, now_ns + MS_NS) : links->tick_ns;
 }
 
@@ -246,6 +293,8 @@ static void centre_poll(void *context, uint64_t until_ns)
     host->is_in_loop = false;
     if (host->options.hub != NULL)
         (void)memory_transport_poll(host->transport);
+    if (host->journal == NULL)
+        return;
     journal_thread_poll(host->journal);
     failure = journal_thread_failure(host->journal);
     if (failure == NULL)
@@ -334,7 +383,8 @@ static int host_open_transport(struct groups_host *host, char *sentence)
                                           .listen_port = options->listen_port,
                                           .logger = options->logger,
                                           .roster = &host->no_roster,
-                                          .tls = host->certificates.policy};
+                                          .tls = host->certificates.policy,
+                                          .watch = {sharing_on_link_failure, &host->sharing}};
     int error;
 
     host->no_roster = (struct value_source){.context = host, .value = give_no_roster};
@@ -355,6 +405,11 @@ static int host_open_transport(struct groups_host *host, char *sentence)
 static int explain_start(const struct groups_host *host, const struct store_error *failure,
                          char *sentence)
 {
+    if (failure->code == DECREE_FULL)
+        return sentence_fail(sentence, failure->code,
+                             "%s; no group can be opened until the disk has room. Free some, or "
+                             "remove a group with decree_group_remove()",
+                             failure->text);
     if (failure->code == DECREE_CORRUPT)
         return sentence_fail(sentence, failure->code,
                              "%s; delete all in %s but the directory groups, and open again: "
@@ -384,23 +439,101 @@ static int host_open_journal(struct groups_host *host, char *sentence)
                                             .logger = options->logger,
                                             .checkpoint_bytes = CUT_BYTES};
     struct store_error failure = {.code = 0};
-    struct disk_journal *disk;
+    struct journal_thread *journal;
+    struct disk_journal *disk = NULL;
+    decree_lsn lsn;
     int error = shared_replay(&replay, &disk, &failure);
 
+    host->unreplayed = error == DECREE_FULL ? disk : NULL;
     if (error != 0) {
         failure.code = error;
         return explain_start(host, &failure, sentence);
     }
-    sharing_init(&host->sharing, options->name, random_seed(), disk_journal_synced_lsn(disk));
+    lsn = disk_journal_synced_lsn(disk);
     disk_journal_write_directly(disk);
-    error = journal_thread_start(&host->journal, disk, &thread);
+    error = journal_thread_start(&journal, disk, &thread);
     if (error != 0) {
         disk_journal_close(disk);
         return sentence_fail(sentence, error, "cannot start the journal's thread: %s",
                              decree_error_text(error));
     }
-    host->sharing.journal = journal_thread_port(host->journal);
+    crew_lock(&host->crew);
+    sharing_begin_log(&host->sharing, lsn);
+    host->started_journal = journal;
+    crew_wake_centre(&host->crew);
+    crew_unlock(&host->crew);
     return 0;
+}
+
+/* After another error than FULL, the process has lost its lock, and must touch no file. */
+int groups_host_complete_start(struct groups_host *host, char *sentence)
+{
+    struct store_error failure;
+    int error = 0;
+
+    pthread_mutex_lock(&host->starting);
+    if (host->unreplayed != NULL) {
+        disk_journal_close(host->unreplayed);
+        error = host_open_journal(host, sentence);
+    }
+    if (error != 0 && error != DECREE_FULL) {
+        (void)store_error_set(&failure, error, 0, "%s", sentence);
+        crew_lock(&host->crew);
+        sharing_fail(&host->sharing, &failure);
+        crew_unlock(&host->crew);
+    }
+    pthread_mutex_unlock(&host->starting);
+    return error;
+}
+
+int groups_host_remove(struct groups_host *host, const char *name, struct store_error *ret_error)
+{
+    bool is_starting;
+    int error;
+
+    pthread_mutex_lock(&host->starting);
+    is_starting = host->unreplayed != NULL;
+    if (!is_starting)
+        pthread_mutex_unlock(&host->starting);
+    error = group_folder_remove(&host->folders, name, ret_error);
+    if (is_starting)
+        pthread_mutex_unlock(&host->starting);
+    return error;
+}
+
+/* The processes of the cluster report to each other without a group. */
+static int host_meet_cluster(struct groups_host *host, char *sentence)
+{
+    const struct cluster_spec *cluster = host->options.cluster;
+    const struct tls_policy *tls = &host->certificates.policy;
+    struct shared_links *links = &host->sharing.links;
+    int error = 0;
+
+    links->demands_tls = tls->context != NULL && !tls->allows_plain;
+    for (uint32_t i = 0; i < cluster->count && error == 0; i++) {
+        const struct cluster_member *entry = &cluster->members[i];
+        struct process_address address = {.port = entry->port,
+                                          .is_https = entry->is_https || links->demands_tls};
+
+        memcpy(address.host, entry->host, sizeof(address.host));
+        if (strcmp(entry->name, host->options.name) == 0)
+            links->address = address;
+        error = shared_links_keep(links, entry->name, &address);
+    }
+    return sentence_explain(sentence, error);
+}
+
+static int host_open_files(struct groups_host *host, char *sentence)
+{
+    struct store_error failure;
+    int error = host_open_journal(host, sentence);
+
+    if (error == DECREE_FULL)
+        log_warn(host->options.logger, "groups_wait_for_room", "reason=\"%s\"", sentence);
+    else if (error != 0)
+        return error;
+    error = group_clerk_start(&host->sharing, &host->folders, &failure);
+    return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
 /* A group's own journal syncs when records for 2 MiB of memory wait for that, for a cut, or after half a minute. */
@@ -432,8 +565,15 @@ static struct sharing_limits host_limits(const struct groups_host_options *optio
 
 static void host_release(struct groups_host *host)
 {
-    if (host->journal != NULL)
-        host->sharing.journal->ops->close(host->sharing.journal);
+    if (host->started_journal != NULL) {
+        struct journal *port = journal_thread_port(host->started_journal);
+
+        port->ops->close(port);
+    }
+    disk_journal_close(host->unreplayed);
+    host_write_folds(host, UINT64_MAX);
+    pthread_mutex_destroy(&host->folding);
+    pthread_mutex_destroy(&host->starting);
     machine_threads_close(host->machine_threads);
     sharing_release(&host->sharing);
     peer_certificates_release(&host->certificates);
@@ -446,8 +586,8 @@ static void host_release(struct groups_host *host)
 static int host_init(struct groups_host *host, char *sentence)
 {
     static const struct sharing_executor executor = {
-        executor_lock,       executor_unlock,    executor_now_ns,    executor_wake_centre,
-        executor_wake_group, executor_wake_disk, executor_on_trouble};
+        executor_lock,       executor_unlock,    executor_now_ns,     executor_wake_centre,
+        executor_wake_group, executor_wake_disk, executor_wake_clerk, executor_on_trouble};
     struct crew_centre centre = {host, centre_flush, centre_poll, centre_interrupt, centre_close};
     int error = uv_loop_init(&host->loop);
 
@@ -461,6 +601,10 @@ static int host_init(struct groups_host *host, char *sentence)
     host->sharing.executor = &executor;
     host->sharing.limits = host_limits(&host->options);
     host->sharing.logger = host->options.logger;
+    sharing_init(&host->sharing, host->options.name, random_seed());
+    host->fold.election_ns = host->sharing.limits.links.election_ns;
+    pthread_mutex_init(&host->starting, NULL);
+    pthread_mutex_init(&host->folding, NULL);
     list_init(&host->groups);
     crew_init(&host->crew, &centre, host->sharing.limits.links.heartbeat_ns / GRID_STEPS);
     return 0;
@@ -477,12 +621,15 @@ int groups_host_open(struct groups_host *host, const struct groups_host_options 
     error = peer_certificates_open(&host->certificates, &host->loop, &options->tls, options->logger,
                                    sentence);
     if (error == 0)
-        error = host_open_journal(host, sentence);
+        error = host_open_files(host, sentence);
+    if (error == 0)
+        error = host_meet_cluster(host, sentence);
     if (error == 0)
         error = host_open_transport(host, sentence);
-    if (error == 0 && !crew_add(&host->crew.disks, &host->trim, host_trim))
+    if (error == 0 && (!crew_add(&host->crew.disks, &host->trim, host_trim) ||
+                       !crew_add(&host->crew.disks, &host->clerk, host_run_clerk)))
         error = sentence_explain(sentence, DECREE_NOMEM);
-    host->trim.is_running = false; /* it waits for its first wake */
+    host->trim.is_running = host->clerk.is_running = false; /* they wait for their first wake */
     if (error == 0 && crew_start(&host->crew) != 0)
         error = sentence_fail(sentence, DECREE_IO, "cannot start a thread");
     if (error == 0)
@@ -500,6 +647,6 @@ void groups_host_stop(struct groups_host *host)
 
 void groups_host_close(struct groups_host *host)
 {
-    assert(list_alone(&host->groups));
+    assert(list_alone(&host->groups) && host->running == 0);
     host_release(host);
 }

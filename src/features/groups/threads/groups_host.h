@@ -10,6 +10,7 @@
 #include "crew.h"
 #include "group_folders.h"
 #include "journal_thread.h"
+#include "log_fold.h"
 #include "machine_threads.h"
 #include "peer_certificates.h"
 #include "peer_network.h"
@@ -21,6 +22,7 @@
 
 struct groups_host_options { /* borrowed until the host is closed, without defaults */
     const char *name, *token, *data_dir;
+    const struct cluster_spec *cluster; /* the processes that are always neighbours, and this one */
     struct fs *fs;
     enum peer_network network;
     const char *listen_host;
@@ -44,10 +46,20 @@ struct groups_host {
     struct crew crew;
     atomic_uint open_files, awake;
 
+    /* A start on a full disk leaves the records in the shared journal, and only keeps the directory locked. This mutex comes
+     * before the lock of the crew. It is held for another attempt, and for each removal until an attempt has succeeded. */
+    pthread_mutex_t starting;
+    struct disk_journal *unreplayed; /* NULL: the start is complete, or has failed for good */
+
+    pthread_mutex_t folding;
+    struct log_fold fold;
+
     /* Under the lock. */
     struct hash_table names; /* of struct listed_group */
     struct list_link groups; /* the same, and removed ones whose journal has not left yet */
     uint32_t running;
+    struct crew_task clerk;
+    struct journal_thread *started_journal;  /* NULL until the start is complete */
     uint32_t most_awake;                     /* since the last trim ... */
     struct crew_task trim;                   /* ... of the heap */
     struct machine_threads *machine_threads; /* NULL until a group has a machine on disk */
@@ -59,7 +71,7 @@ struct groups_host {
     uv_timer_t timer;
     struct waker waker;
     struct peer_certificates certificates;
-    struct journal_thread *journal;
+    struct journal_thread *journal; /* NULL until the lead has seen started_journal */
     struct transport *transport, nobody;
     struct value_source no_roster;
 };
@@ -67,6 +79,16 @@ struct groups_host {
 /* host is all zero. Errors, with a sentence of SENTENCE_BYTES: as decree_node_open(). */
 int groups_host_open(struct groups_host *host, const struct groups_host_options *options,
                      char *sentence);
+
+/* Completes a start that has found the disk full; this comes before a group is opened. Errors, with a sentence: FULL, and those
+ * of groups_host_open(). */
+int groups_host_complete_start(struct groups_host *host, char *sentence);
+
+/* Deletes the files of a group that the caller has claimed. Errors: as group_folder_remove(). */
+int groups_host_remove(struct groups_host *host, const char *name, struct store_error *ret_error);
+
+/* Returns true if the process writes the line later, together with equal ones of other groups. Any thread may call this. */
+bool groups_host_fold(struct groups_host *host, const struct group_line *line);
 
 /* Ends the threads, when no group has work left. Closing follows when all groups are freed. */
 void groups_host_stop(struct groups_host *host);

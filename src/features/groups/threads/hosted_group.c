@@ -22,7 +22,8 @@
 struct group_logger { /* adds the group's name */
     struct logger logger;
     const struct logger *target;
-    const char *name;
+    struct hosted_group *group;
+    bool is_shared; /* the target writes to the log of the process */
 };
 
 struct hosted_group {
@@ -38,7 +39,7 @@ struct hosted_group {
     struct host *host; /* NULL: not open */
     const struct hosted_group_calls *calls;
     void *context;
-    bool erases, counts_awake;
+    bool erases, counts_awake, shares_log;
     struct group group;
 
     /* Under the lock. */
@@ -63,15 +64,20 @@ static void logger_add_name(void *context, enum decree_log_level level, const ch
                             const char *details)
 {
     const struct group_logger *own = context;
+    const struct hosted_group *group = own->group;
 
-    logger_write(own->target, level, event, "group=%s%s%s", own->name,
+    if (own->is_shared &&
+        groups_host_fold(group->shared,
+                         &(struct group_line){level, event, details, group->name, group->path}))
+        return;
+    logger_write(own->target, level, event, "group=%s%s%s", group->name,
                  details[0] == '\0' ? "" : " ", details);
 }
 
 static const struct logger *group_logger_init(struct group_logger *own, const struct logger *target,
-                                              const char *name)
+                                              struct hosted_group *group, bool is_shared)
 {
-    *own = (struct group_logger){{own, target->level, logger_add_name}, target, name};
+    *own = (struct group_logger){{own, target->level, logger_add_name}, target, group, is_shared};
     return &own->logger;
 }
 
@@ -327,11 +333,12 @@ static struct hosted_group *group_new(struct groups_host *host, const char *name
         LOG_SLOTS};
     group->shared = host;
     group->group.sharing = &host->sharing;
+    group->group.name = group->name;
     group->group.turn_task = &group->listed.turn;
     group->group.keep_life = group_keep_life;
     group->journal.disk_task = &group->listed.disk;
     parked_fs_init(&group->fs, host->folders.fs, &host->open_files);
-    (void)group_logger_init(&group->journal_logger, host->options.logger, group->name);
+    (void)group_logger_init(&group->journal_logger, host->options.logger, group, true);
     return group;
 }
 
@@ -346,6 +353,8 @@ int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host
                              "'%.100s' is not a valid name of a group: it has up to %u bytes of "
                              "UTF-8: letters of any script, digits and - _ . : @ + /",
                              name == NULL ? "" : name, GROUP_NAME_BYTES - 1);
+    if (!for_removal && (error = groups_host_complete_start(host, sentence)) != 0)
+        return error;
     if ((group = group_new(host, name)) == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
     crew_lock(&host->crew);
@@ -372,6 +381,11 @@ int hosted_group_claim(struct hosted_group **ret_group, struct groups_host *host
 const char *hosted_group_path(const struct hosted_group *group)
 {
     return group->path;
+}
+
+void hosted_group_share_log(struct hosted_group *group)
+{
+    group->shares_log = true;
 }
 
 struct admission {
@@ -488,7 +502,8 @@ int hosted_group_open(struct hosted_group *group, struct host_options *options,
     if (admission == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
     admission->name = group->shared->options.name;
-    options->logger = group_logger_init(&group->host_logger, options->logger, group->name);
+    options->logger = group_logger_init(&group->host_logger, options->logger, group,
+                                        group->shares_log);
     options->carrier = &group->carrier;
     options->pages = pages_system();
     options->fs = &group->fs.fs;
@@ -513,6 +528,7 @@ int hosted_group_open(struct hosted_group *group, struct host_options *options,
 void hosted_group_run(struct hosted_group *group, const struct hosted_group_calls *calls,
                       void *context)
 {
+    assert(group->host != NULL && group->group.has_entered);
     group->calls = calls;
     group->context = context;
     engine_trim(group->group.engine);
@@ -529,7 +545,7 @@ void hosted_group_run(struct hosted_group *group, const struct hosted_group_call
 int hosted_group_remove(struct hosted_group *group, char *sentence)
 {
     struct store_error failure;
-    int error = group_folder_remove(&group->shared->folders, group->name, &failure);
+    int error = groups_host_remove(group->shared, group->name, &failure);
 
     if (error != 0)
         return sentence_fail(sentence, error, "%s", failure.text);
@@ -571,6 +587,7 @@ void hosted_group_close(struct hosted_group *group)
     struct store_error ignored;
 
     crew_lock(crew);
+    assert(group->is_claimed || group->shared->sharing.is_closing);
     group_begin_close(group);
     while ((group->has_run && (!group->is_closed || group->listed.turn.is_running)) ||
            group_journal_is_waited_for(group))

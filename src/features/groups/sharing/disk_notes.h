@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: MIT */
+/* disk_notes.h -- what a process knows of its own disk and of those of the other processes. It is pure.
+ *
+ * A disk that was wiped looks like one that was never used, so only other processes can tell the difference. Each disk gets a
+ * random number. A process notes the first number that each neighbour shows, and repeats it to that neighbour (bundle.h). A
+ * process that is told another number than its own is IN DOUBT from then on: it may have had groups that it no longer knows.
+ *
+ * A process in doubt asks each neighbour once for a CENSUS, a Bloom filter of the groups on that neighbour's disk. A group that
+ * is in no census was not shared with those neighbours before the loss. founding.h draws the conclusions.
+ *
+ * BYTES of the file groups/process. Release 0.3.0 ignores the file. Numbers of 8 bytes are little-endian.
+ *
+ *     varint      version: 1
+ *     8 bytes     the number of this disk
+ *     varint      flags: 1 began_empty, 2 is_in_doubt
+ *     varint      the number of notes; for each: the process's id as a varint, its disk in 8 bytes, has_census as a varint
+ *     4096 bytes  the union of all censuses; only if the process is in doubt
+ *     8 bytes     the checksum of all bytes before it, with seed 0
+ */
+#ifndef DECREE_GROUPS_DISK_NOTES_H
+#define DECREE_GROUPS_DISK_NOTES_H
+
+#include <decree/paxos.h>
+
+#include "bytes.h"
+
+/* With 1,000 groups, a census wrongly contains about one in a thousand others. Those only wait for more answers. */
+#define CENSUS_BYTES 4096u
+
+/* A process has at most 62 neighbours at a time. The note of the one that has been silent longest makes room for a new one. */
+#define DISK_NOTES_MAX 256u
+
+#define DISK_NOTES_BYTES_MAX (64u + DISK_NOTES_MAX * 16u + CENSUS_BYTES)
+
+/* This number is noted for a process that has had more than one disk, or may have. No disk has it. */
+#define DISK_SEVERAL UINT64_C(1)
+
+struct census {
+    uint8_t bits[CENSUS_BYTES];
+};
+
+struct disk_note {
+    decree_node_id process;
+    uint64_t disk;
+    bool has_census;   /* the union contains that of this process */
+    uint64_t change;   /* the note is durable when this change is */
+    uint64_t heard_ns; /* 0: not in this run */
+};
+
+struct disk_notes {
+    uint64_t disk;
+    bool began_empty; /* the disk had no groups when it got its number */
+    bool is_in_doubt;
+    /* Changes are counted from 1 in each run. The owner writes the file while the two differ. */
+    uint64_t changes, kept_changes;
+    uint64_t disk_change; /* the number of the disk is durable when this change is */
+    uint32_t count;
+    struct disk_note all[DISK_NOTES_MAX];
+    struct census census;
+};
+
+/* key is the checksum of a group's name. */
+void census_add(struct census *census, uint64_t key);
+bool census_may_have(const struct census *census, uint64_t key);
+
+/* Begins the notes of a disk that has none. */
+void disk_notes_init(struct disk_notes *notes, uint64_t random, bool began_empty);
+
+/* Returns the size. */
+size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES_BYTES_MAX]);
+
+/* Errors, after which the notes are undefined: VERSION, CORRUPT. */
+int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size);
+
+/* These return the numbers that this process may tell a neighbour: its own, and the neighbour's. Each is 0 until it is durable. */
+uint64_t disk_notes_own(const struct disk_notes *notes);
+uint64_t disk_notes_of(const struct disk_notes *notes, decree_node_id process);
+
+/* A neighbour has shown its disk, and has said whether that began empty. */
+void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t disk,
+                    bool began_empty, uint64_t now_ns);
+
+/* Returns true if a neighbour's number for this disk shows that it is not the first one. */
+bool disk_notes_contradict(const struct disk_notes *notes, uint64_t told);
+
+void disk_notes_doubt(struct disk_notes *notes);
+
+bool disk_notes_have_census(const struct disk_notes *notes, decree_node_id process);
+
+/* Returns false if the census was not needed. */
+bool disk_notes_take_census(struct disk_notes *notes, decree_node_id process,
+                            const uint8_t bits[CENSUS_BYTES]);
+
+#endif

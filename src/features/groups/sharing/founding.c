@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: MIT */
+/* founding.c -- the numbers in comments are those of the rules in founding.h. */
+#include "founding.h"
+
+/* (2) */
+static bool route_has_cleared(const struct route *route)
+{
+    return route != NULL &&
+           (route->has_cleared || (route->has_census && !route->tenant->is_in_census));
+}
+
+struct founding founding_judge(const struct tenant *tenant, const struct roster *roster)
+{
+    const struct roster_member *self = roster_find(roster, tenant->self);
+    struct founding founding = {.is_unproved = self != NULL && roster_added_in(self->id) == 0 &&
+                                               (self->flags & ROSTER_STARTED) == 0};
+
+    if (!founding.is_unproved || !tenant->is_in_doubt)
+        return founding;
+    for (uint32_t i = 0; i < roster->count && founding.waits_for == 0; i++) {
+        const struct roster_member *member = &roster->members[i];
+
+        if (member != self && (member->flags & ROSTER_REPLACED) == 0 &&
+            !route_has_cleared(tenant_route(tenant, member->id)))
+            founding.waits_for = member->id;
+    }
+    return founding;
+}
+
+/* (1, 2) */
+bool founding_admits(struct founding founding, const struct route *route)
+{
+    return !founding.is_unproved ||
+           (founding.waits_for == 0 && route != NULL && route->has_noted_disk);
+}

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: MIT */
+/* lead_spread.c -- the numbers in comments are those of the rules in lead_spread.h. */
+#include "lead_spread.h"
+
+#include "arithmetic.h"
+
+/* These times are in election timeouts. */
+#define STEADY_ELECTIONS 3u
+#define FORGIVEN_ELECTIONS 300u
+#define REST_ELECTIONS 60u
+
+#define DOUBLINGS_MAX 5u
+
+/* A move wakes its group for more than a round. So many leave most places of the waking line to others. */
+#define ROUND_MOVES_MAX 32u
+
+/* A neighbour that may get leads in this round. */
+struct receiver {
+    struct neighbour *neighbour;
+    uint64_t leads;         /* with those that it is getting */
+    uint64_t quota;         /* it may get so many more */
+    struct list_link *next; /* the first of its routes that was not considered yet */
+};
+
+/* (2) */
+static void neighbour_watch(struct neighbour *neighbour, uint64_t election_ns, uint64_t now_ns)
+{
+    struct steadiness *steadiness = &neighbour->steadiness;
+
+    if (steadiness->since_ns != 0 && (!neighbour->is_up || neighbour->run != steadiness->run)) {
+        steadiness->losses += steadiness->losses <= DOUBLINGS_MAX;
+        steadiness->since_ns = 0;
+    }
+    steadiness->run = neighbour->run;
+    if (neighbour->is_up && steadiness->since_ns == 0)
+        steadiness->since_ns = now_ns;
+    if (neighbour->is_up && now_ns - steadiness->since_ns >= FORGIVEN_ELECTIONS * election_ns)
+        steadiness->losses = 0;
+}
+
+static bool neighbour_takes_leads(const struct neighbour *neighbour, uint64_t election_ns,
+                                  uint64_t now_ns)
+{
+    const struct steadiness *steadiness = &neighbour->steadiness;
+    uint32_t doublings = steadiness->losses > 0 ? steadiness->losses - 1 : 0;
+
+    return neighbour->report.takes_leads && steadiness->since_ns != 0 &&
+           now_ns - steadiness->since_ns >= STEADY_ELECTIONS * election_ns << doublings;
+}
+
+/* (3) Returns false if no further group can move to the receiver. */
+static bool receiver_get_one(struct receiver *receiver, const struct shared_links *links,
+                             uint64_t now_ns)
+{
+    while (receiver->next != &receiver->neighbour->routes) {
+        const struct route *route = list_owner(receiver->next, struct route, of_neighbour);
+        struct tenant *tenant = route->tenant;
+
+        receiver->next = receiver->next->next;
+        if (!tenant->leads || !route->may_lead || now_ns < tenant->rests_until_ns)
+            continue;
+        tenant->successor = route->member;
+        tenant->rests_until_ns = now_ns + REST_ELECTIONS * links->limits.election_ns;
+        tenant->has_news = true;
+        links->on_mail(tenant);
+        return true;
+    }
+    return false;
+}
+
+/* (1) Returns their number. */
+static uint32_t spread_find_receivers(const struct shared_links *links, uint64_t now_ns,
+                                      struct receiver receivers[NEIGHBOURS_MAX])
+{
+    uint32_t count = 0, processes = 1;
+
+    for (uint32_t i = 0; i < links->neighbour_count; i++)
+        processes += links->neighbours[i]->is_up && !list_alone(&links->neighbours[i]->routes);
+    for (uint32_t i = 0; i < links->neighbour_count; i++) {
+        struct neighbour *neighbour = links->neighbours[i];
+        uint64_t leads = neighbour->report.leads;
+
+        if (leads < links->leads &&
+            neighbour_takes_leads(neighbour, links->limits.election_ns, now_ns))
+            receivers[count++] = (struct receiver){neighbour, leads,
+                                                   max_u64((links->leads - leads) / processes, 1),
+                                                   neighbour->routes.next};
+    }
+    return count;
+}
+
+static void spread_run_round(const struct shared_links *links, uint64_t now_ns)
+{
+    struct receiver receivers[NEIGHBOURS_MAX];
+    uint32_t count = spread_find_receivers(links, now_ns, receivers);
+
+    for (uint32_t moves = 0; moves < ROUND_MOVES_MAX;) {
+        struct receiver *least = NULL;
+
+        for (uint32_t i = 0; i < count; i++)
+            if (receivers[i].quota > 0 && (least == NULL || receivers[i].leads < least->leads))
+                least = &receivers[i];
+        if (least == NULL || least->leads + 2 > links->leads - moves)
+            return;
+        if (receiver_get_one(least, links, now_ns)) {
+            least->quota--;
+            least->leads++;
+            moves++;
+        } else {
+            least->quota = 0;
+        }
+    }
+}
+
+void lead_spread_tick(struct lead_spread *spread, struct shared_links *links, bool is_well,
+                      uint64_t now_ns)
+{
+    links->takes_leads = is_well && now_ns >= spread->declines_until_ns;
+    for (uint32_t i = 0; i < links->neighbour_count; i++)
+        neighbour_watch(links->neighbours[i], links->limits.election_ns, now_ns);
+    if (now_ns < spread->round_ns)
+        return;
+    spread->round_ns = now_ns + links->limits.election_ns;
+    spread_run_round(links, now_ns);
+}
+
+/* (4) */
+void lead_spread_decline(struct lead_spread *spread, struct shared_links *links, uint64_t now_ns)
+{
+    spread->declines_until_ns = now_ns + REST_ELECTIONS * links->limits.election_ns;
+    links->takes_leads = false;
+}
+
+void lead_spread_count(struct shared_links *links, struct tenant *tenant, bool leads)
+{
+    assert(links->leads >= tenant->leads);
+    links->leads = links->leads - tenant->leads + leads;
+    tenant->leads = leads;
+}

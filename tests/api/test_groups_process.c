@@ -1,0 +1,500 @@
+/* SPDX-License-Identifier: MIT */
+/* test_groups_process.c -- what a process does for all its groups: after the loss of its disk, on a full disk, for moves,
+ * for its leaders, and in its log. */
+#include <errno.h>
+#include <ftw.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+
+#include <cmocka.h>
+#include <uv.h>
+
+#include <decree/groups.h>
+
+#include "free_port.h"
+
+#define PROCESSES 4
+#define GROUPS 64
+#define FOUNDERS "n1,n2,n3"
+#define PATIENCE_MS 60000u
+
+#define WAIT_UNTIL(condition)                            \
+    for (uint64_t began_ns = uv_hrtime(); !(condition);) \
+    wait_a_little(began_ns)
+
+struct shard {
+    struct decree_node *node;
+    _Atomic uint64_t count;
+};
+
+static struct process {
+    struct decree_groups *groups;
+    struct shard shards[GROUPS];
+    char folder[64];
+    char log[1 << 16]; /* under the lock */
+} processes[PROCESSES];
+
+static char root[40], cluster[160];
+static atomic_bool disks_are_full;
+static uv_mutex_t lock;
+static uv_cond_t news;
+
+/* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker demands these names */
+int __wrap_fdatasync(int file);
+int __wrap_fsync(int file);
+ssize_t __wrap_os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset);
+ssize_t __real_os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset);
+int __wrap_os_reserve(int file, uint64_t bytes);
+int __real_os_reserve(int file, uint64_t bytes);
+
+/* No test here loses power. */
+int __wrap_fdatasync(int file)
+{
+    (void)file;
+    return 0;
+}
+
+int __wrap_fsync(int file)
+{
+    return __wrap_fdatasync(file);
+}
+
+static bool lacks_room(int file, uint64_t bytes)
+{
+    struct stat status;
+
+    return disks_are_full && fstat(file, &status) == 0 && bytes > (uint64_t)status.st_size;
+}
+
+ssize_t __wrap_os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset)
+{
+    uint64_t end = offset;
+
+    for (int i = 0; i < count; i++)
+        end += pieces[i].iov_len;
+    return lacks_room(file, end) ? -ENOSPC : __real_os_write_at(file, pieces, count, offset);
+}
+
+int __wrap_os_reserve(int file, uint64_t bytes)
+{
+    return lacks_room(file, bytes) ? -ENOSPC : __real_os_reserve(file, bytes);
+}
+/* NOLINTEND(clang-diagnostic-reserved-identifier) */
+
+/* ---- processes and groups ---- */
+
+/* Sleep and leaders have no common callback. */
+static void wait_a_little(uint64_t began_ns)
+{
+    assert_true(uv_hrtime() - began_ns < PATIENCE_MS * UINT64_C(1000000));
+    uv_mutex_lock(&lock);
+    (void)uv_cond_timedwait(&news, &lock, 20000000);
+    uv_mutex_unlock(&lock);
+}
+
+static void keep_line(void *context, enum decree_log_level level, const char *line)
+{
+    struct process *process = context;
+    size_t used;
+
+    (void)level;
+    uv_mutex_lock(&lock);
+    used = strlen(process->log);
+    (void)snprintf(process->log + used, sizeof(process->log) - used, "%s\n", line);
+    uv_cond_broadcast(&news);
+    uv_mutex_unlock(&lock);
+}
+
+static unsigned logged(int at, const char *text)
+{
+    unsigned count = 0;
+
+    uv_mutex_lock(&lock);
+    for (const char *rest = processes[at].log; (rest = strstr(rest, text)) != NULL; rest++)
+        count++;
+    uv_mutex_unlock(&lock);
+    return count;
+}
+
+static void open_process(int at)
+{
+    struct process *process = &processes[at];
+    char name[16];
+    struct decree_groups_options options = {.struct_size = sizeof(options),
+                                            .name = name,
+                                            .cluster = cluster,
+                                            .data_dir = process->folder,
+                                            .heartbeat_ms = 30,
+                                            .election_ms = 300,
+                                            .log = keep_line,
+                                            .log_context = process};
+
+    (void)snprintf(name, sizeof(name), "n%d", at + 1);
+    (void)snprintf(process->folder, sizeof(process->folder), "%s/%s", root, name);
+    process->log[0] = '\0';
+    assert_int_equal(decree_groups_open(&process->groups, &options, NULL), 0);
+}
+
+static void close_process(int at)
+{
+    decree_groups_close(processes[at].groups);
+    processes[at].groups = NULL;
+}
+
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *walk)
+{
+    (void)status, (void)kind, (void)walk;
+    return remove(path);
+}
+
+static void wipe(int at)
+{
+    close_process(at);
+    assert_int_equal(nftw(processes[at].folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS), 0);
+}
+
+static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
+{
+    (void)slot, (void)data, (void)size;
+    ((struct shard *)context)->count++;
+    return NULL;
+}
+
+static int try_open(int at, int group, const char *members, bool join)
+{
+    struct shard *shard = &processes[at].shards[group];
+    struct decree_node_options options = {
+        .cluster = members, .machine = {.context = shard, .apply = apply}, .members.join = join};
+    char name[16];
+
+    (void)snprintf(name, sizeof(name), "g%d", group);
+    shard->count = 0;
+    return decree_group_open(&shard->node, processes[at].groups, name, &options, NULL, NULL);
+}
+
+static void open_group(int at, int group)
+{
+    assert_int_equal(try_open(at, group, FOUNDERS, false), 0);
+}
+
+static struct decree_node *node(int at, int group)
+{
+    return processes[at].shards[group].node;
+}
+
+static enum decree_fate fate(int at, int group)
+{
+    return decree_node_fate(node(at, group), NULL, NULL);
+}
+
+static void propose(int at, int group)
+{
+    static const char command[4000];
+
+    assert_int_equal(decree_node_propose_wait(node(at, group), command, sizeof(command),
+                                              PATIENCE_MS, NULL, NULL),
+                     0);
+}
+
+static uint64_t read_count(int at, int group)
+{
+    assert_int_equal(decree_node_read_wait(node(at, group), PATIENCE_MS, NULL, NULL), 0);
+    return processes[at].shards[group].count;
+}
+
+static bool sleeps(int at)
+{
+    struct decree_groups_metrics metrics = {.struct_size = sizeof(metrics)};
+
+    assert_int_equal(decree_groups_measure(processes[at].groups, &metrics), 0);
+    return metrics.awake == 0;
+}
+
+static bool leads(int at, int group)
+{
+    struct decree_status status;
+
+    decree_node_status(node(at, group), &status);
+    return status.leading;
+}
+
+static int count_leads(int at, int groups)
+{
+    int count = 0;
+
+    for (int group = 0; group < groups; group++)
+        count += leads(at, group);
+    return count;
+}
+
+/* A group falls asleep only when its members know each other's directories. */
+static void make_groups(int groups)
+{
+    for (int group = 0; group < groups; group++)
+        for (int at = 0; at < 3; at++)
+            open_group(at, group);
+    for (int group = 0; group < groups; group++)
+        propose(0, group);
+    WAIT_UNTIL(sleeps(0) && sleeps(1) && sleeps(2));
+}
+
+/* ---- a lost disk ---- */
+
+static void lose_a_disk_that_has_one_of_two_copies(bool is_holder_running)
+{
+    make_groups(1);
+    close_process(2);
+    open_group(0, 1);
+    open_group(1, 1);
+    propose(0, 1);
+    propose(0, 1);
+    close_process(1);
+    wipe(0);
+    open_process(0);
+    open_process(2);
+    if (is_holder_running)
+        open_process(1);
+    open_group(0, 1);
+    open_group(2, 1);
+    assert_int_equal(decree_node_read_wait(node(2, 1), 1500, NULL, NULL), DECREE_LOST);
+    WAIT_UNTIL(logged(0, "disk_is_new ") == 1);
+    WAIT_UNTIL(fate(0, 1) != 0 || logged(0, "group_waits ") == 1);
+    if (!is_holder_running)
+        open_process(1);
+    open_group(1, 1);
+    assert_int_equal(read_count(2, 1), 2);
+}
+
+static void test_a_wiped_process_founds_no_group_that_a_peer_has_closed(void **state)
+{
+    (void)state;
+    lose_a_disk_that_has_one_of_two_copies(true);
+}
+
+static void test_a_wiped_process_founds_no_group_that_a_silent_peer_may_have(void **state)
+{
+    (void)state;
+    lose_a_disk_that_has_one_of_two_copies(false);
+}
+
+static void test_closed_groups_expose_a_wiped_process_and_new_groups_work(void **state)
+{
+    (void)state;
+    make_groups(GROUPS - 1);
+    close_process(1);
+    close_process(2);
+    wipe(0);
+    for (int at = 0; at < 3; at++)
+        open_process(at);
+    for (int group = 0; group < GROUPS - 1; group++)
+        open_group(0, group);
+    for (int group = 0; group < GROUPS - 1; group++)
+        WAIT_UNTIL(fate(0, group) == DECREE_FATE_EMPTIED);
+    open_group(0, GROUPS - 1);
+    open_group(1, GROUPS - 1);
+    propose(0, GROUPS - 1);
+    open_group(1, 7);
+    open_group(2, 7);
+    assert_int_equal(read_count(2, 7), 1);
+}
+
+/* ---- a full disk ---- */
+
+static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **state)
+{
+    (void)state;
+    for (int group = 0; group < 2; group++)
+        assert_int_equal(try_open(0, group, "n1", false), 0);
+    decree_node_close(node(0, 1)); /* the removal of a second life must be noted with its number */
+    assert_int_equal(decree_group_remove(processes[0].groups, "g1", NULL), 0);
+    assert_int_equal(try_open(0, 1, "n1", false), 0);
+    propose(0, 0);
+    propose(0, 1);
+    disks_are_full = true;
+    for (int i = 0; i < 80; i++) /* only the shared journal has room for these */
+        propose(0, i % 2);
+    close_process(0);
+
+    open_process(0);
+    assert_int_equal(logged(0, "groups_wait_for_room "), 1);
+    assert_int_equal(try_open(0, 0, NULL, false), DECREE_FULL);
+    assert_int_equal(decree_group_remove(processes[0].groups, "g1", NULL), 0);
+    disks_are_full = false;
+    assert_int_equal(try_open(0, 0, NULL, false), 0);
+    assert_int_equal(read_count(0, 0), 41);
+    propose(0, 0);
+    assert_int_equal(try_open(0, 1, "n1", false), 0);
+    assert_int_equal(read_count(0, 1), 0);
+}
+
+/* ---- moves and waits ---- */
+
+static void change(int at, struct decree_change wish)
+{
+    char *why = NULL;
+
+    wish.force = true;
+    if (decree_node_change_wait(node(at, 0), &wish, NULL, &why) != 0)
+        fail_msg("%s", why);
+}
+
+/* In the end only n4 has the group, and n1 has never heard of n4. */
+static void test_a_member_that_has_missed_all_moves_is_told(void **state)
+{
+    (void)state;
+    make_groups(1);
+    close_process(0);
+    change(1, (struct decree_change){.kind = DECREE_CHANGE_ADD, .to = "n4"});
+    assert_int_equal(decree_node_settle_wait(node(2, 0), 100), DECREE_LOST);
+    assert_int_equal(try_open(3, 0, NULL, true), 0);
+    assert_int_equal(decree_node_settle_wait(node(2, 0), PATIENCE_MS), 0);
+    change(1, (struct decree_change){.kind = DECREE_CHANGE_SET, .to = "n4"});
+    for (int at = 1; at < 3; at++) {
+        assert_int_equal(decree_node_settle_wait(node(at, 0), PATIENCE_MS), 0);
+        assert_int_equal(fate(at, 0), DECREE_FATE_REMOVED);
+        decree_node_close(node(at, 0));
+        assert_int_equal(decree_group_remove(processes[at].groups, "g0", NULL), 0);
+    }
+    assert_int_equal(read_count(3, 0), 1);
+    open_process(0);
+    assert_int_equal(try_open(0, 0, NULL, false), 0);
+    WAIT_UNTIL(fate(0, 0) == DECREE_FATE_REMOVED);
+}
+
+static void test_a_member_hears_that_its_peers_have_removed_the_group(void **state)
+{
+    (void)state;
+    make_groups(1);
+    for (int at = 1; at < 3; at++) {
+        decree_node_close(node(at, 0));
+        assert_int_equal(decree_group_remove(processes[at].groups, "g0", NULL), 0);
+    }
+    WAIT_UNTIL(logged(0, "group_removed_at_peer group=g0 ") == 1);
+}
+
+static void propose_for_ever(void *argument)
+{
+    *(int *)argument = decree_node_propose_wait(node(0, 0), "+", 1, DECREE_FOREVER, NULL, NULL);
+}
+
+static uint64_t count_proposals(void)
+{
+    struct decree_metrics metrics = {.struct_size = sizeof(metrics)};
+
+    assert_int_equal(decree_node_metrics(node(0, 0), &metrics), 0);
+    return metrics.proposals;
+}
+
+static void test_waits_can_be_ended_and_a_refused_change_says_why(void **state)
+{
+    struct decree_change unknown = {.kind = DECREE_CHANGE_ADD, .to = "n9"};
+    uv_thread_t thread;
+    int outcome = 0;
+    char *why;
+
+    (void)state;
+    make_groups(1);
+    assert_int_equal(decree_node_change_wait(node(0, 0), &unknown, NULL, &why), DECREE_REFUSED);
+    assert_non_null(strstr(why, "no member 'n9'"));
+    free(why);
+    close_process(1);
+    close_process(2);
+    assert_int_equal(uv_thread_create(&thread, propose_for_ever, &outcome), 0);
+    WAIT_UNTIL(count_proposals() == 2);
+    decree_node_end_waits(node(0, 0));
+    assert_int_equal(uv_thread_join(&thread), 0);
+    assert_int_equal(outcome, DECREE_LOST);
+    assert_int_equal(decree_node_read_wait(node(0, 0), DECREE_FOREVER, NULL, NULL), DECREE_CLOSED);
+    assert_int_equal(decree_node_settle_wait(node(0, 0), DECREE_FOREVER), DECREE_CLOSED);
+}
+
+/* ---- leaders ---- */
+
+static void test_leaders_spread_but_chosen_ones_stay(void **state)
+{
+    (void)state;
+    make_groups(12);
+    close_process(1);
+    close_process(2);
+    open_process(1);
+    for (int group = 0; group < 12; group++) {
+        open_group(1, group);
+        propose(1, group);
+    }
+    for (int group = 0; group < 6; group++)
+        WAIT_UNTIL(decree_node_hand_over_wait(node(0, group), 1, PATIENCE_MS) == 0);
+    open_process(2);
+    for (int group = 0; group < 12; group++)
+        open_group(2, group);
+    WAIT_UNTIL(count_leads(1, 12) == 3 && count_leads(2, 12) == 3);
+    assert_int_equal(count_leads(0, 6), 6);
+}
+
+static void test_the_log_has_no_line_for_each_group(void **state)
+{
+    (void)state;
+    make_groups(12);
+    for (int group = 0; group < 12; group++)
+        WAIT_UNTIL(decree_node_hand_over_wait(node(1, group), 2, PATIENCE_MS) == 0);
+    for (int group = 0; group < 12; group++)
+        (void)read_count(0, group);
+    close_process(1);
+    close_process(2);
+    WAIT_UNTIL(logged(0, "leader_lost groups=") > 0 || logged(0, "leader_lost ") >= 12);
+    close_process(0);
+    assert_in_range(logged(0, "leader_lost "), 2, 6);
+}
+
+static int setup(void **state)
+{
+    size_t used = 0;
+
+    (void)state;
+    (void)snprintf(root, sizeof(root), "/tmp/decree-groups-XXXXXX");
+    assert_non_null(mkdtemp(root));
+    for (int at = 0; at < PROCESSES; at++)
+        used += (size_t)snprintf(cluster + used, sizeof(cluster) - used, "%sn%d=127.0.0.1:%u",
+                                 at == 0 ? "" : ",", at + 1, (unsigned)free_port());
+    disks_are_full = false;
+    for (int at = 0; at < PROCESSES; at++)
+        open_process(at);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    for (int at = 0; at < PROCESSES; at++)
+        close_process(at);
+    return nftw(root, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_a_wiped_process_founds_no_group_that_a_peer_has_closed),
+        TEST(test_a_wiped_process_founds_no_group_that_a_silent_peer_may_have),
+        TEST(test_closed_groups_expose_a_wiped_process_and_new_groups_work),
+        TEST(test_a_process_starts_on_a_full_disk_and_removes_a_group),
+        TEST(test_a_member_that_has_missed_all_moves_is_told),
+        TEST(test_a_member_hears_that_its_peers_have_removed_the_group),
+        TEST(test_waits_can_be_ended_and_a_refused_change_says_why),
+        TEST(test_leaders_spread_but_chosen_ones_stay),
+        TEST(test_the_log_has_no_line_for_each_group),
+    };
+
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
+    if (uv_mutex_init(&lock) != 0 || uv_cond_init(&news) != 0)
+        return 1;
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
