@@ -49,7 +49,8 @@ def flag_tables(setting_table: str, flag_rows: str) -> str:
         if "etcd_word" in fields:
             names[1] = f"`--{fields['etcd']}={fields['etcd_word']}`"
         groups[group].append([*names, description])
-    tables = [table(FLAG_GROUPS[name], ["decree's name", "etcd's name", "meaning"], rows) for name, rows in groups.items() if rows]
+    heads = ["decree's name", "etcd's name", "meaning"]
+    tables = [table(FLAG_GROUPS[name], heads, rows) for name, rows in groups.items() if rows]
     return "\n".join([*tables, *idle_flag_tables(flag_rows)])
 
 
