@@ -21,7 +21,8 @@
  *                                        wire id and life in the head are those of the receiver
  *                   7 roster             as roster_encode() writes it
  *
- * Release 0.3.0 ignores the following kinds. The first two concern the process, so their heads have only kind and size.
+ * Commit abc42960 is the first that sends the following kinds, and release 0.3.0 ignores them.
+ * The first two concern the process, so their heads have only kind and size.
  *
  *      8 report    is the first section of each urgent bundle. 8 bytes each: the sender's disk, and the disk that it has noted
  *                  for the receiver. Varints: flags (1 began_empty, 2 wants_census, 4 takes_leads), and leads

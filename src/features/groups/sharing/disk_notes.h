@@ -8,7 +8,8 @@
  * A process in doubt asks each neighbour once for a CENSUS, a Bloom filter of the groups on that neighbour's disk. A group that
  * is in no census was not shared with those neighbours before the loss. founding.h draws the conclusions.
  *
- * BYTES of the file groups/process. Release 0.3.0 ignores the file. Numbers of 8 bytes are little-endian.
+ * BYTES of the file groups/process, as commit abc42960 first writes them. Release 0.3.0 ignores the file.
+ * Numbers of 8 bytes are little-endian.
  *
  *     varint      version: 1
  *     8 bytes     the number of this disk

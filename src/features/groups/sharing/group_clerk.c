@@ -183,6 +183,8 @@ uint64_t group_clerk_work(struct sharing *sharing, const struct group_folders *f
 {
     struct shared_links *links = &sharing->links;
 
+    if (sharing->failure.code != 0) /* the process may have lost the lock of its directory */
+        return UINT64_MAX;
     if (links->notes.is_in_doubt && !sharing->has_logged_doubt)
         clerk_log_doubt(sharing);
     if (links->notes.changes > links->notes.kept_changes &&

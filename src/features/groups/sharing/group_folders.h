@@ -6,7 +6,7 @@
  *         life                   its life; without the file, 0
  *         removing               the directory is being deleted
  *       groups/NAME.removed      the last life of this name that was removed here
- *       groups/NAME.members-LIFE the file "members" of that life, if its members had changed; release 0.3.0 ignores it
+ *       groups/NAME.members-LIFE the file "members" of that life, if its members had changed; from commit abc42960
  *       groups/process           see disk_notes.h
  *
  * In NAME, each byte but a-z, 0-9, - and _ is written as % and two capital hexadecimal digits. A life is a number of 8 bytes,

@@ -25,13 +25,17 @@ static uint64_t line_key(const struct group_line *line)
     return checksum(rest, strlen(rest), key) | 1;
 }
 
-static void fold_count(struct fold *fold, const struct group_line *line, uint64_t now_ns)
+static void fold_count(struct fold *fold, const struct group_line *line, uint64_t name_key,
+                       uint64_t now_ns)
 {
     size_t used = strlen(fold->names);
 
+    fold->last_ns = now_ns;
+    if (census_may_have(&fold->counted, name_key))
+        return;
+    census_add(&fold->counted, name_key);
     if (fold->count++ == 0)
         (void)snprintf(fold->details, sizeof(fold->details), "%s", line->details);
-    fold->last_ns = now_ns;
     if (used + 1 + strlen(line->name) >= sizeof(fold->names))
         fold->lacks_names = true;
     else
@@ -46,7 +50,7 @@ bool log_fold_add(struct log_fold *log, const struct group_line *line, uint64_t 
 
     for (struct fold *fold = log->folds; fold < log->folds + FOLDS_MAX; fold++) {
         if (fold->key == key && fold->first_key != name_key)
-            fold_count(fold, line, now_ns);
+            fold_count(fold, line, name_key, now_ns);
         if (fold->key == key)
             return fold->first_key != name_key;
         if (fold->key == 0 && unused == NULL)

@@ -10,6 +10,7 @@
 #ifndef DECREE_GROUPS_LOG_FOLD_H
 #define DECREE_GROUPS_LOG_FOLD_H
 
+#include "disk_notes.h"
 #include "logger.h"
 
 /* So many different lines are folded at a time. Further ones are written as they come. */
@@ -30,7 +31,8 @@ struct fold {
     uint64_t first_key; /* the checksum of the first group's name */
     uint64_t first_ns, last_ns;
     enum decree_log_level level;
-    uint64_t count; /* of the lines that were not written */
+    uint64_t count;        /* of the other groups */
+    struct census counted; /* a group that repeats its line is counted once */
     bool lacks_names;
     char event[FOLD_EVENT_BYTES], names[FOLD_NAMES_BYTES], details[FOLD_DETAILS_BYTES];
 };
