@@ -57,8 +57,8 @@ struct sharing {
     struct shared_links links;
     struct waking_line line;
     struct lead_spread spread;
-    uint64_t
-        notes_again_ns; /* the clerk has failed to write, and tries again then; 0: it has not */
+    /* The clerk has failed to write the notes, and tries again at this time; 0: it has not. */
+    uint64_t notes_again_ns;
     bool has_logged_doubt;
     struct store_error failure; /* of any journal; it ends all groups. code 0: none; written once */
     bool is_stuck;              /* the shared journal cannot write */
