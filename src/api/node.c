@@ -9,7 +9,7 @@
  *              join      <----------  ends
  *
  * A node of decree/member.h has the same loop, but its owner's thread takes these steps, and runs one iteration at a time.
- * A node of decree/groups.h has no loop: its hosted_group runs the turns.
+ * A node of decree/groups.h has no loop: its carrier runs the turns.
  */
 #include <assert.h>
 #include <errno.h>
@@ -23,7 +23,7 @@
 #include "engine_machine.h"
 #include "fork_guard.h"
 #include "host.h"
-#include "hosted_group.h"
+#include "host_carrier.h"
 #include "logger_stderr.h"
 #include "loop_part.h"
 #include "machine_threads.h"
@@ -57,8 +57,9 @@ struct decree_node {
     struct node_members members;
     struct node_watch watch;
     struct fs *files;
-    bool is_driven;             /* by its owner's thread */
-    struct hosted_group *group; /* NULL: the node has a loop */
+    bool is_driven; /* by its owner's thread */
+    const struct node_carrier *carrier;
+    void *group; /* NULL: the node has a loop */
     const struct pages *pages;
     bool has_sockets;
     _Atomic(const void *) loop_thread; /* the address of its node_of_thread */
@@ -573,7 +574,7 @@ void decree_node_close(struct decree_node *node)
     assert((node->is_driven || !node_is_loop_thread(node)) &&
            "a callback must not close its own node; use another thread");
     if (node->group != NULL) {
-        hosted_group_close(node->group);
+        node->carrier->close(node->group);
         node_free(node);
         return;
     }
@@ -620,15 +621,15 @@ static void group_close(void *context)
 /* The caller may be in a callback of another node. */
 static int open_in_group(struct decree_node *node)
 {
-    static const struct hosted_group_calls calls = {group_on_thread, group_on_call, group_on_stop,
-                                                    group_close};
+    static const struct host_owner_calls calls = {group_on_thread, group_on_call, group_on_stop,
+                                                  group_close};
     struct decree_node *outer = node_of_thread;
     int error;
 
     node->options.after_turn = after_turn;
     node->options.after_turn_context = node;
     node_of_thread = node;
-    error = hosted_group_open(node->group, &node->options, &node->host, node->sentence);
+    error = node->carrier->open(node->group, &node->options, &node->host, node->sentence);
     if (error == 0) {
         pages_trim(node->pages, node, sizeof(*node));
         node->self = host_self(node->host);
@@ -636,14 +637,15 @@ static int open_in_group(struct decree_node *node)
         node_members_start(&node->members, NULL, node->host);
         if (node->lacks_memory)
             node_fail_for_memory();
-        hosted_group_run(node->group, &calls, node);
+        node->carrier->run(node->group, &calls, node);
     }
     node_of_thread = outer;
     return error;
 }
 
-int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group,
-                       const struct cluster_spec *known, const struct decree_node_options *options,
+int node_open_in_group(struct decree_node **ret_node, const struct node_carrier *carrier,
+                       void *group, const struct cluster_spec *known,
+                       const struct decree_node_options *options,
                        const struct decree_node_extras *extras, char **ret_error_text)
 {
     struct decree_node *node = node_new(options, pages_system());
@@ -653,6 +655,7 @@ int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group
         error = sentence_fail(node->sentence, DECREE_INVALID,
                               "a group has neither listen nor storage of its own");
     if (error == 0) {
+        node->carrier = carrier;
         node->group = group;
         node->members.known = known;
         node->options.members.wording = REFUSAL_IN_GROUP;
@@ -671,7 +674,7 @@ int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group
     if (ret_error_text != NULL)
         *ret_error_text = strdup(
             node != NULL && node->sentence[0] != '\0' ? node->sentence : decree_error_text(error));
-    hosted_group_close(group);
+    carrier->close(group);
     if (node != NULL)
         node_free(node);
     return error;

@@ -13,12 +13,25 @@ void *node_machine_context(const struct decree_node *node);
 struct node_members *node_members_of(struct decree_node *node);
 
 struct cluster_spec;
-struct hosted_group;
+struct host;
+struct host_options;
+struct host_owner_calls;
+
+/* The hooks of a node without a loop: something else opens its host, and runs its turns (host_carrier.h). */
+struct node_carrier {
+    /* Completes the options, and opens the host on the caller's thread. Errors: as host_open(). */
+    int (*open)(void *group, struct host_options *options, struct host **ret_host, char *sentence);
+    /* The turns begin. */
+    void (*run)(void *group, const struct host_owner_calls *calls, void *context);
+    /* Waits until the host is closed, and frees the group. */
+    void (*close)(void *group);
+};
 
 /* decree_node_open_with() for a group that the caller has claimed; options has all that belongs to the process. The node closes
  * the group, also after an error. known is the cluster of the process, and outlives the node. */
-int node_open_in_group(struct decree_node **ret_node, struct hosted_group *group,
-                       const struct cluster_spec *known, const struct decree_node_options *options,
+int node_open_in_group(struct decree_node **ret_node, const struct node_carrier *carrier,
+                       void *group, const struct cluster_spec *known,
+                       const struct decree_node_options *options,
                        const struct decree_node_extras *extras, char **ret_error_text);
 
 #endif

@@ -411,7 +411,7 @@ static void attempt(struct client *client, struct grpc_client_call *call, uint64
     }
 }
 
-static bool may_try_next(const struct method *method, const struct grpc_client_call *call)
+static bool may_try_next(const struct client_method *method, const struct grpc_client_call *call)
 {
     switch (call->reply.code) {
     case GRPC_UNAVAILABLE:
@@ -472,7 +472,7 @@ static void tell_failure(struct client *client, struct grpc_client_call *call,
 
 /* Tries one endpoint after the other, each once, as long as there is time. The outcome is in
  * call->reply. */
-static void try_all(struct client *client, const struct method *method,
+static void try_all(struct client *client, const struct client_method *method,
                     struct grpc_client_call *call)
 {
     uint64_t start_ns = uv_hrtime();
@@ -513,7 +513,7 @@ uint8_t *client_frame(const ProtobufCMessage *request, size_t *ret_size)
     return body;
 }
 
-enum grpc_status client_call(struct client *client, const struct method *method,
+enum grpc_status client_call(struct client *client, const struct client_method *method,
                              const ProtobufCMessage *request, ProtobufCMessage **ret_response)
 {
     struct grpc_client_call call = {.path = method->path};

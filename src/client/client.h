@@ -57,6 +57,32 @@ int client_new_probe(struct client **ret_client, const struct client *model, uin
 /* NULL is fine. */
 void client_free(struct client *client);
 
+/* One row per method: where it is, what it answers, and whether to do it twice is the same as
+ * once. */
+struct client_method {
+    const char *path;
+    const ProtobufCMessageDescriptor *response;
+    bool repeatable;
+};
+
+struct client_row {
+    const ProtobufCMessageDescriptor *request;
+    struct client_method method;
+};
+
+#define CLIENT_REPEAT true /* twice is the same as once */
+#define CLIENT_ONCE false
+
+/* clang-format off */
+#define CLIENT_ROW(path, request, response, repeatable) \
+    {&request##__descriptor, {path, &response##__descriptor, repeatable}}
+/* clang-format on */
+
+/* As client_request(), for a feature that has a table of its own. The table ends with a row of zeros. */
+enum grpc_status client_request_by(struct client *client, const struct client_row *rows,
+                                   const ProtobufCMessage *request,
+                                   ProtobufCMessage **ret_response);
+
 /* Calls the method that takes this type of request; client_calls.c has the table. Returns GRPC_OK, with a response to be
  * freed by its _free_unpacked(response, NULL); or another code, and client_error_text() says more. */
 enum grpc_status client_request(struct client *client, const ProtobufCMessage *request,

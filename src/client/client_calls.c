@@ -2,18 +2,11 @@
 /* client_calls.c -- the methods with one request and one answer, a row each, and the streams of reports and snapshots. */
 #include <assert.h>
 
-#include "client_backup.h"
 #include "client_inside.h"
-#include "insight.pb-c.h"
-#include "migration.pb-c.h"
 
-#define REPEAT true /* twice is the same as once */
-#define ONCE false
-
-/* clang-format off */
-#define ROW(path, request, response, repeatable) \
-    {&request##__descriptor, {path, &response##__descriptor, repeatable}}
-/* clang-format on */
+#define REPEAT CLIENT_REPEAT
+#define ONCE CLIENT_ONCE
+#define ROW CLIENT_ROW
 #define METHOD(path, type, repeatable) ROW(path, type##_request, type##_response, repeatable)
 #define AUTH_METHOD(name, type, repeatable) \
     METHOD("/etcdserverpb.Auth/" name, etcdserverpb__##type, repeatable)
@@ -21,10 +14,7 @@
     ROW("/decree.v1.Members/" name, decree__v1__members_##type##_request, \
         decree__v1__members_report, repeatable)
 
-static const struct {
-    const ProtobufCMessageDescriptor *request;
-    struct method method;
-} methods[] = {
+static const struct client_row methods[] = {
     METHOD("/etcdserverpb.KV/Range", etcdserverpb__range, REPEAT),
     METHOD("/etcdserverpb.KV/Put", etcdserverpb__put, ONCE),
     METHOD("/etcdserverpb.KV/DeleteRange", etcdserverpb__delete_range, ONCE),
@@ -72,28 +62,23 @@ static const struct {
     MEMBERS_METHOD("Replace", replace, ONCE),
     MEMBERS_METHOD("Set", set, ONCE),
     MEMBERS_METHOD("Settle", settle, ONCE),
-    ROW("/decree.v1.Migration/Order", decree__v1__migration_order, decree__v1__migration_report,
-        REPEAT),
-    ROW("/decree.v1.Migration/Status", decree__v1__migration_status_request,
-        decree__v1__migration_report, REPEAT),
-    ROW("/decree.v1.Insight/Diagnose", decree__v1__diagnose_request, decree__v1__diagnosis, REPEAT),
-    ROW("/decree.v1.Insight/Probe", decree__v1__probe_request, decree__v1__probe_response, ONCE),
-    ROW("/decree.v1.Insight/Load", decree__v1__load_request, decree__v1__load_report, REPEAT),
-    ROW("/decree.v1.Insight/Events", decree__v1__events_request, decree__v1__events_report, REPEAT),
-    ROW("/decree.v1.Insight/Usage", decree__v1__usage_request, decree__v1__usage_report, REPEAT),
     ROW("/decree.v1.Synod/GetValue", decree__v1__empty, decree__v1__chosen_value, REPEAT),
+    {0},
 };
+
+enum grpc_status client_request_by(struct client *client, const struct client_row *rows,
+                                   const ProtobufCMessage *request, ProtobufCMessage **ret_response)
+{
+    while (rows->request != NULL && rows->request != request->descriptor)
+        rows++;
+    assert(rows->request != NULL);
+    return client_call(client, &rows->method, request, ret_response);
+}
 
 enum grpc_status client_request(struct client *client, const ProtobufCMessage *request,
                                 ProtobufCMessage **ret_response)
 {
-    const struct method *method = NULL;
-
-    for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]) && method == NULL; i++)
-        if (methods[i].request == request->descriptor)
-            method = &methods[i].method;
-    assert(method != NULL);
-    return client_call(client, method, request, ret_response);
+    return client_request_by(client, methods, request, ret_response);
 }
 
 enum grpc_status client_request_only(struct client *client, const ProtobufCMessage *request)
@@ -124,7 +109,7 @@ enum grpc_status client_register_set(struct client *client,
                                      const Decree__V1__RegisterSetRequest *request,
                                      Decree__V1__RegisterSetResponse **ret_response)
 {
-    const struct method method = {
+    const struct client_method method = {
         "/decree.v1.Register/Set", &decree__v1__register_set_response__descriptor,
         request->named_case == DECREE__V1__REGISTER_SET_REQUEST__NAMED_VERSION};
 
@@ -215,73 +200,4 @@ enum grpc_status client_native_snapshot(struct client *client, uint64_t timeout_
 {
     return snapshot_in_format(client, ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE, timeout_ms,
                               (struct snapshot_taker){.take = take, .context = context});
-}
-
-struct changes_taker {
-    client_backup_take *take;
-    void *context;
-};
-
-static bool take_changes(void *context, const uint8_t *message, size_t size)
-{
-    const struct changes_taker *taker = context;
-    Decree__V1__BackupChanges *changes = decree__v1__backup_changes__unpack(NULL, size, message);
-    bool more = changes != NULL && taker->take(taker->context, changes);
-
-    if (changes != NULL)
-        decree__v1__backup_changes__free_unpacked(changes, NULL);
-    return more;
-}
-
-enum grpc_status client_backup_follow(struct client *client,
-                                      const Decree__V1__BackupRequest *request, uint64_t silence_ms,
-                                      client_backup_take *take, void *context)
-{
-    struct changes_taker taker = {take, context};
-    enum grpc_status code = client_stream(client, "/decree.v1.Backup/Follow", &request->base,
-                                          silence_ms, take_changes, &taker);
-
-    if (code != GRPC_CANCELLED)
-        client_next(client);
-    return code;
-}
-
-static bool take_hash(void *context, const uint8_t *message, size_t size)
-{
-    Etcdserverpb__HashKVResponse **response = context;
-
-    if (*response == NULL)
-        *response = etcdserverpb__hash_kvresponse__unpack(NULL, size, message);
-    return true;
-}
-
-/* It is read as a stream, because a stream stays with one server and has its own limit of time. */
-enum grpc_status client_backup_hash(struct client *client, int64_t revision, uint64_t timeout_ms,
-                                    uint32_t *ret_hash, int64_t *ret_compacted)
-{
-    Etcdserverpb__HashKVRequest request = ETCDSERVERPB__HASH_KVREQUEST__INIT;
-    Etcdserverpb__HashKVResponse *response = NULL;
-    enum grpc_status code;
-
-    request.revision = revision;
-    request.native = true;
-    code = client_stream(client, "/etcdserverpb.Maintenance/HashKV", &request.base, timeout_ms,
-                         take_hash, &response);
-    if (code == GRPC_OK && response == NULL) {
-        client_set_error(client, "the server's answer is malformed");
-        code = GRPC_INTERNAL;
-    } else if (code == GRPC_OK) {
-        *ret_hash = response->hash;
-        *ret_compacted = response->compact_revision;
-    }
-    if (response != NULL)
-        etcdserverpb__hash_kvresponse__free_unpacked(response, NULL);
-    if (code != GRPC_OK)
-        client_next(client);
-    return code;
-}
-
-uint64_t client_connection_number(const struct client *client)
-{
-    return client->connection_count;
 }

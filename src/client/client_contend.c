@@ -43,8 +43,8 @@ static int64_t contend_made(const Etcdserverpb__TxnResponse *response)
 /* Puts the key, or reads it if an earlier attempt has put it. */
 static enum grpc_status contend_enter(struct contention *contention)
 {
-    static const struct method method = {"/etcdserverpb.KV/Txn",
-                                         &etcdserverpb__txn_response__descriptor, true};
+    static const struct client_method method = {"/etcdserverpb.KV/Txn",
+                                                &etcdserverpb__txn_response__descriptor, true};
     Etcdserverpb__Compare is_new = ETCDSERVERPB__COMPARE__INIT;
     Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
     Etcdserverpb__RangeRequest get = ETCDSERVERPB__RANGE_REQUEST__INIT;

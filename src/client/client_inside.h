@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_inside.h -- one call of any service, for the files of the client; nobody else includes
- * it. */
+/* client_inside.h -- one call of any service, for the files of the client, and for the stream of a feature. */
 #ifndef DECREE_CLIENT_CLIENT_INSIDE_H
 #define DECREE_CLIENT_CLIENT_INSIDE_H
 
@@ -43,17 +42,9 @@ struct client {
     bool needs_no_token;                     /* the last login found authentication off */
 };
 
-/* One row per method: where it is, what it answers, and whether to do it twice is the same as
- * once. */
-struct method {
-    const char *path;
-    const ProtobufCMessageDescriptor *response;
-    bool repeatable;
-};
-
 /* GRPC_OK, with a response of that descriptor, the caller's; or another code, and
  * client_error_text() says more. */
-enum grpc_status client_call(struct client *client, const struct method *method,
+enum grpc_status client_call(struct client *client, const struct client_method *method,
                              const ProtobufCMessage *request, ProtobufCMessage **ret_response);
 
 /* A call whose answer is a stream: each message is handed on as it comes, borrowed; false from take ends

@@ -26,8 +26,8 @@ enum grpc_status client_lease_grant(struct client *client, int64_t seconds, int6
 /* A lease that is gone already was revoked, too: so it may be asked for twice. */
 enum grpc_status client_lease_revoke(struct client *client, int64_t lease)
 {
-    static const struct method method = {"/etcdserverpb.Lease/LeaseRevoke",
-                                         &etcdserverpb__lease_revoke_response__descriptor, true};
+    static const struct client_method method = {
+        "/etcdserverpb.Lease/LeaseRevoke", &etcdserverpb__lease_revoke_response__descriptor, true};
     Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
     Etcdserverpb__LeaseRevokeResponse *response;
     enum grpc_status code;

@@ -90,7 +90,7 @@ static const char *find_by_spelling(const char *word)
     size_t fewest = strlen(word) < 5 ? 2 : 3;
     const char *best = NULL;
 
-    for (const struct subcommand *command = subcommands; command->word != NULL; command++) {
+    for (const struct subcommand *command = subcommands(); command->word != NULL; command++) {
         size_t mistakes = count_mistakes(word, command->word);
 
         if (mistakes < fewest) {

@@ -6,17 +6,49 @@
 #include <stddef.h>
 #include <string.h>
 
-const struct subcommand subcommands[] = {
-#define COMMAND_ROW(group, word, name, help) {word, cmd_##name, help, COMMANDS_##group},
-    COMMAND_TABLE(COMMAND_ROW)
-#undef COMMAND_ROW
-        {NULL, NULL, NULL, 0},
-};
+#include "command_feature.h"
+
+#define COMMANDS_MAX 64u
+
+static const struct subcommand KERNEL_COMMANDS[] = {
+    COMMAND_TABLE(COMMAND_ROW){NULL, NULL, NULL, 0}};
+
+static struct subcommand all[COMMANDS_MAX + 1];
+static size_t count;
+
+static void commands_add(const struct subcommand *command)
+{
+    assert(count < COMMANDS_MAX);
+    all[count++] = *command;
+}
+
+static void commands_add_after(const char *word)
+{
+    for (size_t i = 0; command_features[i] != NULL; i++) {
+        const struct command_feature *feature = command_features[i];
+
+        if (feature->commands != NULL && strcmp(feature->after, word) == 0)
+            for (const struct subcommand *command = feature->commands; command->word != NULL;
+                 command++)
+                commands_add(command);
+    }
+}
+
+const struct subcommand *subcommands(void)
+{
+    if (count > 0)
+        return all;
+    for (const struct subcommand *command = KERNEL_COMMANDS; command->word != NULL; command++) {
+        commands_add(command);
+        commands_add_after(command->word);
+    }
+    return all;
+}
 
 const struct subcommand *subcommand_find(const char *word)
 {
     assert(word != NULL);
-    for (const struct subcommand *command = subcommands; command->word != NULL; command++)
+    for (const struct subcommand *command = subcommands(); command->word != NULL; command++)
         if (strcmp(command->word, word) == 0)
             return command;
     return strcmp(word, "compaction") == 0 ? subcommand_find("compact") : NULL; /* etcdctl's word */

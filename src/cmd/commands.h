@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* commands.h -- the commands of the decree program, from one table. */
+/* commands.h -- the commands of the decree program, from one table. A feature adds rows of the same form (command_feature.h). */
 #ifndef DECREE_CMD_COMMANDS_H
 #define DECREE_CMD_COMMANDS_H
 
@@ -25,10 +25,6 @@ enum command_group {
     X(DAILY, "del", del, "delete a key, or a range of keys")                                     \
     X(DAILY, "watch", watch, "print each change of a key, or of a range of keys")                \
     X(DAILY, "status", status, "print the state of each server, and which one leads")            \
-    X(TROUBLE, "diagnose", diagnose, "name what is wrong with the cluster, in sentences")        \
-    X(TROUBLE, "top", top, "show who loads the cluster, and the slowest requests")               \
-    X(TROUBLE, "du", du, "show which keys and prefixes fill the store")                          \
-    X(TROUBLE, "events", events, "print what has happened, and since when something is wrong")   \
     X(TROUBLE, "alarm", alarm, "list the active alarms, or disarm them")                         \
     X(TROUBLE, "endpoint", endpoint,                                                             \
       "check each server's health, status or hash, as etcdctl does")                             \
@@ -43,9 +39,7 @@ enum command_group {
     X(CLUSTER, "member", member, "list, add, remove and replace the members of the cluster")     \
     X(CLUSTER, "move-leader", move_leader, "make another member the leader")                     \
     X(CLUSTER, "snapshot", snapshot, "save the store to a file, or restore a cluster from it")   \
-    X(CLUSTER, "backup", backup, "keep every change, to restore the store of any moment")        \
     X(CLUSTER, "recover", recover, "make a new cluster of one member, after a majority is lost") \
-    X(CLUSTER, "migrate", migrate, "move a running etcd into this cluster, or back")             \
     X(CLUSTER, "make-mirror", make_mirror, "copy keys and their changes to another cluster")     \
     X(CLUSTER, "defrag", defrag, "defragment servers of etcd; decree's do not need it")          \
     X(SECURITY, "user", user, "add, list and delete users, and give them roles")                 \
@@ -55,17 +49,11 @@ enum command_group {
     X(LEARNING, "demo", demo, "start a cluster, kill its leader, and check every write")         \
     X(LEARNING, "lab", lab, "learn Paxos in a browser, and watch simulated runs")                \
     X(LEARNING, "sim", sim, "simulate whole clusters under faults")                              \
-    X(LEARNING, "synod", synod, "choose a single value with other nodes")                        \
-    X(LEARNING, "log", log, "run a member of an ordered log, for telnet and programs")           \
-    X(LEARNING, "process", process, "run a process of a replicated chat log, for crash tests")   \
-    X(LEARNING, "master", master, "start, use and crash such processes from a script")           \
-    X(LEARNING, "stopall", stopall, "stop all processes of chat logs")                           \
     X(OTHER, "completion", completion, "print the completion script for bash, zsh or fish")
 
 /* Each gets its own word as argv[0] and returns the exit status. */
 #define COMMAND_FUNCTION(group, word, name, help) int cmd_##name(int argc, char **argv);
 COMMAND_TABLE(COMMAND_FUNCTION)
-#undef COMMAND_FUNCTION
 
 struct subcommand {
     const char *word;
@@ -74,8 +62,10 @@ struct subcommand {
     enum command_group group;
 };
 
-/* All of them; the last has a NULL word. */
-extern const struct subcommand subcommands[];
+#define COMMAND_ROW(group, word, name, help) {word, cmd_##name, help, COMMANDS_##group},
+
+/* Returns all of them, in the order of `decree help`. The last has a NULL word. Only the main thread may call it. */
+const struct subcommand *subcommands(void);
 
 /* The command of this word, or NULL. */
 const struct subcommand *subcommand_find(const char *word);

@@ -32,8 +32,8 @@ static void main_print_help(FILE *stream)
     fprintf(stream, "decree is a replicated key-value store with the etcd v3 API, based on Paxos.\n"
                     "\n"
                     "usage: decree COMMAND [ARGUMENT...]\n");
-    for (const struct subcommand *command = subcommands; command->word != NULL; command++) {
-        if (command == subcommands || command->group != command[-1].group)
+    for (const struct subcommand *command = subcommands(); command->word != NULL; command++) {
+        if (command == subcommands() || command->group != command[-1].group)
             fprintf(stream, "\n%s:\n", groups[command->group]);
         fprintf(stream, "  %-11s %s\n", command->word, command->help);
     }

@@ -7,7 +7,7 @@ cmd_rooms = [include_directories('.', 'auth', 'cert', 'check', 'children', 'comp
 cmd_sim_sources = files('sim/cmd_sim.c', 'sim/finding.c', 'sim/finding_folder.c', 'sim/sim_arguments.c', 'sim/sim_proto_wire.c',
   'sim/soak.c', 'sim/soak_arguments.c', 'sim/soak_plan.c', 'sim/soak_report.c', 'sim/soak_worker.c')
 cmd_sources = cmd_sim_sources + features_cmd + files(
-  'command_hints.c', 'commands.c', 'exit_status.c',
+  'command_feature.c', 'command_hints.c', 'commands.c', 'exit_status.c',
   'auth/auth_part.c', 'auth/auth_print.c', 'auth/cmd_auth.c', 'auth/cmd_role.c', 'auth/cmd_user.c', 'auth/new_password.c',
   'cert/cert_arguments.c', 'cert/cert_holder.c', 'cert/cert_init.c', 'cert/cert_issue.c', 'cert/cert_print.c',
   'cert/cert_rotate.c', 'cert/cert_store.c', 'cert/cmd_cert.c',
@@ -41,7 +41,7 @@ cmd_sources = cmd_sim_sources + features_cmd + files(
   'serve/cmd_serve.c', 'serve/data_folder.c', 'serve/etcd_config_file.c', 'serve/etcd_urls.c',
   'serve/flag_rows.c', 'serve/serve_flags.c', 'serve/serve_folder.c', 'serve/serve_arguments.c', 'serve/serve_security.c', 'serve/serve_settings.c',
   'serve/etcd_lines.c', 'serve/log_file.c', 'serve/log_outputs.c', 'serve/srv_members.c',
-  'serve/replica_start.c', 'serve/shared_flags.c', 'serve/tls_flags.c',
+  'serve/replica_start.c', 'serve/serve_members.c', 'serve/shared_flags.c', 'serve/tls_flags.c',
   'text/environment.c', 'text/text_file.c', 'text/text_lines.c', 'text/text_lookalike.c', 'text/text_number.c',
   'watch/cmd_watch.c',
 )

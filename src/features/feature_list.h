@@ -31,4 +31,14 @@
 /* See server_feature.h. */
 #define SERVER_FEATURES(X) X(migration_server) X(insight_server)
 
+/* See command_feature.h. */
+/* clang-format off */
+#define COMMAND_FEATURES(X) \
+    X(migration_program)    \
+    X(takeover_program)     \
+    X(backup_program)       \
+    X(insight_program)      \
+    X(origins_program)
+/* clang-format on */
+
 #endif

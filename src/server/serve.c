@@ -31,7 +31,6 @@
 #include "publisher.h"
 #include "repair_limit.h"
 #include "replica_admit.h"
-#include "serve_learners.h"
 #include "serve_listen.h"
 #include "serve_parts.h"
 #include "serve_warnings.h"
@@ -112,7 +111,8 @@ static void after_node_turn(void *context)
         etcd_front_flush(member->front);
     if (member->log_service != NULL)
         log_service_flush(member->log_service);
-    serve_learners_turn(&member->learners, member->host);
+    if (member->options->founding != NULL)
+        member->options->founding->after_turn(member->options->founding->context, member->host);
     member_notice_auth(member);
 }
 
@@ -200,11 +200,10 @@ static struct host_member_options member_roster_options(struct member *member)
 
     for (uint32_t i = 0; i < options->cluster.count; i++)
         members.public_ids[i] = backend_member_id(member->token, options->cluster.members[i].name);
-    if (options->etcd_members != NULL) {
-        struct cluster_spec founders;
-
-        takeover_founders(options->etcd_members, &founders, members.public_ids);
-        members.public_id = options->cluster_id;
+    if (options->founding != NULL) {
+        memcpy(members.public_ids, options->founding->member_ids,
+               sizeof(options->founding->member_ids));
+        members.public_id = options->founding->cluster_id;
     }
     return members;
 }
@@ -551,7 +550,6 @@ static int serve_once(const struct serve_options *options, struct process_featur
     (void)etcd_front_raise_descriptors();
     member->options = options;
     member->features = features;
-    member->learners.view = options->etcd_members;
     error = init_loop(member, error_text);
     if (error != 0)
         goto out;
@@ -596,7 +594,7 @@ static int serve_and_repair(const struct serve_options *options, struct process_
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
         present.settings.force_new_cluster =
             false; /* the new cluster may have other members by now */
-        present.etcd_members = NULL;
+        present.founding = NULL;
         log_info(options->logger, "restarting",
                  "node=%s reason=\"the start repairs the data folder\"",
                  cluster_spec_name(&options->cluster, options->self));

@@ -14,7 +14,14 @@
 
 struct fs;
 struct page;
-struct takeover_view;
+
+/* The founders of a cluster that continues another one keep the ids that clients know. */
+struct serve_founding {
+    uint64_t cluster_id, member_ids[DECREE_MEMBERS_MAX];
+    /* Comes after each turn of the node, in the founder's first run. */
+    void (*after_turn)(void *context, struct host *host);
+    void *context;
+};
 
 struct serve_address {
     char host[CLUSTER_HOST_BYTES]; /* a name or an address; one of IPv6 without brackets */
@@ -59,9 +66,8 @@ struct serve_options { /* borrowed until serve_run() returns */
     const char *given_dir;   /* as the user has named it; data_dir may be within it */
     struct fs *fs;           /* of the journal; NULL: the usual one */
     const char *journal_dir; /* NULL: the journal is in data_dir */
-    /* For the first start of a founder that takes over etcd: its members, and the id of the new cluster. NULL otherwise. */
-    const struct takeover_view *etcd_members;
-    uint64_t cluster_id;
+    const struct serve_founding
+        *founding;            /* only for a first start; NULL: the ids follow from the token */
     const char *shared_flags; /* see etcd.h */
     const struct logger *logger;
     void (*print_ready)(const char *text); /* gets the line `ready`; NULL: puts() does */

@@ -16,7 +16,6 @@
 #include "member_annex.h"
 #include "member_exchange.h"
 #include "replica_admit.h"
-#include "serve_learners.h"
 #include "serve_listen.h"
 #include "server_feature.h"
 #include "snapshot_file.h"
@@ -35,7 +34,6 @@ struct member {
     struct machines machines;
     struct member_exchange exchange;
     struct store_checks checks;
-    struct serve_learners learners;
     struct host *host;
     struct etcd_front *front;
     struct log_service *log_service; /* NULL: not served here */

@@ -14,7 +14,8 @@ CLEAN = {
     "src/io/host/host.h": HEAD % "host.h" + '#include "bytes.h"\n',
     "src/io/host/host.c": HEAD % "host.c" + '#include "host.h"\n#include <uv.h>\n',
     "include/decree/paxos.h": HEAD % "paxos.h" + "/* Opens it. */\nint decree_open(void);\n",
-    "ARCHITECTURE.md": "The map: `src/io/host/`.\n",
+    "ARCHITECTURE.md": "The map.\n",
+    "docs/internals/rooms.md": "The map: `src/io/host/`.\n",
     "src/io/host/meson.build": "node_lib = static_library('node', 'host.c')\nx = library('base', '../base/bytes.c')\n",
 }
 
@@ -51,8 +52,20 @@ class TidyTest(unittest.TestCase):
         self.assert_finds("layers", {"base/bytes.c": '#include "host.h"\n'}, "base/ must not know io/host/")
         self.assert_finds("layers", {"src/machines/kv/kv.c": "#include <time.h>\n"}, "must not know <time.h>")
 
+    def test_features(self):
+        feature = {"src/features/migration/mover/remote.h": "", "src/features/feature_list.h": "X(migration_server)\n"}
+        self.assertEqual(self.offences("features", feature), [])
+        self.assert_finds("features", {**feature, "src/etcd/a.c": '#include "remote.h"\n'}, "a.c:1: knows the feature migration")
+        self.assert_finds("features", {**feature, "src/features/backup/cmd/a.c": '#include "remote.h"\n'}, "a.c:1: knows")
+        excused = {**feature, "tests/tidy/features.txt": "migration a.c 1 a message\n"}
+        self.assertEqual(self.offences("features", {**excused, "src/etcd/a.c": "/* A migration. */\n"}), [])
+        self.assert_finds("features", {**excused, "src/etcd/a.c": "MIGRATING\nmover\n"}, "a.c:2: knows")
+        self.assert_finds("features", excused, "lower its number")
+        self.assert_finds("features", {"src/features/new/cmd/a.c": ""}, "lacks this feature")
+
     def test_rooms(self):
-        map_of_rooms = {"ARCHITECTURE.md": "`src/io/host/`, `src/server/web/` and `src/server/keys/`", "src/server/web/web.h": ""}
+        map_of_rooms = {"docs/internals/rooms.md": "`src/io/host/`, `src/server/web/` and `src/server/keys/`",
+                        "src/server/web/web.h": ""}
         self.assertEqual(self.offences("rooms", {**map_of_rooms, "src/server/web/web.c": '#include "web.h"\n'}), [])
         self.assert_finds("rooms", {**map_of_rooms, "src/server/cellar/a.h": ""}, "src/server/cellar/: the map")
         self.assert_finds("rooms", {**map_of_rooms, "src/server/web/web.h": '#include "key.h"\n',
@@ -104,6 +117,7 @@ class TidyTest(unittest.TestCase):
     def test_pages(self):
         self.assertEqual(self.offences("pages", {
             "docs/README.md": "# etcd's `map`: why?\n[a](b/a.md), [here](#etcds-map-why), [web](https://example.com/#x)\n",
+            "docs/internals/README.md": "[rooms](rooms.md), [this index](README.md)\n",
             "docs/b/a.md": "[map](../README.md#etcds-map-why), `base/bytes.c`, `bytes.h`, `decree/paxos.h`\n"}), [])
         self.assert_finds("pages", {"docs/b/a.md": "[map](../../ARCHITECTURE.md#map)\n"}, "has no heading for #map")
         self.assert_finds("pages", {"docs/a.md": "[b](#b)\n```sh\n# b\n```\n"}, "docs/a.md has no heading for #b")

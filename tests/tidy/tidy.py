@@ -15,12 +15,13 @@ import wording
 
 LINES_MAX = 1000
 FUNCTION_LINES_MAX = 70
+ROOMS_PAGE = "docs/internals/rooms.md"
 EVENTS_PAGE = "docs/reference/events.md"
 FLAGS_PAGE = "docs/reference/flags.md"
 METRICS_PAGE = "docs/reference/metrics.md"
 FINDINGS_PAGE = "docs/running/troubleshooting.md"
 
-# Who may include whom besides itself: the picture in ARCHITECTURE.md. Layers have their path without src/. A folder that is not
+# Who may include whom besides itself: the picture in ROOMS_PAGE. Layers have their path without src/. A folder that is not
 # named here may include every folder. 'include' stands for the public headers, <decree/...>, which all but proto/ may include.
 WIRES = {"calls", "io/loop", "io/tls", "io/rpc"}
 HOSTS = {"io/host", "io/members", "io/system", "io/failpoints"}
@@ -72,7 +73,18 @@ FEATURE_ROOMS = {
     "groups/threads": "io/groups",
     "origins/threads": "io/host",
 }
-# Folders with rooms: each room is in the map of ARCHITECTURE.md, and rooms have an order too.
+# The words by which a source would name a feature. "Backup" and "group" are plain words too, so only their compounds count.
+FEATURE_WORDS = {
+    "migration": r"migrat|(?<![a-z])movers?\b|\brelay_",
+    "takeover": r"takeover",
+    "backup": r"decree backup|v1[._]+backup|backup\.pb|client_backup|change_feed|history_digest",
+    "insight": r"insight|chronicle",
+    "groups": r"hosted_group|groups_host|shared_links",
+    "origins": r"paxoskv|spaxos|synod_host|chat log",
+}
+FEATURE_LIST = "src/features/feature_list.h"
+FEATURE_EXCEPTIONS = "tests/tidy/features.txt"
+# Folders with rooms: each room is in ROOMS_PAGE, and rooms have an order too.
 WITH_ROOMS = ("src/cmd/", "src/etcd/", "src/features/", "src/io/", "src/machines/kv/", "src/member/", "src/server/", "src/sim/",
               "web/lab/")
 PURE = ("base", "paxos", "register", "member", "machines/broadcast", "machines/log", "machines/kv", "calls", "etcd")
@@ -218,6 +230,44 @@ def check_layers(root):
                 yield f"{where}: {folder}/ is pure and must not know <{name}>"
 
 
+def feature_of(path):
+    match = re.match(r"src/features/(\w+)/", path)
+    return match[1] if match else None
+
+
+def feature_mentions(root):
+    """Yields the file, the feature and the number of each line outside a feature that includes its header or names it."""
+    paths = [path for path in sources(root, ".c", ".h") if path.startswith("src/") and path != FEATURE_LIST]
+    owner = {os.path.basename(path): feature_of(path) for path in paths if path.endswith(".h")}
+    for path in paths:
+        text = read(root, path)
+        found = {(owner.get(match[1]), line_of(text, match.start()))
+                 for match in re.finditer(r'#\s*include\s+"(?:[\w./]+/)?([^"]+)"', text)}
+        if feature_of(path) is None:  # one feature may speak of another, but must build without it
+            found |= {(feature, line_of(text, match.start())) for feature, words in FEATURE_WORDS.items()
+                      for match in re.finditer(words, text, re.IGNORECASE)}
+        yield from ((path, feature, line) for feature, line in sorted(found, key=str) if feature not in (None, feature_of(path)))
+
+
+def check_features(root):
+    """Only feature_list.h knows the features. features.txt has the exceptions, and each must shrink when it can."""
+    allowed = {}
+    if os.path.exists(os.path.join(root, FEATURE_EXCEPTIONS)):
+        rows = re.findall(r"^(\w+) +(\S+) +(\d+) +\S", read(root, FEATURE_EXCEPTIONS), re.MULTILINE)
+        allowed = {(feature, name): int(count) for feature, name, count in rows}
+    found = {}
+    for path, feature, line in feature_mentions(root):
+        found.setdefault((feature, os.path.basename(path)), []).append(f"{path}:{line}")
+    for feature, name in sorted({*found, *allowed}):
+        places, count = found.get((feature, name), []), allowed.get((feature, name), 0)
+        if len(places) > count:
+            yield from (f"{place}: knows the feature {feature}; use a hook, or the kernel's own words" for place in places)
+        elif len(places) < count:
+            yield f"{FEATURE_EXCEPTIONS}: {name} names {feature} in only {len(places)} lines now; lower its number, or delete the row"
+    for feature in sorted({feature_of(path) for path in sources(root, ".c")} - {None, *FEATURE_WORDS}):
+        yield f"src/features/{feature}/: FEATURE_WORDS in tidy.py lacks this feature"
+
+
 def room_of(path):
     """A room, or one module at the top of its layer with its inner header: "src/server/web", "src/io/net/codec"."""
     folder, name = os.path.split(path)
@@ -248,10 +298,10 @@ def find_circle(graph):
 def check_rooms(root):
     """The map shows each room, and no rooms include each other in a circle."""
     paths = [path for path in sources(root, ".c", ".h") if path.startswith(WITH_ROOMS)]
-    architecture = read(root, "ARCHITECTURE.md")
+    page = read(root, ROOMS_PAGE)
     for room in sorted({os.path.dirname(path) for path in paths if room_of(path) == os.path.dirname(path)}):
-        if f"`{room}/`" not in architecture:
-            yield f"{room}/: the map in ARCHITECTURE.md does not show this room"
+        if f"`{room}/`" not in page:
+            yield f"{room}/: the map in {ROOMS_PAGE} does not show this room"
     headers = {os.path.basename(path): path for path in paths if path.endswith(".h")}
     graph = {}
     for path in paths:

@@ -29,7 +29,7 @@ static const char doc[] =
 
 static void print_commands(void)
 {
-    for (const struct subcommand *command = subcommands; command->word != NULL; command++)
+    for (const struct subcommand *command = subcommands(); command->word != NULL; command++)
         printf("%s ", command->word);
     printf("help");
 }
@@ -241,7 +241,7 @@ int cmd_completion(int argc, char **argv)
     command_line_parse(&argp, "decree completion", argc, argv, &shell);
     assert(shell != NULL);
     fputs(shell->head, stdout);
-    for (const struct subcommand *command = subcommands; command->word != NULL; command++) {
+    for (const struct subcommand *command = subcommands(); command->word != NULL; command++) {
         int status = completion_words_of(command, &words);
 
         if (status != EXIT_OK)

@@ -165,7 +165,7 @@ static void follow_remains(struct folder_layout *layout)
     else if (has_only_remains(layout->member, name))
         layout->kind = LAYOUT_NESTED;
     else if (has_only_remains(layout->taken, name))
-        layout->kind = LAYOUT_TAKEN_OVER;
+        layout->kind = LAYOUT_INHERITED;
 }
 
 void folder_layout_find(struct folder_layout *layout, const char *given, const char *wal_dir,
@@ -191,10 +191,10 @@ void folder_layout_find(struct folder_layout *layout, const char *given, const c
     layout->has_etcd |= layout->first == NULL && folder_has_ending(layout->etcd_log, ".wal");
     if ((is_taken || layout->has_etcd) &&
         note_state(layout, is_taken ? layout->taken : layout->etcd_state))
-        layout->kind = LAYOUT_TAKEN_OVER;
+        layout->kind = LAYOUT_INHERITED;
     if (layout->first == NULL)
         follow_remains(layout);
-    layout->awaits_takeover = layout->kind == LAYOUT_TAKEN_OVER && !has_started(layout->taken);
+    layout->awaits_inheritance = layout->kind == LAYOUT_INHERITED && !has_started(layout->taken);
     (void)snprintf(layout->home, LAYOUT_PATH_BYTES, "%s",
                    layout->kind == LAYOUT_FLAT     ? given
                    : layout->kind == LAYOUT_NESTED ? layout->member
@@ -225,7 +225,7 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
 {
     const char *home = layout->home;
     const char *const folders[] = {layout->given, layout->member, layout->taken};
-    bool is_taken = layout->kind == LAYOUT_TAKEN_OVER;
+    bool is_taken = layout->kind == LAYOUT_INHERITED;
     char remains[FS_NAME_MAX] = "";
     struct start_refusal refusal = {.folder = layout->given,
                                     .detail = layout->second != NULL ? layout->first : home,
@@ -233,7 +233,7 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
     struct start_place place = {
         .has_identity = folder_has(home, IDENTITY_NAME),
         .has_base = !is_taken && folder_has(home, SNAPSHOT_BASE_NAME),
-        .has_partial_base = is_taken ? layout->awaits_takeover && !layout->has_etcd
+        .has_partial_base = is_taken ? layout->awaits_inheritance && !layout->has_etcd
                                      : folder_has(home, SNAPSHOT_BASE_NAME ".part"),
         .has_only_remains = has_only_remains(home, remains),
         .has_two_states = layout->second != NULL,

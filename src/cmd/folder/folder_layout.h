@@ -24,15 +24,15 @@
 #define JOURNAL_DIR_NAME "journal-dir"
 #define TAKEOVER_RECORD_NAME "takeover"
 
-enum layout_kind { LAYOUT_FLAT = 1, LAYOUT_NESTED, LAYOUT_TAKEN_OVER };
+enum layout_kind { LAYOUT_FLAT = 1, LAYOUT_NESTED, LAYOUT_INHERITED };
 
 struct folder_layout {
     enum layout_kind kind;
     const char *given, *wal_dir;  /* borrowed; wal_dir may be NULL */
     char home[LAYOUT_PATH_BYTES]; /* of decree's files */
     char member[LAYOUT_PATH_BYTES], etcd_log[LAYOUT_PATH_BYTES];
-    bool has_etcd;        /* files of etcd */
-    bool awaits_takeover; /* no member has started from them yet */
+    bool has_etcd;           /* files of etcd */
+    bool awaits_inheritance; /* no member has started from them yet */
     /* If the folder has two states: */
     const char *first, *second;
     char etcd_state[LAYOUT_PATH_BYTES], taken[LAYOUT_PATH_BYTES];

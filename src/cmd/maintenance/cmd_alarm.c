@@ -7,10 +7,10 @@
 
 #include "client_connection.h"
 #include "client_options.h"
+#include "command_feature.h"
 #include "command_line.h"
 #include "command_words.h"
 #include "commands.h"
-#include "judgement_print.h"
 #include "message_fields.h"
 #include "output.h"
 #include "output_finish.h"
@@ -96,24 +96,6 @@ static enum grpc_status disarm(struct client *client, const Etcdserverpb__AlarmR
     return code;
 }
 
-/* Scripts read standard output, so the cause goes to standard error. */
-static void alarm_explain(struct client *client)
-{
-    Decree__V1__DiagnoseRequest request = DECREE__V1__DIAGNOSE_REQUEST__INIT;
-    Decree__V1__Diagnosis *diagnosis;
-    char text[SENTENCE_BYTES];
-
-    if (client_request(client, &request.base, (ProtobufCMessage **)&diagnosis) != GRPC_OK)
-        return;
-    (void)fflush(stdout);
-    for (size_t i = 0; i < diagnosis->n_findings; i++) {
-        shown_copy(text, sizeof(text), diagnosis->findings[i]->text);
-        if (strcmp(diagnosis->findings[i]->kind, "alarm") == 0)
-            fprintf(stderr, "%s\n", text);
-    }
-    decree__v1__diagnosis__free_unpacked(diagnosis, NULL);
-}
-
 static int alarm_run(const char *command, bool disarms, int argc, char **argv)
 {
     static const struct argp argp = {.doc = doc, .children = client_options_alone};
@@ -136,8 +118,8 @@ static int alarm_run(const char *command, bool disarms, int argc, char **argv)
     else
         alarm_print(&settings, *response, disarms);
     if (code == GRPC_OK && !disarms && response->n_alarms > 0 && !etcdctl_is_name() &&
-        settings.format == OUTPUT_DEFAULT)
-        alarm_explain(client);
+        settings.format == OUTPUT_DEFAULT && command_hooks().explain_alarms != NULL)
+        command_hooks().explain_alarms(client);
     etcdserverpb__alarm_response__free_unpacked(response, NULL);
     client_free(client);
     return status == EXIT_OK ? output_finish() : status;

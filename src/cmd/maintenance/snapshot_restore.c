@@ -17,8 +17,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "backup_commands.h"
 #include "base_file.h"
+#include "command_feature.h"
 #include "commands.h"
 #include "data_folder.h"
 #include "directory.h"
@@ -451,8 +451,9 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
 
     find_existing_folder(data_dir(restoring), folder);
     error = mark_directory(restoring);
-    if (error == 0 && !restoring->salvages)
-        error = backup_replace_folder(&restoring->file, restoring->to, folder, restoring->sentence);
+    if (error == 0 && !restoring->salvages && command_hooks().find_snapshot != NULL)
+        error = command_hooks().find_snapshot(&restoring->file, restoring->to, folder,
+                                              restoring->sentence);
     if (error != 0)
         return error;
     restoring->etcd.path = restoring->file;

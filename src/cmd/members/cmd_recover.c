@@ -257,12 +257,12 @@ static int recover_folder(struct recover *recover, const struct logger *logger, 
     folder_layout_find(layout, recover->data, NULL, false);
     if (layout->second != NULL)
         return folder_layout_check(layout, error_text);
-    if (layout->awaits_takeover || folder_layout_is_split(layout))
+    if (layout->awaits_inheritance || folder_layout_is_split(layout))
         return sentence_fail(
             error_text, DECREE_INVALID,
             "%.1000s %s; start the member once with its own flags and --force-new-cluster",
             recover->data,
-            layout->awaits_takeover ? "has data of etcd" : "has its journal in --wal-dir");
+            layout->awaits_inheritance ? "has data of etcd" : "has its journal in --wal-dir");
     member_memory_prepare_process(&limit);
     error = recovery_trial_run(&(struct recovery_trial_options){.data_dir = layout->home,
                                                                 .memory_limit = &limit,

@@ -161,7 +161,7 @@ static int advise_salvage(const struct folder_layout *layout, int error, char *s
                         (strstr(sentence, SNAPSHOT_BASE_NAME " must be the same") != NULL &&
                          snapshot_base_is_shrunk(layout->home)));
 
-    if ((error == DECREE_CORRUPT || lacks_files) && !layout->awaits_takeover &&
+    if ((error == DECREE_CORRUPT || lacks_files) && !layout->awaits_inheritance &&
         strstr(sentence, "--accept-damaged-values") == NULL)
         folder_salvage_advise(layout->given, sentence);
     return error;
@@ -171,9 +171,9 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
                              const struct logger *logger, char *sentence)
 {
     struct serve_options *options = &settings->options;
-    bool may_wait = options->replicas.count != 0 && settings->layout.kind != LAYOUT_TAKEN_OVER;
+    bool may_wait = options->replicas.count != 0 && settings->layout.kind != LAYOUT_INHERITED;
     char shared_flags[SHARED_FLAGS_BYTES];
-    int error = serve_folder_take_over(settings, flags, sentence);
+    int error = serve_folder_inherit(settings, flags, sentence);
 
     if (error != 0)
         return error;

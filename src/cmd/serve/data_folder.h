@@ -13,6 +13,7 @@
 #ifndef DECREE_CMD_DATA_FOLDER_H
 #define DECREE_CMD_DATA_FOLDER_H
 
+#include "owner_plan.h"
 #include "sentence.h"
 #include "serve_options.h"
 #include "snapshot_file.h"
@@ -24,13 +25,6 @@ bool data_folder_has_data(const char *folder);
 
 /* Returns true after a restore without a list of members, until the first start. */
 bool data_folder_awaits_members(const char *folder);
-
-struct folder_members {
-    struct cluster_spec cluster;
-    decree_node_id self; /* the place of the folder's member in it */
-    bool have_identity;  /* so the other members recognise the folder */
-    bool have_changed;   /* the settings of the founders are outdated */
-};
 
 /* Returns false if the folder does not know its members. The start reports a folder that cannot be read. */
 bool data_folder_read_members(const char *folder, struct folder_members *members);

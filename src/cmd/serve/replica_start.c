@@ -28,7 +28,7 @@ static int replica_check_other_flags(const struct serve_options *options,
                 sentence, DECREE_INVALID,
                 "%s does not go with --auto-join, whose cluster begins with one member and majorities; leave it out",
                 setting_label(flags, others[i]).text);
-    if (options->join)
+    if (settings_ask_to_join(&options->settings))
         return sentence_fail(
             sentence, DECREE_INVALID,
             "--auto-join decides whether the member joins; leave out --join and --initial-cluster-state");

@@ -461,3 +461,9 @@ void serve_flags_tell(const struct serve_flags *flags, const struct logger *logg
         if (strncasecmp(text_skip_blanks(*entry), VARIABLE_PREFIX, PREFIX_BYTES) == 0)
             tell_variable(flags, *entry, logger);
 }
+
+bool settings_ask_to_join(const struct settings *settings)
+{
+    return settings->join ||
+           (settings->cluster_state != NULL && strcmp(settings->cluster_state, "existing") == 0);
+}

@@ -76,4 +76,7 @@ int64_t setting_number(const struct serve_flags *flags, enum setting setting, in
 /* Errors: INVALID, if the given value is beyond the row's bounds or choices. */
 int setting_check(const struct serve_flags *flags, enum setting setting, char *error_text);
 
+/* Returns true for --join and for --initial-cluster-state existing. A member that has data starts whatever they say. */
+bool settings_ask_to_join(const struct settings *settings);
+
 #endif

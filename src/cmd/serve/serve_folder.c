@@ -2,23 +2,24 @@
 /* serve_folder.c -- see serve_folder.h. */
 #include "serve_folder.h"
 
+#include "command_feature.h"
+#include "etcd_file.h"
 #include "recovery_trial.h"
-#include "takeover.h"
 
-int serve_folder_take_over(struct serve_settings *settings, const struct serve_flags *flags,
-                           char *sentence)
+int serve_folder_inherit(struct serve_settings *settings, const struct serve_flags *flags,
+                         char *sentence)
 {
     struct serve_options *options = &settings->options;
     const struct logger *logger = options->logger;
     int error;
 
-    if (!settings->layout.awaits_takeover)
+    if (!settings->layout.awaits_inheritance)
         return 0;
-    error = takeover_run(options, &settings->layout, sentence);
+    error = command_hooks().inherit(options, &settings->layout, sentence);
     if (error == 0)
-        error = serve_settings_read_taken_over(settings, flags, sentence);
+        error = serve_settings_read_inherited(settings, flags, sentence);
     options->logger = logger;
-    options->settings.force_new_cluster = false; /* the takeover has made the new cluster */
+    options->settings.force_new_cluster = false; /* the heirs have made the new cluster */
     return error;
 }
 
@@ -29,7 +30,9 @@ int serve_folder_run(struct serve_settings *settings,
     struct serve_options *options = &settings->options;
     struct folder_layout *layout = &settings->layout;
     struct etcd_file lock = {.is_open = false};
-    int error = takeover_guard(layout, &lock, sentence);
+    int error = command_hooks().guard_folder != NULL
+                    ? command_hooks().guard_folder(layout, &lock, sentence)
+                    : 0;
 
     if (error == 0 && options->failpoints_host != NULL && layout->wal_dir != NULL)
         error = sentence_fail(sentence, DECREE_INVALID, "--failpoints does not go with --wal-dir");

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_folder.h -- makes the data folder ready for a start: takes over the data of etcd, and places the journal. */
+/* serve_folder.h -- makes the data folder ready for a start: inherits the data of etcd, and places the journal. */
 #ifndef DECREE_CMD_SERVE_FOLDER_H
 #define DECREE_CMD_SERVE_FOLDER_H
 
 #include "serve_settings.h"
 
-/* If the folder awaits a takeover, does that, and reads the settings again. The options must have their logger. Errors, with a
- * sentence of SENTENCE_BYTES: as takeover_run(). */
-int serve_folder_take_over(struct serve_settings *settings, const struct serve_flags *flags,
-                           char *sentence);
+/* If the folder awaits its inheritance, takes that, and reads the settings again. The options must have their logger. Errors, with a
+ * sentence of SENTENCE_BYTES: as the hook `inherit` of command_feature.h. */
+int serve_folder_inherit(struct serve_settings *settings, const struct serve_flags *flags,
+                         char *sentence);
 
 /* Calls run, which is serve_run() or like it, between the last steps on the folder. */
 int serve_folder_run(struct serve_settings *settings,

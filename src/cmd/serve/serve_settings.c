@@ -17,32 +17,14 @@
 #include "etcd_urls.h"
 #include "go_values.h"
 #include "memory_budget.h"
-#include "replica_start.h"
-#include "srv_members.h"
+#include "serve_members.h"
 #include "text_number.h"
 
-#define PEERS_DEFAULT "127.0.0.1:2380"
-#define NAME_DEFAULT "n1"
 #define ETCD_LISTEN_DEFAULT "localhost:2379"
-#define ETCD_PEERS_DEFAULT "http://localhost:2380"
-#define ETCD_NAME_DEFAULT "default"
 #define GATE_BYTES 128u
 #define MEMORY_BYTES_MAX 1e18
 #define MS_NS INT64_C(1000000)
 #define HOUR_MS INT64_C(3600000)
-
-struct reading {
-    const struct serve_flags *flags;
-    struct serve_settings *settings;
-    struct serve_options *options;
-    struct settings *values;
-    char *sentence;
-    bool has_taken_over;     /* in this process */
-    bool prefers_advertised; /* the list may have an earlier address of this member */
-};
-
-#define LABEL(reading, field) setting_label((reading)->flags, SETTING(field)).text
-#define HAS_OWN(reading, field) setting_has_own((reading)->flags, SETTING(field))
 
 /* ---- who ---- */
 
@@ -57,326 +39,12 @@ static int check_name(struct reading *reading)
                          LABEL(reading, name), name);
 }
 
-/* A cluster of this member alone, where nothing else was said. */
-static int read_alone(struct reading *reading)
-{
-    const char *name = reading->values->name == NULL ? NAME_DEFAULT : reading->values->name;
-    const char *url = reading->values->advertise_peer_urls;
-    char alone[SERVE_ADDRESSES_MAX * CLUSTER_ENTRY_BYTES];
-    size_t size = 0;
-
-    if (url == NULL)
-        url = reading->flags->as_etcd ? ETCD_PEERS_DEFAULT : "http://" PEERS_DEFAULT;
-    do {
-        url += strspn(url, ", ");
-        size += (size_t)snprintf(alone + size, sizeof(alone) - size, "%s=%.*s,", name,
-                                 (int)strcspn(url, ","), url);
-        url += strcspn(url, ",");
-    } while (url[strspn(url, ", ")] != '\0' && size < sizeof(alone));
-    return etcd_cluster_parse(LABEL(reading, advertise_peer_urls), alone,
-                              &reading->options->cluster, reading->sentence);
-}
-
-/* Sample files spell out etcd's default list. etcd then treats it as not given, whatever the member's name. */
-static bool has_list(const struct reading *reading)
-{
-    const char *list = reading->values->cluster, *name = reading->values->name;
-
-    return list != NULL &&
-           (HAS_OWN(reading, cluster) || name == NULL || strcmp(name, ETCD_NAME_DEFAULT) == 0 ||
-            strcmp(list, ETCD_NAME_DEFAULT "=" ETCD_PEERS_DEFAULT) != 0);
-}
-
-static int serve_settings_read_cluster(struct reading *reading)
-{
-    struct serve_options *options = reading->options;
-    const char *list = reading->values->cluster;
-
-    if (HAS_OWN(reading, cluster))
-        return cluster_spec_parse(&options->cluster, list, false, reading->sentence);
-    if (!has_list(reading))
-        return read_alone(reading);
-    if (options->join && !reading->values->join)
-        return etcd_cluster_parse_printed(LABEL(reading, cluster), list, &options->cluster,
-                                          &options->join_exactly, reading->sentence);
-    return etcd_cluster_parse(LABEL(reading, cluster), list, &options->cluster, reading->sentence);
-}
-
-static int find_self(struct reading *reading)
-{
-    struct serve_options *options = reading->options;
-    const char *name = reading->values->name;
-
-    if (name == NULL && options->cluster.count == 1)
-        name = options->cluster.members[0].name;
-    options->self = cluster_spec_find(&options->cluster, name == NULL ? NAME_DEFAULT : name);
-    if (options->self != 0)
-        return 0;
-    if (name == NULL)
-        return sentence_fail(reading->sentence, DECREE_INVALID,
-                             "--name is missing: the name of this member in the cluster");
-    return sentence_fail(reading->sentence, DECREE_INVALID,
-                         "'%s', the %s of this member, is not in %s", name, LABEL(reading, name),
-                         LABEL(reading, cluster));
-}
-
-static int read_listed_members(struct reading *reading)
-{
-    int error = serve_settings_read_cluster(reading);
-
-    return error == 0 ? find_self(reading) : error;
-}
-
-static bool has_own_founder_flags(const struct serve_flags *flags)
-{
-    for (enum setting setting = 0; setting < SETTING_COUNT; setting++)
-        if (flag_rows[setting].sharing == SHARED_BY_FOUNDERS && setting_has_own(flags, setting))
-            return true;
-    return false;
-}
-
-/* As in etcd, a folder starts under a new name. The name of another member rather shows a start with the wrong folder. */
-static bool is_renamed(const struct reading *reading, const struct folder_members *known)
-{
-    const char *name = setting_text(reading->flags, SETTING(name));
-    decree_node_id namesake = name != NULL ? cluster_spec_find(&known->cluster, name) : known->self;
-
-    return namesake != known->self && (reading->values->force_new_cluster ||
-                                       (namesake == 0 && !has_own_founder_flags(reading->flags)));
-}
-
-/* Only clients see a new name. The host compares any other with that of the folder. */
-static void use_folder_members(struct reading *reading, const struct folder_members *known)
-{
-    const char *name = setting_text(reading->flags, SETTING(name));
-    struct cluster_member *self = &reading->options->cluster.members[known->self - 1];
-
-    reading->options->cluster = known->cluster;
-    reading->options->self = known->self;
-    if (is_renamed(reading, known))
-        reading->options->public_name = name;
-    else if (name != NULL)
-        (void)snprintf(self->name, sizeof(self->name), "%s", name);
-    if (self->host[0] == '\0')
-        (void)snprintf(self->host, sizeof(self->host), "localhost");
-}
-
-/* etcd's flags count only at the first start. decree's own options must fit the folder until the members
- * change, which exposes a start with the wrong folder. */
-static bool folder_is_trusted(const struct reading *reading, const struct folder_members *known)
-{
-    if (has_own_founder_flags(reading->flags))
-        return known->have_changed ||
-               (reading->values->force_new_cluster && is_renamed(reading, known));
-    return known->have_changed || known->have_identity ||
-           (known->cluster.count == 1 && reading->settings->layout.kind == LAYOUT_NESTED);
-}
-
-/* A restore that was told of no members makes a cluster of one in etcd. A member that once joined still has the flags of that day. */
-static int serve_restored_alone(struct reading *reading, int list_error)
-{
-    struct serve_options *options = reading->options;
-
-    if (list_error == 0 && options->cluster.count == 1)
-        options->join = false; /* it has nobody to join */
-    if (!options->join || reading->values->join || HAS_OWN(reading, cluster))
-        return list_error;
-    options->join = options->join_exactly = false;
-    reading->settings->restored_serves_alone = true;
-    if (list_error == 0)
-        options->cluster.members[0] = options->cluster.members[options->self - 1];
-    options->cluster.count = options->self = 1;
-    return list_error == 0 ? 0 : read_alone(reading);
-}
-
-/* For etcd's flags, a restore counts as the first start. A list with the same names may have new addresses. */
-static int read_restored_members(struct reading *reading, int list_error)
-{
-    struct folder_members founders;
-
-    if (data_folder_awaits_members(reading->options->data_dir))
-        list_error = serve_restored_alone(reading, list_error);
-    if (HAS_OWN(reading, cluster) || HAS_OWN(reading, token) ||
-        !founders_file_read(reading->options->data_dir, &founders,
-                            reading->settings->restored_token))
-        return list_error;
-    if (list_error != 0 || !has_list(reading) ||
-        cluster_spec_id(&reading->options->cluster, "", 1, 1) !=
-            cluster_spec_id(&founders.cluster, "", 1, 1))
-        use_folder_members(reading, &founders);
-    reading->prefers_advertised = founders.cluster.count == 1;
-    return 0;
-}
-
-/* The host does not compare the settings of a member that joins with its folder. A usable list still
- * counts: it may have new addresses of founders. */
-static int read_members(struct reading *reading)
-{
-    struct folder_members known;
-    int error = read_listed_members(reading);
-
-    if (reading->flags
-            ->is_offline) /* the folder has at most the members of an interrupted restore */
-        return error;
-    if (!data_folder_read_members(reading->options->data_dir, &known) ||
-        !folder_is_trusted(reading, &known))
-        return read_restored_members(reading, error);
-    reading->options->join = true;
-    if (error != 0 || !has_list(reading) || is_renamed(reading, &known))
-        use_folder_members(reading, &known);
-    reading->prefers_advertised = known.have_changed || !has_list(reading) ||
-                                  reading->options->public_name != NULL;
-    return 0;
-}
-
-/* The members that the takeover has agreed on, for the first start. */
-static int read_takeover(struct reading *reading, struct folder_members *known)
-{
-    struct serve_options *options = reading->options;
-    struct takeover_record *record = &reading->settings->takeover;
-    uint64_t ids[DECREE_MEMBERS_MAX];
-    int error = takeover_record_read(record, options->data_dir, reading->sentence);
-
-    if (error != 0)
-        return error;
-    *known = (struct folder_members){.self = 0};
-    takeover_founders(&record->view, &known->cluster, ids);
-    for (uint32_t i = 0; i < known->cluster.count; i++)
-        known->self = ids[i] == record->self_id ? i + 1 : known->self;
-    if (known->self == 0)
-        return sentence_fail(
-            reading->sentence, DECREE_CORRUPT,
-            "the takeover in %.1000s is incomplete; remove that folder, and start again",
-            options->data_dir);
-    takeover_token(record->claim.cluster_id, reading->settings->restored_token);
-    options->join = record->role == TAKEOVER_NEWCOMER;
-    options->etcd_members = options->join ? NULL : &record->view;
-    options->cluster_id = takeover_cluster_id(record->claim.cluster_id);
-    return 0;
-}
-
-/* etcd ignores its flags for members once it has data, so they may have been wrong for years. */
-static int read_inherited_members(struct reading *reading)
-{
-    struct serve_options *options = reading->options;
-    struct folder_members known;
-    int error = 0;
-
-    options->join = true;
-    options->self = 1;
-    if (reading->settings->layout.awaits_takeover && !reading->has_taken_over)
-        return read_alone(reading);
-    if (!data_folder_read_members(options->data_dir, &known))
-        error = read_takeover(reading, &known);
-    if (error != 0)
-        return error;
-    use_folder_members(reading, &known);
-    if (cluster_spec_find(&options->cluster, known.cluster.members[known.self - 1].name) !=
-        known.self) {
-        options->cluster = known.cluster; /* etcd allows two members of one name */
-        options->public_name = reading->values->name;
-    }
-    reading->prefers_advertised = known.cluster.count == 1;
-    return 0;
-}
-
-/* Adds the URLs that a flag of etcd has, if it is given. */
-static int read_urls(struct reading *reading, enum setting setting,
-                     struct serve_addresses *addresses)
-{
-    const char *text = setting_text(reading->flags, setting);
-    struct flag_label label = setting_label(reading->flags, setting);
-
-    if (text == NULL)
-        return 0;
-    if (setting == SETTING(listen_peer_urls) || setting == SETTING(advertise_peer_urls))
-        return etcd_urls_parse(label.text, text, addresses, reading->sentence);
-    return etcd_urls_parse_clients(label.text, text, addresses, reading->sentence);
-}
-
-/* A member that was added brings its own name, and has the address that it advertises. */
-static int take_place_among_discovered(struct reading *reading, const struct serve_address *own)
-{
-    struct serve_options *options = reading->options;
-    struct cluster_member *self;
-
-    if (options->self == 0 && (!options->join || options->cluster.count == DECREE_MEMBERS_MAX))
-        return sentence_fail(
-            reading->sentence, DECREE_INVALID,
-            "cannot find local etcd member \"%s\" in SRV records: none of the %u for %s leads to %s, port %u; check "
-            "--initial-advertise-peer-urls",
-            options->public_name, options->cluster.count, reading->values->srv_domain, own->host,
-            (unsigned)own->port);
-    if (!options->join)
-        return 0;
-    if (options->self == 0)
-        options->self = ++options->cluster.count;
-    self = &options->cluster.members[options->self - 1];
-    *self = (struct cluster_member){.port = own->port, .is_https = own->has_tls};
-    memcpy(self->host, own->host, sizeof(self->host));
-    (void)snprintf(self->name, sizeof(self->name), "%s", options->public_name);
-    return 0;
-}
-
-static int discover_members(struct reading *reading)
-{
-    struct serve_options *options = reading->options;
-    struct serve_addresses advertised = {0};
-    int error = reading->values->advertise_peer_urls != NULL
-                    ? read_urls(reading, SETTING(advertise_peer_urls), &advertised)
-                    : etcd_urls_parse("", ETCD_PEERS_DEFAULT, &advertised, reading->sentence);
-
-    if (error == 0)
-        error = srv_members_find(reading->values->srv_domain, reading->values->srv_suffix,
-                                 &advertised, &options->cluster, &options->self, reading->sentence);
-    reading->settings->security.discovered_domain = reading->values->srv_domain;
-    return error == 0 ? take_place_among_discovered(reading, &advertised.list[0]) : error;
-}
-
-/* As in etcd, a member that has data does not ask the DNS. */
-static int read_or_discover_members(struct reading *reading)
-{
-    const char *domain = reading->values->srv_domain, *name = reading->values->name;
-    struct serve_options *options = reading->options;
-    struct folder_members known;
-
-    if (domain == NULL || strcmp(domain, "off") == 0 || strcmp(domain, "*") == 0)
-        return read_members(reading);
-    options->public_name = name != NULL ? name : NAME_DEFAULT;
-    if (data_folder_read_members(options->data_dir, &known) && known.have_identity) {
-        options->cluster = known.cluster;
-        options->self = known.self;
-        options->join = reading->prefers_advertised = true;
-        return 0;
-    }
-    if (!reading->flags->is_offline && data_folder_has_data(options->data_dir) &&
-        founders_file_read(options->data_dir, &known, reading->settings->restored_token))
-        return read_members(reading);
-    if (has_list(reading) &&
-        strcmp(reading->values->cluster, ETCD_NAME_DEFAULT "=" ETCD_PEERS_DEFAULT) != 0)
-        return sentence_fail(reading->sentence, DECREE_INVALID,
-                             "multiple discovery or bootstrap flags are set: give either %s or %s",
-                             LABEL(reading, srv_domain), LABEL(reading, cluster));
-    return discover_members(reading);
-}
-
-static int read_any_members(struct reading *reading)
-{
-    int error = replica_flags_read(reading->options, reading->flags, reading->sentence);
-
-    if (error != 0)
-        return error;
-    if (reading->settings->layout.kind == LAYOUT_TAKEN_OVER && !reading->flags->is_offline)
-        return read_inherited_members(reading);
-    return reading->options->replicas.count != 0 ? 0 : read_or_discover_members(reading);
-}
-
 /* The members find each other by --initial-cluster; what is advertised should be the same. */
 static int read_advertised_peers(struct reading *reading)
 {
     struct cluster_member *self;
     struct serve_addresses advertised = {0};
-    int error = read_urls(reading, SETTING(advertise_peer_urls), &advertised);
+    int error = serve_read_urls(reading, SETTING(advertise_peer_urls), &advertised);
 
     if (error != 0 || advertised.count == 0)
         return error;
@@ -400,10 +68,10 @@ static int check_repeated_names(struct reading *reading)
     const struct serve_options *options = reading->options;
     const char *list = reading->values->cluster;
     struct serve_addresses advertised = {0};
-    int error = read_urls(reading, SETTING(advertise_peer_urls), &advertised);
+    int error = serve_read_urls(reading, SETTING(advertise_peer_urls), &advertised);
 
     if (error != 0 || list == NULL || HAS_OWN(reading, cluster) ||
-        reading->settings->layout.kind == LAYOUT_TAKEN_OVER)
+        reading->settings->layout.kind == LAYOUT_INHERITED)
         return error;
     for (uint32_t i = 0; i < options->cluster.count; i++) {
         const char *name = options->cluster.members[i].name;
@@ -495,9 +163,9 @@ static int read_peers(struct reading *reading)
     struct serve_options *options = reading->options;
     struct serve_addresses own = {0};
     bool is_given = reading->values->listen_peer_urls != NULL;
-    int error = read_urls(reading,
-                          is_given ? SETTING(listen_peer_urls) : SETTING(advertise_peer_urls),
-                          &options->more_peers);
+    int error = serve_read_urls(reading,
+                                is_given ? SETTING(listen_peer_urls) : SETTING(advertise_peer_urls),
+                                &options->more_peers);
 
     if (error == 0 && options->more_peers.count > 0)
         listener_choose(&options->more_peers, &options->cluster.members[options->self - 1],
@@ -518,21 +186,21 @@ static int read_clients(struct reading *reading)
     if (!is_given && reading->flags->as_etcd)
         text = reading->values->certs != NULL ? ETCD_LISTEN_DEFAULT : "http://" ETCD_LISTEN_DEFAULT;
     if (is_given && !HAS_OWN(reading, listen))
-        error = read_urls(reading, SETTING(listen), clients);
+        error = serve_read_urls(reading, SETTING(listen), clients);
     else
         error = addresses_parse(text, clients, reading->sentence);
-    return error == 0 ? read_urls(reading, SETTING(listen_http_urls), clients) : error;
+    return error == 0 ? serve_read_urls(reading, SETTING(listen_http_urls), clients) : error;
 }
 
 static int read_metrics(struct reading *reading)
 {
-    return read_urls(reading, SETTING(listen_metrics_urls), &reading->options->metrics);
+    return serve_read_urls(reading, SETTING(listen_metrics_urls), &reading->options->metrics);
 }
 
 static int read_advertised_clients(struct reading *reading)
 {
     struct serve_addresses advertised = {0};
-    int error = read_urls(reading, SETTING(advertise_client_urls), &advertised);
+    int error = serve_read_urls(reading, SETTING(advertise_client_urls), &advertised);
 
     if (error != 0 || advertised.count == 0)
         return error;
@@ -574,17 +242,7 @@ static int read_data(struct reading *reading)
                        !HAS_OWN(reading, data) && (reading->flags->as_etcd || is_given));
     reading->options->given_dir = given;
     reading->options->data_dir = layout->home;
-    settings->security.fixtures_dir = layout->kind == LAYOUT_TAKEN_OVER ? layout->home : given;
-    return 0;
-}
-
-/* A member that has data starts whatever this says, as in etcd. */
-static int read_state(struct reading *reading)
-{
-    const char *state = reading->values->cluster_state;
-
-    reading->options->join = reading->values->join ||
-                             (state != NULL && strcmp(state, "existing") == 0);
+    settings->security.fixtures_dir = layout->kind == LAYOUT_INHERITED ? layout->home : given;
     return 0;
 }
 
@@ -780,8 +438,7 @@ static int (*const STEPS[])(struct reading *) = {
     read_rotation,
     check_name,
     read_data,
-    read_state,
-    read_any_members,
+    serve_members_read,
     read_clients,
     read_metrics,
     read_advertised_peers,
@@ -796,14 +453,14 @@ static int (*const STEPS[])(struct reading *) = {
     read_spin};
 
 static int read_settings(struct serve_settings *ret_settings, const struct serve_flags *flags,
-                         bool has_taken_over, char *sentence)
+                         bool has_inherited, char *sentence)
 {
     struct serve_options *options = &ret_settings->options;
     struct reading reading = {.flags = flags,
                               .settings = ret_settings,
                               .options = options,
                               .values = &options->settings,
-                              .has_taken_over = has_taken_over,
+                              .has_inherited = has_inherited,
                               .sentence = sentence};
     int error;
 
@@ -824,8 +481,8 @@ int serve_settings_read(struct serve_settings *ret_settings, const struct serve_
     return read_settings(ret_settings, flags, false, sentence);
 }
 
-int serve_settings_read_taken_over(struct serve_settings *ret_settings,
-                                   const struct serve_flags *flags, char *sentence)
+int serve_settings_read_inherited(struct serve_settings *ret_settings,
+                                  const struct serve_flags *flags, char *sentence)
 {
     return read_settings(ret_settings, flags, true, sentence);
 }

@@ -12,7 +12,6 @@
 #include "serve_listen.h"
 #include "serve_security.h"
 #include "snapshot_file.h"
-#include "takeover_record.h"
 
 struct serve_settings {
     struct serve_options options; /* all but its logger; borrows from the rest */
@@ -27,8 +26,7 @@ struct serve_settings {
     char restored_token[SNAPSHOT_TOKEN_BYTES]; /* empty: the flags decide */
     char data_dir[CLUSTER_NAME_BYTES + 8];     /* if it follows from the name */
     struct folder_layout layout;
-    struct takeover_record takeover; /* at the first start after a takeover */
-    bool restored_serves_alone;      /* although its flags list other members */
+    bool restored_serves_alone; /* although its flags list other members */
     char client_urls[SERVE_URLS_BYTES];
 };
 
@@ -36,9 +34,9 @@ struct serve_settings {
 int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
                         char *sentence);
 
-/* For a folder that awaits a takeover, the settings have this member alone. This reads them again when the takeover has ended. */
-int serve_settings_read_taken_over(struct serve_settings *ret_settings,
-                                   const struct serve_flags *flags, char *sentence);
+/* For a folder that awaits its inheritance, the settings have this member alone. This reads them again when the heirs have agreed. */
+int serve_settings_read_inherited(struct serve_settings *ret_settings,
+                                  const struct serve_flags *flags, char *sentence);
 
 /* etcd listens on localhost by default, so a single member may advertise an address that its machine lacks, as
  * in a container. This gives such a member the same default. It may resolve a name. */

@@ -13,6 +13,6 @@ features_server_rooms += include_directories('threads')
 features_server += files(
   'threads/chronicle_file.c', 'threads/insight_server.c')
 features_cmd_rooms += include_directories('cmd')
-features_cmd += files(
+features_cmd += files('cmd/insight_calls.c', 'cmd/insight_program.c', 'cmd/status_names.c',
   'cmd/cmd_diagnose.c', 'cmd/cmd_du.c', 'cmd/cmd_events.c', 'cmd/cmd_top.c', 'cmd/judgement_print.c', 'cmd/load_view.c',
   'cmd/survey.c')

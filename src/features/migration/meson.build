@@ -15,5 +15,5 @@ features_server += files(
   'threads/etcd_link.c', 'threads/migration_host.c', 'threads/mover_thread.c', 'threads/source_tls.c',
   'threads/migration_server.c')
 features_cmd_rooms += include_directories('cmd')
-features_cmd += files(
+features_cmd += files('cmd/migration_program.c',
   'cmd/cmd_migrate.c', 'cmd/migrate_arguments.c', 'cmd/migrate_print.c')

@@ -4,7 +4,7 @@ features_services_rooms += include_directories('service')
 features_services += files(
   'service/paxoskv_service.c')
 features_cmd_rooms += include_directories('chat', 'log', 'synod')
-features_cmd += files(
+features_cmd += files('synod/origins_program.c',
   'chat/chat_log.c', 'chat/cmd_master.c', 'chat/cmd_process.c', 'chat/cmd_stopall.c', 'chat/master.c', 'chat/master_child.c',
   'chat/master_script.c', 'chat/process_server.c',
   'log/cmd_log.c', 'log/log_config.c', 'log/log_tls.c',

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* host_carrier.h -- a host without a loop, threads or sockets of its own. Its carrier supplies journal and transport, and runs its
- * turns, each on any thread; io/groups/ does that for many hosts at once. The host needs a data directory, and members that can
+ * turns, each on any thread; one carrier can do that for many hosts at once. The host needs a data directory, and members that can
  * change. host_open() gets no loop, and runs no turn. */
 #ifndef DECREE_NODE_HOST_CARRIER_H
 #define DECREE_NODE_HOST_CARRIER_H
@@ -29,6 +29,15 @@ struct host_carrier {
                  const char *const *names, uint32_t count);
     void (*measure)(struct host_carrier *carrier, struct journal_metrics *ret_metrics);
     uint32_t first_segment_bytes, log_slots_max;
+};
+
+/* The carrier calls these of the host's owner. */
+struct host_owner_calls {                         /* the first three on the thread of a turn */
+    void (*on_thread)(void *context, bool is_on); /* around each turn */
+    /* After the carrier's call(), before the host's turn. While the host is asleep, it may only read. */
+    void (*on_call)(void *context, bool is_awake);
+    void (*on_stop)(void *context); /* the host is about to close */
+    void (*close)(void *context);   /* the carrier closes; the owner closes its host */
 };
 
 /* NULL: the host has a loop. */

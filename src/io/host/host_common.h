@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* host_common.h -- what all nodes on a libuv loop have in common: the host of the log (host.h) and
- * that of a synod (synod_host.h) open, run and close with it.
+ * that of a synod open, run and close with it.
  *
  *     init             a way for other threads to wake the loop
  *                      (the owner locks its data directory, opens its transport, and reads the journal)

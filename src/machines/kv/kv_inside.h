@@ -47,7 +47,7 @@ struct kv_shown { /* what readers see while the store takes a delta (delta.h); a
 /* A store keeps the notes of so many compactions. A backup whose follower has missed more needs a dearer proof. */
 #define KV_NOTES_MAX 16u
 
-struct compaction_note { /* see history_digest.h */
+struct compaction_note { /* It proves a history beyond a compaction. */
     int64_t compacted;
     uint64_t
         removed_sum; /* the store's total, less the sum of the records that the compaction leaves */
@@ -268,7 +268,7 @@ enum kv_error kv_compact(struct kv *kv, int64_t revision);
 /* Gives the sum (slab_sums.h) of the records that the last compaction leaves. Returns false while the slabs do not tell it. */
 bool kv_sum_kept(const struct kv *kv, uint64_t *ret_sum);
 
-/* Both add a note for history_digest.h, in place of the oldest one if need be. The second does so for the last compaction, if
+/* Both add a note, in place of the oldest one if need be. The second does so for the last compaction, if
  * kv_sum_kept() allows it. */
 void kv_add_note(struct kv *kv, int64_t compacted, uint64_t removed_sum);
 void kv_note_compaction(struct kv *kv);

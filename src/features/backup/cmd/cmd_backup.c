@@ -2,11 +2,11 @@
 /* cmd_backup.c -- decree backup: its command lines. */
 #include <decree/error.h>
 
+#include "backup_command_rows.h"
 #include "backup_commands.h"
 #include "backup_text.h"
 #include "command_line.h"
 #include "command_words.h"
-#include "commands.h"
 #include "sentence.h"
 #include "tls_system.h"
 

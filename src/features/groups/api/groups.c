@@ -363,6 +363,24 @@ static int plan_group(struct group_plan *plan, const struct decree_groups *group
     return plan_write(plan, groups, sentence);
 }
 
+static int carrier_open(void *group, struct host_options *options, struct host **ret_host,
+                        char *sentence)
+{
+    return hosted_group_open(group, options, ret_host, sentence);
+}
+
+static void carrier_run(void *group, const struct host_owner_calls *calls, void *context)
+{
+    hosted_group_run(group, calls, context);
+}
+
+static void carrier_close(void *group)
+{
+    hosted_group_close(group);
+}
+
+static const struct node_carrier CARRIER = {carrier_open, carrier_run, carrier_close};
+
 /* ---- a group ---- */
 
 int decree_group_open(struct decree_node **ret_node, struct decree_groups *groups, const char *name,
@@ -386,8 +404,8 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
                                  options->log_context == groups->options.log_context))
         hosted_group_share_log(group);
     if (report(error, sentence, ret_error_text) == 0)
-        error = node_open_in_group(ret_node, group, &groups->cluster, &plan->options, extras,
-                                   ret_error_text);
+        error = node_open_in_group(ret_node, &CARRIER, group, &groups->cluster, &plan->options,
+                                   extras, ret_error_text);
     else
         hosted_group_close(group);
     pages_give(pages_system(), plan, sizeof(*plan));

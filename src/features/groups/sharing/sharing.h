@@ -7,7 +7,7 @@
  *     the clerk        one at a time; see group_clerk.h
  *
  * An executor runs them under one lock, which is never held during a system call or a call of the user: threads
- * (io/groups/), or a simulation. Values are never shared between them, only bytes.
+ * (threads/), or a simulation. Values are never shared between them, only bytes.
  */
 #ifndef DECREE_GROUPS_SHARING_H
 #define DECREE_GROUPS_SHARING_H

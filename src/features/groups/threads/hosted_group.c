@@ -37,7 +37,7 @@ struct hosted_group {
 
     /* The turn's. */
     struct host *host; /* NULL: not open */
-    const struct hosted_group_calls *calls;
+    const struct host_owner_calls *calls;
     void *context;
     bool erases, counts_awake, shares_log;
     struct group group;
@@ -525,7 +525,7 @@ int hosted_group_open(struct hosted_group *group, struct host_options *options,
     return error;
 }
 
-void hosted_group_run(struct hosted_group *group, const struct hosted_group_calls *calls,
+void hosted_group_run(struct hosted_group *group, const struct host_owner_calls *calls,
                       void *context)
 {
     assert(group->host != NULL && group->group.has_entered);

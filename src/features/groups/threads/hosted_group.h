@@ -11,16 +11,9 @@
 
 #include "groups_host.h"
 #include "host.h"
+#include "host_carrier.h"
 
 struct hosted_group;
-
-struct hosted_group_calls {                       /* the first three on the thread of a turn */
-    void (*on_thread)(void *context, bool is_on); /* around each turn */
-    /* After the carrier's call(), before the host's turn. While the group is asleep, it may only read. */
-    void (*on_call)(void *context, bool is_awake);
-    void (*on_stop)(void *context); /* the host is about to close */
-    void (*close)(void *context);   /* all groups close; it calls hosted_group_close() */
-};
 
 /* Any thread may call these, but not from a turn of the same group. Each error comes with a sentence of SENTENCE_BYTES. */
 
@@ -38,7 +31,7 @@ int hosted_group_open(struct hosted_group *group, struct host_options *options,
                       struct host **ret_host, char *sentence);
 
 /* Its turns begin. */
-void hosted_group_run(struct hosted_group *group, const struct hosted_group_calls *calls,
+void hosted_group_run(struct hosted_group *group, const struct host_owner_calls *calls,
                       void *context);
 
 /* Errors: as group_folder_remove(). */

@@ -6,7 +6,8 @@
 #include <uv.h>
 
 #include "command_line.h"
-#include "commands.h"
+#include "insight_calls.h"
+#include "insight_command_rows.h"
 #include "judgement_print.h"
 #include "message_json.h"
 #include "output_finish.h"
@@ -53,8 +54,10 @@ static enum grpc_status probe_once(struct client *client)
 {
     Decree__V1__ProbeRequest probe = DECREE__V1__PROBE_REQUEST__INIT;
     Etcdserverpb__LeaseRevokeRequest revoke = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
-    enum grpc_status code = client_request_only(client, &probe.base);
+    ProtobufCMessage *response = NULL;
+    enum grpc_status code = insight_ask(client, &probe.base, &response);
 
+    protobuf_c_message_free_unpacked(response, NULL);
     if (code == GRPC_UNIMPLEMENTED)
         code = client_request_only(client, &revoke.base);
     return code == GRPC_NOT_FOUND ? GRPC_OK : code;

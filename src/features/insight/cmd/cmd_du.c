@@ -5,8 +5,9 @@
 
 #include "client_connection.h"
 #include "command_line.h"
-#include "commands.h"
 #include "insight.pb-c.h"
+#include "insight_calls.h"
+#include "insight_command_rows.h"
 #include "output_finish.h"
 #include "shown.h"
 #include "table.h"
@@ -193,7 +194,7 @@ int cmd_du(int argc, char **argv)
         return status;
     if (isatty(STDERR_FILENO))
         fputs("Reading the keys...\r", stderr);
-    code = client_request(client, &arguments.request.base, &report);
+    code = insight_ask(client, &arguments.request.base, &report);
     if (isatty(STDERR_FILENO))
         fputs("\033[K", stderr);
     if (code == GRPC_UNIMPLEMENTED)

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "command_line.h"
-#include "commands.h"
+#include "insight_command_rows.h"
 #include "judgement_print.h"
 #include "message_json.h"
 #include "output_finish.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "command_line.h"
-#include "commands.h"
+#include "insight_command_rows.h"
 #include "judgement_print.h"
 #include "load_view.h"
 #include "output_finish.h"

@@ -6,6 +6,7 @@
 
 #include "command_line.h"
 #include "exit_status.h"
+#include "insight_calls.h"
 #include "message_json.h"
 
 #define TIMEOUT_MS 3000u
@@ -65,14 +66,14 @@ static void *member_ask(void *argument)
     struct survey_member *member = argument;
     Decree__V1__DiagnoseRequest request = DECREE__V1__DIAGNOSE_REQUEST__INIT;
 
-    member->code = client_request(member->client, &request.base,
-                                  (ProtobufCMessage **)&member->diagnosis);
+    member->code = insight_ask(member->client, &request.base,
+                               (ProtobufCMessage **)&member->diagnosis);
     if (member->code == GRPC_OK && member->diagnosis->quorum == NULL) {
         member_forget_answers(member);
         member->code = GRPC_UNIMPLEMENTED;
     }
     if (member->code == GRPC_OK && member->request != NULL)
-        member->code = client_request(member->client, member->request, &member->answer);
+        member->code = insight_ask(member->client, member->request, &member->answer);
     return NULL;
 }
 

@@ -10,17 +10,25 @@
 #include <uv.h>
 
 #include "client_connection.h"
-#include "commands.h"
 #include "etcd_link.h"
 #include "member_report.h"
 #include "migrate_arguments.h"
 #include "migrate_print.h"
 #include "migration_check.h"
+#include "migration_command_rows.h"
 #include "output_finish.h"
 
 #define POLL_MS 50u
 #define LINE_MS 1000u
 #define LOST_MS 120000u /* without an answer of decree */
+
+static const struct client_row CALLS[] = {
+    CLIENT_ROW("/decree.v1.Migration/Order", decree__v1__migration_order,
+               decree__v1__migration_report, CLIENT_REPEAT),
+    CLIENT_ROW("/decree.v1.Migration/Status", decree__v1__migration_status_request,
+               decree__v1__migration_report, CLIENT_REPEAT),
+    {0},
+};
 
 struct run {
     struct migrate_arguments arguments;
@@ -44,7 +52,7 @@ static bool is_in(const struct run *run, const char *phases)
 static enum grpc_status ask(struct run *run, const ProtobufCMessage *request)
 {
     ProtobufCMessage *response;
-    enum grpc_status code = client_request(run->client, request, &response);
+    enum grpc_status code = client_request_by(run->client, CALLS, request, &response);
 
     if (code == GRPC_OK) {
         remote_free(run->report);
@@ -111,7 +119,7 @@ static Decree__V1__MigrationReport *ask_member(const struct run *run,
                           ? client_choose_url(&settings, member->client_urls, member->n_client_urls)
                           : NULL;
     if (settings.chosen != NULL && client_connect(&settings, &client) == EXIT_OK)
-        (void)client_request(client, &request.base, &report);
+        (void)client_request_by(client, CALLS, &request.base, &report);
     client_free(client);
     if (report == NULL || ((Decree__V1__MigrationReport *)report)->room == NULL) {
         migrate_print_line(stderr, "warning: the limits of this member of decree are unknown: ",

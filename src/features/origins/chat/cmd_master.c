@@ -4,9 +4,9 @@
 #include <stddef.h>
 
 #include "command_line.h"
-#include "commands.h"
 #include "duration.h"
 #include "master.h"
+#include "origins_command_rows.h"
 
 #define PATIENCE_MS 60000u
 

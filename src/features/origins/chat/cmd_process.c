@@ -11,8 +11,8 @@
 
 #include "busy_port.h"
 #include "command_line.h"
-#include "commands.h"
 #include "logger_stderr.h"
+#include "origins_command_rows.h"
 #include "process_server.h"
 
 enum option_key { KEY_DIR = 'd', KEY_PARENT = 0x100, KEY_LOG_LEVEL };

@@ -10,7 +10,7 @@
 #include <decree/paxos.h>
 
 #include "command_line.h"
-#include "commands.h"
+#include "origins_command_rows.h"
 #include "pid_file.h"
 #include "run_folder.h"
 

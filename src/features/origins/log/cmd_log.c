@@ -9,11 +9,11 @@
 
 #include "busy_port.h"
 #include "command_line.h"
-#include "commands.h"
 #include "log_config.h"
 #include "log_member.h"
 #include "logger_stderr.h"
 #include "number.h"
+#include "origins_command_rows.h"
 #include "text_lookalike.h"
 
 struct log_arguments {

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "busy_port.h"
-#include "commands.h"
 #include "failed_journal.h"
+#include "origins_command_rows.h"
 #include "output_finish.h"
 #include "peer_certificates.h"
 #include "synod_get.h"

@@ -475,7 +475,7 @@ int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_loc
     struct etcd_stamp stamp;
     int error;
 
-    if (layout->kind != LAYOUT_TAKEN_OVER || !layout->has_etcd)
+    if (layout->kind != LAYOUT_INHERITED || !layout->has_etcd)
         return 0;
     if (etcd_folder_lock(layout->etcd_state, ret_lock, sentence) == DECREE_LOCKED)
         return DECREE_LOCKED;

@@ -57,9 +57,9 @@ struct store {
     uint32_t slab_count, slab_capacity;
     uint64_t record_count, record_bytes; /* without the waste */
     uint64_t wastes;                     /* records that have become waste so far */
-    uint64_t total;        /* the sums of all appended records; see history_digest.h */
-    uint64_t memory_bytes; /* of slabs */
-    const char *rot;       /* that only a new start mends; NULL: none was found */
+    uint64_t total;                      /* the sums of all appended records */
+    uint64_t memory_bytes;               /* of slabs */
+    const char *rot;                     /* that only a new start mends; NULL: none was found */
     /* For files: */
     struct slab_folder *folder;        /* NULL: all slabs stay in memory */
     uint64_t file_bytes, mapped_bytes; /* of live records; of the files that have them */

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: MIT */
+/* command_feature.h -- the hooks of the program: a feature's commands, and its part in the commands of the kernel.
+ *
+ * src/features/feature_list.h names the features.
+ */
+#ifndef DECREE_CMD_COMMAND_FEATURE_H
+#define DECREE_CMD_COMMAND_FEATURE_H
+
+struct client;
+struct each_endpoint_settings;
+struct etcd_file;
+struct folder_layout;
+struct owner_folder;
+struct serve_options;
+struct subcommand;
+
+/* Each hook may be NULL, and belongs to one feature at most. An error comes with a sentence of SENTENCE_BYTES. */
+struct command_hooks {
+    /* Prints `decree status` for people, with the names of the members. Returns the exit status. */
+    int (*show_status)(const struct each_endpoint_settings *settings);
+    /* Prints the causes of the alarms that `decree alarm list` has found. */
+    void (*explain_alarms)(struct client *client);
+
+    /* Sees the file that `decree snapshot restore` is about to read, and its --to, which may be NULL. It may set *file to a
+     * snapshot that it has written in the folder `scratch`. */
+    int (*find_snapshot)(const char **file, const char *to, const char *scratch, char *sentence);
+
+    /* The last three belong together. They let a member start on the folder of a stopped etcd. This one agrees with the other
+     * heirs, and writes the member's first state. */
+    int (*inherit)(const struct serve_options *options, const struct folder_layout *layout,
+                   char *sentence);
+    /* Reads that agreement for the first start. It sets the folder's heirs, the cluster's token and options->founding. */
+    int (*read_heirs)(struct serve_options *options, struct owner_folder *folder, char *ret_token,
+                      char *sentence);
+    /* Comes before each start, and may refuse it. The caller keeps the file open while the member runs, and then closes it. */
+    int (*guard_folder)(const struct folder_layout *layout, struct etcd_file *ret_lock,
+                        char *sentence);
+};
+
+struct command_feature {
+    const struct subcommand *commands; /* They end with a NULL word. NULL: the feature has none. */
+    const char *after; /* `decree help` lists them after this command of the kernel. */
+    struct command_hooks hooks;
+};
+
+extern const struct command_feature *const command_features[]; /* ends with NULL */
+
+/* Returns the hooks of all features together. */
+struct command_hooks command_hooks(void);
+
+#endif

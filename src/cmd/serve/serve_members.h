@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: MIT */
+/* serve_members.h -- the step of serve_settings.c that finds the members. It reads the flags and the folder, and owner_plan.h
+ * decides between them. */
+#ifndef DECREE_CMD_SERVE_MEMBERS_H
+#define DECREE_CMD_SERVE_MEMBERS_H
+
+#include "serve_settings.h"
+
+#define PEERS_DEFAULT "127.0.0.1:2380"
+#define NAME_DEFAULT "n1"
+#define ETCD_PEERS_DEFAULT "http://localhost:2380"
+#define ETCD_NAME_DEFAULT "default"
+
+struct reading {
+    const struct serve_flags *flags;
+    struct serve_settings *settings;
+    struct serve_options *options;
+    struct settings *values;
+    char *sentence;
+    bool has_inherited;      /* in this process */
+    bool prefers_advertised; /* the list may have an earlier address of this member */
+};
+
+#define LABEL(reading, field) setting_label((reading)->flags, SETTING(field)).text
+#define HAS_OWN(reading, field) setting_has_own((reading)->flags, SETTING(field))
+
+/* Sets the members in the options, and whether this one joins. The layout of the folder must be known. */
+int serve_members_read(struct reading *reading);
+
+/* Adds the URLs that a flag of etcd has, if it is given. */
+int serve_read_urls(struct reading *reading, enum setting setting,
+                    struct serve_addresses *addresses);
+
+#endif

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: MIT */
+/* insight_calls.h -- the methods of decree.v1.Insight, for a client. */
+#ifndef DECREE_CMD_INSIGHT_CALLS_H
+#define DECREE_CMD_INSIGHT_CALLS_H
+
+#include "client.h"
+#include "insight.pb-c.h"
+
+/* As client_request(). */
+enum grpc_status insight_ask(struct client *client, const ProtobufCMessage *request,
+                             ProtobufCMessage **ret_response);
+
+#endif

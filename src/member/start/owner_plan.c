@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: MIT */
+/* owner_plan.c -- see owner_plan.h. */
+#include "owner_plan.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+static bool exists(const struct folder_members *members)
+{
+    return members->self != 0;
+}
+
+static void take_members(struct owner_plan *plan, const struct folder_members *members)
+{
+    plan->cluster = members->cluster;
+    plan->self = members->self;
+}
+
+static enum owner_verdict take_alone(struct owner_plan *plan, const struct owner_flags *flags)
+{
+    take_members(plan, &flags->alone);
+    return exists(&flags->alone) ? OWNER_IS_KNOWN : OWNER_LACKS_ADDRESS;
+}
+
+/* As in etcd, a folder starts under a new name. The name of another member rather shows a start with the wrong folder. */
+static bool is_renamed(const struct owner_flags *flags, const struct folder_members *known)
+{
+    decree_node_id namesake = flags->given_name != NULL
+                                  ? cluster_spec_find(&known->cluster, flags->given_name)
+                                  : known->self;
+
+    return namesake != known->self &&
+           (flags->forces_new_cluster || (namesake == 0 && !flags->has_own_founder_flags));
+}
+
+/* Only clients see a new name. The start compares any other with that of the folder. */
+static void take_folder_members(struct owner_plan *plan, const struct owner_flags *flags,
+                                const struct folder_members *known)
+{
+    struct cluster_member *self;
+
+    assert(exists(known));
+    take_members(plan, known);
+    self = &plan->cluster.members[plan->self - 1];
+    if (is_renamed(flags, known))
+        plan->public_name = flags->given_name;
+    else if (flags->given_name != NULL)
+        (void)snprintf(self->name, sizeof(self->name), "%s", flags->given_name);
+    if (self->host[0] == '\0')
+        (void)snprintf(self->host, sizeof(self->host), "localhost");
+}
+
+/* ---- a folder of etcd ---- */
+
+/* etcd ignores its flags for members once it has data, so they may have been wrong for years. */
+static enum owner_verdict plan_inherited(struct owner_plan *plan, const struct owner_flags *flags,
+                                         const struct owner_folder *folder)
+{
+    const struct folder_members *known = exists(&folder->known) ? &folder->known : &folder->heirs;
+
+    plan->join = folder->awaits_inheritance || exists(&folder->known) || folder->heirs_are_running;
+    if (folder->awaits_inheritance)
+        return take_alone(plan, flags);
+    take_folder_members(plan, flags, known);
+    if (cluster_spec_find(&plan->cluster, known->cluster.members[known->self - 1].name) !=
+        known->self) {
+        plan->cluster = known->cluster; /* etcd allows two members of one name */
+        plan->public_name = flags->name;
+    }
+    plan->prefers_advertised = known->cluster.count == 1;
+    return OWNER_IS_KNOWN;
+}
+
+/* ---- a restored folder ---- */
+
+/* A restore that was told of no members makes a cluster of one in etcd. A member that once joined still has the flags of that day. */
+static enum owner_verdict plan_restored_alone(struct owner_plan *plan,
+                                              const struct owner_flags *flags,
+                                              enum owner_verdict verdict)
+{
+    bool has_nobody_to_join = verdict == OWNER_IS_KNOWN && plan->cluster.count == 1;
+
+    plan->serves_alone = plan->join && !has_nobody_to_join && !flags->has_own_join &&
+                         !flags->has_own_list;
+    plan->join = plan->join && !has_nobody_to_join && !plan->serves_alone;
+    if (!plan->serves_alone)
+        return verdict;
+    plan->join_exactly = false;
+    if (verdict != OWNER_IS_KNOWN)
+        return take_alone(plan, flags);
+    plan->cluster.members[0] = plan->cluster.members[plan->self - 1];
+    plan->cluster.count = plan->self = 1;
+    return OWNER_IS_KNOWN;
+}
+
+/* For etcd's flags, a restore counts as the first start. A list with the same names may have new addresses. */
+static enum owner_verdict plan_restored(struct owner_plan *plan, const struct owner_flags *flags,
+                                        const struct owner_folder *folder,
+                                        enum owner_verdict verdict)
+{
+    const struct folder_members *founders = &folder->founders;
+
+    if (folder->awaits_members)
+        verdict = plan_restored_alone(plan, flags, verdict);
+    if (flags->has_own_list || flags->has_own_token || !exists(founders))
+        return verdict;
+    if (verdict != OWNER_IS_KNOWN || !flags->has_list ||
+        cluster_spec_id(&plan->cluster, "", 1, 1) != cluster_spec_id(&founders->cluster, "", 1, 1))
+        take_folder_members(plan, flags, founders);
+    plan->has_founders_token = true;
+    plan->prefers_advertised = founders->cluster.count == 1;
+    return OWNER_IS_KNOWN;
+}
+
+/* ---- a folder that knows its members ---- */
+
+/* etcd's flags count only at the first start. decree's own options must fit the folder until the members
+ * change, which exposes a start with the wrong folder. */
+static bool is_trusted(const struct owner_flags *flags, const struct owner_folder *folder)
+{
+    const struct folder_members *known = &folder->known;
+
+    if (!exists(known))
+        return false;
+    if (flags->has_own_founder_flags)
+        return known->have_changed || (flags->forces_new_cluster && is_renamed(flags, known));
+    return known->have_changed || known->have_identity ||
+           (known->cluster.count == 1 && folder->is_nested);
+}
+
+/* The start does not compare the settings of a member that joins with its folder. A usable list still
+ * counts: it may have new addresses of founders. */
+static enum owner_verdict plan_known(struct owner_plan *plan, const struct owner_flags *flags,
+                                     const struct folder_members *known)
+{
+    plan->join = true;
+    if (!exists(&flags->listed) || !flags->has_list || is_renamed(flags, known))
+        take_folder_members(plan, flags, known);
+    plan->prefers_advertised = known->have_changed || !flags->has_list || plan->public_name != NULL;
+    return OWNER_IS_KNOWN;
+}
+
+/* ---- the cases ---- */
+
+static enum owner_verdict plan_with_list(struct owner_plan *plan, const struct owner_flags *flags,
+                                         const struct owner_folder *folder)
+{
+    enum owner_verdict verdict = exists(&flags->listed) ? OWNER_IS_KNOWN : OWNER_LACKS_LIST;
+
+    take_members(plan, &flags->listed);
+    plan->join_exactly = flags->list_is_exact;
+    if (flags->is_offline) /* the folder has at most the members of an interrupted restore */
+        return verdict;
+    return is_trusted(flags, folder) ? plan_known(plan, flags, &folder->known)
+                                     : plan_restored(plan, flags, folder, verdict);
+}
+
+/* As in etcd, a member that has data does not ask the DNS. */
+static enum owner_verdict plan_with_dns(struct owner_plan *plan, const struct owner_flags *flags,
+                                        const struct owner_folder *folder)
+{
+    plan->public_name = flags->name_for_dns;
+    if (exists(&folder->known) && folder->known.have_identity) {
+        take_members(plan, &folder->known);
+        plan->join = plan->prefers_advertised = true;
+        return OWNER_IS_KNOWN;
+    }
+    plan->has_founders_token = !flags->is_offline && folder->has_data && exists(&folder->founders);
+    if (plan->has_founders_token)
+        return plan_with_list(plan, flags, folder);
+    return flags->list_excludes_dns ? OWNER_IS_AMBIGUOUS : OWNER_IS_IN_DNS;
+}
+
+enum owner_verdict owner_plan_make(struct owner_plan *plan, const struct owner_flags *flags,
+                                   const struct owner_folder *folder)
+{
+    *plan = (struct owner_plan){.join = flags->joins};
+    if (folder->is_inherited && !flags->is_offline)
+        return plan_inherited(plan, flags, folder);
+    if (flags->is_replica)
+        return OWNER_IS_REPLICA;
+    return flags->asks_dns ? plan_with_dns(plan, flags, folder)
+                           : plan_with_list(plan, flags, folder);
+}
