@@ -16,8 +16,8 @@
 #include "replica.h"
 #include "scout.h"
 
-struct
-    succession { /* a leader's ballot has ended with its configuration; see leadership_succeed() */
+/* A leader's ballot has ended with its configuration; see leadership_succeed(). */
+struct succession {
     struct decree_ballot ballot; /* bottom: none */
     decree_slot decided;         /* when it ended */
     uint64_t until_ns;           /* the next scout must have begun by then */

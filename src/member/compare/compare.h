@@ -17,8 +17,8 @@ struct compare_witness { /* the last note of a peer */
     struct samples_note note;
 };
 
-struct
-    objection { /* a voter has differed from this node, and no majority has backed this node since */
+/* A voter has differed from this node, and no majority has backed this node since. */
+struct objection {
     decree_node_id id; /* 0: none */
     decree_slot slot;  /* the latest that differed */
     uint64_t doubt;    /* the voter's latest one at that time */

@@ -17,8 +17,8 @@ enum tag { TAG_END = 0, TAG_KEY, TAG_VALUE, TAG_NAMED, TAG_DELETION, TAG_LOSS };
 
 /* ---- the copy ---- */
 
-struct
-    element { /* a key with its first version that is not compacted, or a version with its value */
+/* An element is a key with its first version that is not compacted, or a version with its value. */
+struct element {
     struct decree_value *bytes; /* a reference */
     uint64_t version;
     enum tag tag;

@@ -31,8 +31,8 @@
 static const struct slab_limits LIMITS = {
     .held = 1 << 20, .file = 1 << 16, .slack = 4096, .block = 64};
 
-struct
-    member { /* a store with files, its journal and its checkpoint; and one without as the model */
+/* A member has a store with files, its journal and its checkpoint. A second store without files is the model. */
+struct member {
     struct kv *kv, *plain;
     struct slab_bed bed;
     struct slab_limits limits;

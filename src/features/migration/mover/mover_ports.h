@@ -16,8 +16,8 @@
 #define LINK_PATH_BYTES 64u
 #define LINK_TEXT_BYTES 384u /* of each reason below */
 
-struct
-    link_call { /* one message each way; the link appends to answer, and the caller releases both */
+/* A call has one message each way. The link appends to answer, and the caller releases both. */
+struct link_call {
     char path[LINK_PATH_BYTES];
     struct byte_buffer request, answer;
     enum grpc_status status;
