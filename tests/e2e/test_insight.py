@@ -153,6 +153,17 @@ def test_writes_that_time_out_are_named(troubled, tmp_path):
     assert "the cluster takes no writes" in Commands("--endpoints", leader.endpoint)("top")
 
 
+def test_streams_that_fail_are_named(make_cluster):
+    node = make_cluster(1).started().nodes[0]
+
+    def found():
+        for _ in range(10):
+            with pytest.raises(rpc.Failure):  # The lease does not exist.
+                node.client.call("/v3lockpb.Lock/Lock", rpc.locks.LockRequest(name=b"name", lease=7), rpc.locks.LockResponse, 20)
+        return warnings(node, "--no-probe").get("calls_fail")
+    assert "calls of Lock/Lock" in wait_until(found, 60, "the method is named")
+
+
 def test_one_stall_is_one_event_at_any_level_of_the_log(make_cluster):
     cluster = make_cluster(3, ["--log-level", "error", "--election-ms", "2500"])
     cluster.start()

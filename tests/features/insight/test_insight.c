@@ -537,7 +537,7 @@ static bool all_calls_are_grave(const char *path, uint32_t status)
     struct call_failures failures = {.period = 0};
 
     handled[status] = 200;
-    call_failures_take(&failures, path, handled, 1000);
+    call_failures_take(&failures, path, strstr(path, "Watch") != NULL, handled, 1000);
     return call_failures_are_grave(&failures, CALL_FAILED, 5000) ||
            call_failures_are_grave(&failures, CALL_REFUSED, 5000);
 }
@@ -547,6 +547,10 @@ static void no_status_hides_that_all_puts_fail(void **state)
     (void)state;
     for (uint32_t status = 0; status < GRPC_STATUSES; status++)
         assert_int_equal(all_calls_are_grave("/etcdserverpb.KV/Put", status), status != GRPC_OK);
+    for (uint32_t status = 0; status < GRPC_STATUSES; status++)
+        assert_int_equal(all_calls_are_grave("/etcdserverpb.Watch/Watch", status),
+                         status != GRPC_OK && status != GRPC_CANCELLED &&
+                             status != GRPC_DEADLINE_EXCEEDED);
     assert_false(all_calls_are_grave("/decree.v1.Register/Get", GRPC_NOT_FOUND));
     assert_false(all_calls_are_grave("/etcdserverpb.Lease/LeaseRevoke", GRPC_NOT_FOUND));
 }
@@ -557,17 +561,17 @@ static void failures_are_grave_until_calls_are_served_again(void **state)
     struct call_failures failures = {.period = 0};
 
     (void)state;
-    call_failures_take(&failures, "/etcdserverpb.KV/Put", handled, 1000);
+    call_failures_take(&failures, "/etcdserverpb.KV/Put", false, handled, 1000);
     assert_false(call_failures_are_grave(&failures, CALL_FAILED, 1000));
     handled[GRPC_CANCELLED] = 3;
-    call_failures_take(&failures, "/etcdserverpb.KV/Put", handled, 9000);
+    call_failures_take(&failures, "/etcdserverpb.KV/Put", false, handled, 9000);
     assert_true(call_failures_are_grave(&failures, CALL_FAILED, 30000));
     handled[GRPC_OK]++;
-    call_failures_take(&failures, "/etcdserverpb.KV/Put", handled, 30000);
+    call_failures_take(&failures, "/etcdserverpb.KV/Put", false, handled, 30000);
     assert_false(call_failures_are_grave(&failures, CALL_FAILED, 30000));
     assert_int_equal(call_failures_count(&failures, CALL_FAILED), 3);
     assert_int_equal(call_failures_count(&failures, CALL_REFUSED), 50);
-    call_failures_take(&failures, "/etcdserverpb.KV/Put", handled, 70000);
+    call_failures_take(&failures, "/etcdserverpb.KV/Put", false, handled, 70000);
     assert_int_equal(call_failures_count(&failures, CALL_FAILED), 0);
 }
 

@@ -18,10 +18,11 @@ static bool is_ordinary_answer(const char *path, enum grpc_status status)
            (status == GRPC_UNKNOWN && strstr(path, ".Election/Leader") != NULL);
 }
 
-/* A client whose time is up cancels its call. */
-static enum call_end call_end_of(const char *path, enum grpc_status status)
+/* A client whose time is up cancels its call. But that is the usual end of a stream, and of the wait for a lock. */
+static enum call_end call_end_of(const char *path, bool is_stream, enum grpc_status status)
 {
-    if (is_ordinary_answer(path, status))
+    if (is_ordinary_answer(path, status) ||
+        (is_stream && (status == GRPC_CANCELLED || status == GRPC_DEADLINE_EXCEEDED)))
         return CALL_SERVED;
     if (status == GRPC_CANCELLED || status == GRPC_DEADLINE_EXCEEDED ||
         status == GRPC_UNAVAILABLE || status == GRPC_RESOURCE_EXHAUSTED ||
@@ -30,7 +31,7 @@ static enum call_end call_end_of(const char *path, enum grpc_status status)
     return CALL_REFUSED;
 }
 
-void call_failures_take(struct call_failures *failures, const char *path,
+void call_failures_take(struct call_failures *failures, const char *path, bool is_stream,
                         const uint64_t handled[GRPC_STATUSES], uint64_t now_ms)
 {
     uint64_t period = now_ms / PERIOD_MS;
@@ -42,7 +43,7 @@ void call_failures_take(struct call_failures *failures, const char *path,
         return;
     for (uint32_t status = 0; status < GRPC_STATUSES; status++) {
         uint64_t count = handled[status] - failures->handled[status];
-        enum call_end end = call_end_of(path, (enum grpc_status)status);
+        enum call_end end = call_end_of(path, is_stream, (enum grpc_status)status);
 
         if (count == 0)
             continue;

@@ -29,7 +29,7 @@ struct call_failures {
 };
 
 /* path names the method, as in "/etcdserverpb.KV/Put". */
-void call_failures_take(struct call_failures *failures, const char *path,
+void call_failures_take(struct call_failures *failures, const char *path, bool is_stream,
                         const uint64_t handled[GRPC_STATUSES], uint64_t now_ms);
 
 uint64_t call_failures_count(const struct call_failures *failures, enum call_end end);

@@ -216,15 +216,15 @@ static void gather_figures(struct insight *insight, const struct backend_status 
     insight->applied = status->applied;
 }
 
-/* Streams end by a cancellation as a rule, and the tools' own calls are no client's trouble. */
+/* The tools' own calls are no client's trouble. */
 static void follow_calls(struct insight *insight, uint64_t now_ms)
 {
     const struct grpc_method_counters *method;
 
     for (size_t i = 0; (method = grpc_method_counters(insight->calls, i)) != NULL; i++)
-        if (method_table[i].stream == NULL && !method_table[i].observes && method->started > 0)
-            call_failures_take(&insight->failures[i], method_table[i].path, method->handled,
-                               now_ms);
+        if (!method_table[i].observes && method->started > 0)
+            call_failures_take(&insight->failures[i], method_table[i].path, method->is_stream,
+                               method->handled, now_ms);
 }
 
 /* ---- findings that begin ---- */
