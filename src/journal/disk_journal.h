@@ -40,6 +40,9 @@ struct disk_journal_options {  /* strings are copied; 0 and NULL take the defaul
     /* For one of many journals. An open and a close then leave seal and end mark to the page cache, as a journal
      * in use does. */
     bool spares_syncs;
+    /* disk_journal_recover() calls this after the last record, before it changes any file, and fails with its error. May be NULL. */
+    int (*check)(void *context);
+    void *check_context;
 };
 
 /* Locks the directory and checks its identity; a new directory gets its first segment and its

@@ -33,6 +33,8 @@ struct disk_journal {
     char *directory;
     struct identity identity;
     bool is_new, spares_syncs;
+    int (*check)(void *context); /* see struct disk_journal_options */
+    void *check_context;
     uint64_t segment_bytes, first_segment_bytes;
     uint32_t value_bytes_max;
     int lock_file;

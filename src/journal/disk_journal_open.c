@@ -256,6 +256,8 @@ int disk_journal_open(struct disk_journal **ret_journal, const struct disk_journ
     journal->file = FILE_NONE;
     journal->needed_lsn = 1;
     journal->spares_syncs = options->spares_syncs;
+    journal->check = options->check;
+    journal->check_context = options->check_context;
     result = open_steps(journal, options, ret_error);
     if (result != 0) {
         disk_journal_close(journal);

@@ -12,6 +12,7 @@
  *
  * Numbers are little-endian, and the bytes between the marks are zero. A mark is written only after it
  * has become true. So an old, torn or missing one hides a loss at worst, and failed writes are ignored.
+ * But a folder with slab files and no checkpoint counts as damaged without a mark (recovery.c).
  */
 #ifndef DECREE_STORE_END_MARK_H
 #define DECREE_STORE_END_MARK_H

@@ -310,6 +310,31 @@ static int judge_end(struct recovery *recovery)
     return 0;
 }
 
+static int note_slab_file(void *context, const char *name)
+{
+    *(bool *)context |= fs_slabs_number(name) != 0;
+    return 0;
+}
+
+/* Without the end mark, a journal that has lost its later segments looks whole. But slab files show that the member has come far,
+ * and the start would delete them, because no checkpoint names them. */
+static int check_no_later_state(struct recovery *recovery, const struct directory *directory)
+{
+    bool has_slab_files = false;
+    int result;
+
+    if (recovery->next_lsn == 1 || disk_journal_has_checkpoint(recovery->journal))
+        return 0;
+    result = directory_list(directory, note_slab_file, &has_slab_files);
+    if (result != 0 || !has_slab_files)
+        return result;
+    return store_error_set(
+        recovery->error, DECREE_CORRUPT, 0,
+        "%s has slab files, but neither a checkpoint nor a whole file " END_MARK_NAME
+        ", so the end of its journal may be missing",
+        directory->path);
+}
+
 static int check_end_mark(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
@@ -317,6 +342,8 @@ static int check_end_mark(struct recovery *recovery)
     struct end_mark mark;
     int result = end_mark_read(&directory, END_MARK_NAME, journal->identity.incarnation, &mark);
 
+    if (result == 0 && mark.synced == 0)
+        result = check_no_later_state(recovery, &directory);
     if (result != 0)
         return result;
     if (position_segment(mark.synced) > journal->segment_last)
@@ -566,6 +593,9 @@ static int recovery_run(struct recovery *recovery)
     if (recovery->next_lsn <= journal->needed_lsn && journal->needed_lsn > 1)
         return recovery_corrupt(recovery, recovery->end,
                                 "the records that the checkpoint needs are missing");
+    if (journal->check != NULL && (result = journal->check(journal->check_context)) != 0)
+        return store_error_set(recovery->error, result, 0, "the commands in %s cannot be applied",
+                               journal->directory);
     result = remove_leftovers(recovery);
     return result != 0 ? result : mend(recovery);
 }

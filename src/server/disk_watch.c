@@ -60,8 +60,11 @@ static uint64_t intake_bytes(const struct kv_backend *backend)
 static uint64_t look_interval_ms(const struct disk_watch *watch)
 {
     bool do_writes_wait = watch->guard.lacks_headroom && !watch->guard.is_low;
+    bool do_peers_wait = watch->orders.refuses_peers ||
+                         (watch->shortage.is_paused && !watch->shortage.is_on &&
+                          !watch->guard.is_low);
 
-    return do_writes_wait || watch->orders.refuses_peers ? WAITING_LOOK_MS : LOOK_MS;
+    return do_writes_wait || do_peers_wait ? WAITING_LOOK_MS : LOOK_MS;
 }
 
 static bool spare_file_is_settled(const struct disk_watch *watch)
@@ -79,7 +82,8 @@ static bool look_is_due(const struct disk_watch *watch, uint64_t intake, uint64_
     if (!spare_file_is_settled(watch) && watch->spare.error == 0)
         return true;
     return now_ns - watch->look.began_ns >= look_interval_ms(watch) * MS_NS &&
-           (watch->orders.is_tight || unseen > 0 || grown != watch->look.facts.grown);
+           (watch->orders.is_tight || watch->shortage.is_paused || unseen > 0 ||
+            grown != watch->look.facts.grown);
 }
 
 /* The thread of the data meter runs this. The first look only finds out what an earlier run has left. */
@@ -103,21 +107,26 @@ static void begin_look(struct disk_watch *watch, const struct kv_backend *backen
                        const struct host *host, const struct kv_stats *stats, uint64_t now_ns)
 {
     struct journal_growth growth = host_journal_growth(host);
+    const struct slab_folder *folder = backend->stores.port.folder;
     uint64_t register_bytes = backend->quota.register_bytes;
 
     watch->look.is_open = true;
     watch->look.began_ns = now_ns;
     watch->look.intake_bytes = intake_bytes(backend);
-    watch->look.facts = (struct disk_facts){
-        .is_journal_apart = watch->journal_dir != NULL,
-        .segment = host_segment_bytes(host),
-        .grown = growth.grown_bytes,
-        .unwritten = growth.unsynced_bytes,
-        .unfiled = kv_files_checkpoint_bytes(stats) + backend->base.memory->other_bytes -
-                   register_bytes,
-        .repeated = register_bytes,
-        .largest_file = backend->stores.port.folder->largest_bytes,
-        .freeable = backend->stores.port.folder->freeable_bytes};
+    watch->look.admitted_bytes = watch->shortage.admitted_bytes;
+    watch->look.facts = (struct disk_facts){.is_journal_apart = watch->journal_dir != NULL,
+                                            .segment = host_segment_bytes(host),
+                                            .grown = growth.grown_bytes,
+                                            .unwritten = growth.unsynced_bytes,
+                                            .unfiled = kv_files_checkpoint_bytes(stats) +
+                                                       backend->base.memory->other_bytes -
+                                                       register_bytes,
+                                            .repeated = register_bytes,
+                                            .largest_file = folder->largest_bytes,
+                                            .freeable = folder->freeable_bytes,
+                                            .voted = watch->shortage.voted_bytes,
+                                            .filed = folder->has_lists ? folder->disk_bytes : 0,
+                                            .missing = folder->missing_bytes};
     space_meter_ask_after(watch->data_meter, spare_file_is_settled(watch) ? NULL : tend_spare_file,
                           watch);
     space_meter_ask(watch->journal_meter);
@@ -169,6 +178,11 @@ static void carry_out_orders(struct disk_watch *watch, struct kv_backend *backen
     folder->rewrite_bytes_max = orders->rewrite_bytes;
     folder->wants_list |= orders->wants_checkpoint;
     host_refuse_peers(host, orders->refuses_peers);
+    host_note_room(host,
+                   &(struct shortage_room){orders->peer_bytes, orders->beside_bytes,
+                                           orders->instead_bytes, orders->is_tight,
+                                           host_disk_is_full(host)},
+                   watch->look.admitted_bytes);
     if (orders->trims_journal)
         host_trim_journal(host);
     if (orders->is_tight && now_ns - watch->retried_ns >= RETRY_NS) {
@@ -217,11 +231,27 @@ static void end_look(struct disk_watch *watch, const struct kv *kv, const struct
     watch->look.is_open = false;
 }
 
+static void follow_shortage(struct disk_watch *watch, const struct host *host,
+                            const struct logger *logger)
+{
+    struct engine_shortage shortage = host_shortage(host);
+
+    if (shortage.is_on && !watch->shortage.is_on)
+        log_warn(
+            logger, "disk_too_small",
+            "path=%s free_bytes=%" PRIu64
+            " effect=\"this member takes no writes of its peers until their data fit its disk\""
+            " hint=\"delete keys and run `decree compact --all` at another member, or free space on the disk\"",
+            watch->data_dir, watch->look.facts.room);
+    watch->shortage = shortage;
+}
+
 uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, struct host *host,
                          const struct kv_stats *stats, uint64_t now_ns)
 {
     uint64_t intake = intake_bytes(backend);
 
+    follow_shortage(watch, host, backend->stores.logger);
     if (watch->look.is_open && !space_meter_is_busy(watch->data_meter) &&
         !space_meter_is_busy(watch->journal_meter)) {
         end_look(watch, backend->stores.kv, stats, now_ns);
@@ -235,5 +265,6 @@ uint64_t disk_watch_turn(struct disk_watch *watch, struct kv_backend *backend, s
                                        : watch->orders.undecided_bytes;
     if (watch->look.is_open)
         return ANSWER_MS;
-    return watch->orders.is_tight ? look_interval_ms(watch) : TASKS_NEVER;
+    return watch->orders.is_tight || watch->shortage.is_paused ? look_interval_ms(watch)
+                                                               : TASKS_NEVER;
 }

@@ -28,7 +28,7 @@ struct disk_watch {
     struct { /* the last look that has begun */
         bool is_open;
         uint64_t began_ns; /* 0: there is none */
-        uint64_t intake_bytes;
+        uint64_t intake_bytes, admitted_bytes;
         struct disk_facts facts;
     } look;
     struct { /* belongs to the thread of the data meter while a look is open */
@@ -36,6 +36,7 @@ struct disk_watch {
         int error; /* of the last change */
     } spare;
     int logged_spare_error;
+    struct engine_shortage shortage; /* as of the last turn */
 };
 
 /* Borrows the folders until disk_watch_release(), which is needed after an error too. Errors: NOMEM. */

@@ -11,7 +11,9 @@
 
 #include "arithmetic.h"
 #include "data_files.h"
+#include "engine_machine.h"
 #include "host_metrics.h"
+#include "kv_files.h"
 #include "kv_mend.h"
 #include "os.h"
 #include "random_seed.h"
@@ -212,8 +214,11 @@ static void node_describe(void *context, struct backend_status *status)
 
     host_disk_bytes(store->host, &status->journal_bytes, &status->checkpoint_bytes);
     status->is_disk_low = store->backend.quota.is_disk_low;
-    status->is_disk_full = host_disk_is_full(store->host);
+    status->is_disk_full = host_disk_is_full(store->host) || store->watch.shortage.is_on;
     status->trouble = host_trouble(store->host);
+    if (status->trouble == NULL && status->is_disk_full)
+        status->trouble =
+            "the disk has no room for the cluster's data; see disk_too_small in the log";
     if (host_catching_up(store->host, store->catching_up, sizeof(store->catching_up)))
         status->catching_up = store->catching_up;
     if (status->trouble == NULL)
@@ -256,6 +261,7 @@ void host_store_attach(struct host_store *store, struct host *host, struct etcd 
 
     os_trim_heap(); /* the start has sorted the keys in memory that is free now */
     store->host = host;
+    store->folder.must_sweep |= store->sweeps_later;
     store->backend.apply = store->failpoints != NULL ? apply_with_harm : NULL;
     kv_backend_attach(&store->backend, &node, etcd, rules);
 }
@@ -295,14 +301,20 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
     return error;
 }
 
+/* The journal has released its lock by now, so another process may be using the files. */
 void host_store_release(struct host_store *store)
 {
+    int lock = -1;
+
     if (store->files == NULL)
         return;
+    store->folder.is_given_up = store->gives_up && slab_files_lock(store->files, &lock) == 0;
     disk_watch_release(&store->watch);
     slab_files_cancel(store->files);
     kv_backend_release(&store->backend);
     slab_folder_release(&store->folder);
+    if (store->folder.is_given_up)
+        close(lock);
     slab_files_close(store->files);
     store->files = NULL;
 }
@@ -381,6 +393,53 @@ static int load_end_or_refuse(void *context, void *load, bool accept)
         return error;
     store->has_refused = true;
     return DECREE_CORRUPT;
+}
+
+static const struct decree_value *voted_write(const struct engine *engine, decree_slot slot)
+{
+    const struct decree_value *value = engine_voted_command(engine, slot);
+
+    return value != NULL && value->size > 0 && value->data[0] == COMMAND_MACHINE_KV ? value : NULL;
+}
+
+static bool votes_may_need_damage(const struct kv *kv, const struct engine *engine,
+                                  decree_slot last)
+{
+    for (decree_slot slot = engine_applied(engine) + 1; slot <= last; slot++) {
+        const struct decree_value *value = voted_write(engine, slot);
+        struct command command;
+
+        if (value != NULL && command_decode(value->data, value->size, &command) &&
+            kv_files_spoil_decoded(kv, &command))
+            return true;
+    }
+    return false;
+}
+
+/* The only member will decide all its votes. An earlier one may replace the damaged value, so only applying them gives certainty. */
+int host_store_try_votes(struct host_store *store, const struct engine *engine)
+{
+    struct kv_backend *backend = &store->backend;
+    struct decree_status status;
+
+    if (!kv_is_complete(backend->stores.kv) || !is_known_to_be_alone(store->data_dir))
+        return 0;
+    if (backend->mending.is_held)
+        kv_backend_stop_at_value(backend);
+    engine_status(engine, &status);
+    if (!votes_may_need_damage(backend->stores.kv, engine, status.accepted))
+        return 0;
+    for (decree_slot slot = engine_applied(engine) + 1; slot <= status.accepted; slot++) {
+        const struct decree_value *value = voted_write(engine, slot);
+
+        if (value == NULL)
+            continue;
+        kv_apply(backend->stores.kv, value->data, value->size, &backend->result);
+        if (backend->result.error == KV_DAMAGED)
+            kv_backend_stop_at_value(backend);
+    }
+    store->is_used_up = true;
+    return DECREE_CLOSED;
 }
 
 struct decree_machine host_store_machine(struct host_store *store, bool accepts_damage)

@@ -24,7 +24,10 @@ struct host_store {
     struct disk_watch watch;
     struct slab_files *files; /* NULL: the folder is not open */
     struct slab_folder folder;
-    bool has_refused; /* its checkpoint, because that names damaged records */
+    bool gives_up;     /* host_store_release() deletes the slab files; see shortage.h */
+    bool sweeps_later; /* The files of earlier runs stay until the start has succeeded. */
+    bool is_used_up;   /* host_store_try_votes() has applied commands that are not decided */
+    bool has_refused;  /* its checkpoint, because that names damaged records */
     char leaderless_reason[HOST_STORE_REASON_BYTES]; /* printed when asked for */
     char catching_up[HOST_STORE_REASON_BYTES];       /* likewise */
 };
@@ -73,5 +76,10 @@ void host_store_attach(struct host_store *store, struct host *host, struct etcd 
 
 /* As kv_backend.upkeep. Follows the memory, the disk, and bursts of commands. */
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns);
+
+/* For a start that has read the journal, and accepts no damage. It ends the only member if a write in the journal needs a damaged
+ * value. To find that out it may have to apply the undecided writes. If these pass, it sets is_used_up and returns CLOSED, and
+ * the member must start again without this check. */
+int host_store_try_votes(struct host_store *store, const struct engine *engine);
 
 #endif

@@ -56,6 +56,17 @@ static void on_member_loading(void *context, const char *text)
     start_report_detail(&member->start_report, text);
 }
 
+static int on_member_replayed(void *context, const struct engine *engine)
+{
+    struct member *member = context;
+    const struct serve_options *options = member->options;
+
+    if (options->settings.accepts_damage || options->settings.force_new_cluster ||
+        options->has_tried_votes)
+        return 0;
+    return host_store_try_votes(&member->store, engine);
+}
+
 static void on_member_hangup(uv_signal_t *handle, int number)
 {
     struct member *member = handle->data;
@@ -102,6 +113,21 @@ static void member_notice_auth(struct member *member)
     serve_warn_of_plain_auth(member->options);
 }
 
+/* The next start finds the slab files missing, and takes a peer's state (shortage.h). */
+static void member_give_up_store(struct member *member)
+{
+    if (!member->store.watch.shortage.gives_up || member->stopping)
+        return;
+    log_warn(
+        member->options->logger, "store_given_up",
+        "path=%s bytes=%" PRIu64
+        " reason=\"a quorum of peers has a later state, which fits the disk only in the place of this one\""
+        " effect=\"the member deletes its slab files, reports them as missing, and fetches that state\"",
+        member->options->data_dir, member->store.folder.disk_bytes);
+    member->store.gives_up = true;
+    serve_stop(member);
+}
+
 static void after_node_turn(void *context)
 {
     struct member *member = context;
@@ -114,6 +140,7 @@ static void after_node_turn(void *context)
     if (member->options->founding != NULL)
         member->options->founding->after_turn(member->options->founding->context, member->host);
     member_notice_auth(member);
+    member_give_up_store(member);
 }
 
 static int init_loop(struct member *member, char *error_text)
@@ -263,6 +290,7 @@ static int member_open_node(struct member *member, char *error_text)
         .logger = options->logger,
         .loading = on_member_loading,
         .loading_context = member,
+        .check_replay = on_member_replayed,
         .after_turn = after_node_turn,
         .after_turn_context = member,
         .spinner = &member->spinner,
@@ -475,11 +503,16 @@ static bool base_is_replaced(const char *data_dir)
             standing.doubt != 0);
 }
 
+/* A large base makes slab files, and the first of them deletes those of earlier runs. If the journal will be refused, these may
+ * have the last copy of later writes. */
 static int member_load_base(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;
-    int error = host_store_load_base(&member->store, error_text);
+    int error;
 
+    member->store.sweeps_later = data_files_lack_journal(options->fs, options->data_dir);
+    member->store.folder.must_sweep = !member->store.sweeps_later;
+    error = host_store_load_base(&member->store, error_text);
     if (error == 0)
         log_info(options->logger, "restored", "node=%s data=%s revision=%" PRId64,
                  cluster_spec_name(&options->cluster, options->self), options->data_dir,
@@ -535,8 +568,8 @@ static int open_store(struct member *member, char *error_text)
     return error == 0 ? init_machines(member, restored, error_text) : error;
 }
 
-/* *is_outdated: the member has stopped only because its next start repairs it. */
-static int serve_once(const struct serve_options *options, struct process_features *features,
+/* *is_outdated: the member has stopped only because its next start repairs it. It may set options->has_tried_votes. */
+static int serve_once(struct serve_options *options, struct process_features *features,
                       bool *is_outdated, char *error_text)
 {
     struct member *member = calloc(1, sizeof(*member));
@@ -559,7 +592,9 @@ static int serve_once(const struct serve_options *options, struct process_featur
         error = open_store(member, error_text);
     if (error == 0) {
         error = member_run(member, error_text);
-        *is_outdated = repair_mends(member->fate) && !member->has_signal;
+        *is_outdated = (repair_mends(member->fate) || (member->store.gives_up && error == 0)) &&
+                       !member->has_signal;
+        options->has_tried_votes = member->store.is_used_up;
     } else {
         (void)start_report_end(&member->start_report);
         serve_stop(member);
@@ -585,12 +620,14 @@ static int serve_and_repair(const struct serve_options *options, struct process_
     struct serve_options present = *options;
 
     for (;;) {
-        bool is_outdated = false;
+        bool is_outdated = false, had_tried_votes = present.has_tried_votes;
         int error = serve_once(&present, features, &is_outdated, error_text);
 
+        if (present.has_tried_votes && !had_tried_votes)
+            continue;
         if (!is_outdated)
             return error;
-        if (!repair_limit_allows(&limit))
+        if (error != 0 && !repair_limit_allows(&limit))
             return sentence_fail(error_text, error, REPAIR_LIMIT_TEXT);
         present.settings.force_new_cluster =
             false; /* the new cluster may have other members by now */

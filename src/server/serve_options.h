@@ -43,6 +43,7 @@ struct serve_options { /* borrowed until serve_run() returns */
     const char *public_name; /* that clients see; NULL: the name in cluster */
     const char *cluster_token;
     const char *data_dir;
+    bool has_tried_votes;           /* serve_run() sets it; see host_store_try_votes() */
     bool join, join_exactly;        /* see host_members.h */
     const struct roster *admission; /* likewise */
     struct replicas replicas;       /* those that this member admits */

@@ -147,8 +147,8 @@ def test_a_full_disk_on_one_node_stops_no_cluster(make_cluster, small_disk):
     ballast = fill(small_disk)
     with Load(cluster, threads=16) as load:
         wait_until(lambda: load.count() > 1000, 60, "the cluster goes on with one full disk")
-    wait_until(lambda: cluster.nodes[1].client.put(b"more", bytes(1000000)) and "journal_stuck" in victim.text_of_log(), 60,
-               "the journal has used up its file")
+    wait_until(lambda: cluster.nodes[1].client.put(b"more", bytes(1000000)) and "disk_too_small" in victim.text_of_log(), 60,
+               "the member takes no more writes")
 
     def is_named():
         quorum, findings = diagnosis(cluster.nodes[1])

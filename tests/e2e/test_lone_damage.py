@@ -17,10 +17,12 @@ import subprocess
 import pytest
 
 import rpc
+from etcd_files import database, put
 from nodes import DECREE, Cluster
 from rpc import messages
-from test_checkpoint import MIB
-from test_remedies import contents
+from test_checkpoint import MIB, value_of
+from test_remedies import contents, refusal, refused_start, run
+from test_slab_files import KEYS, SMALL_JOURNAL, fill, slab_files
 from wait import wait_until
 
 SEED = os.environ.get("DECREE_TEST_SEED", "1")
@@ -279,3 +281,39 @@ def test_a_salvage_keeps_authentication_and_refuses_a_running_member(make_cluste
     with pytest.raises(rpc.Failure, match="user name is empty"):
         node.client.range(b"secret")
     assert command(node, "get", "secret", "--user", "root:word").split() == ["secret", "1"]
+
+
+@pytest.mark.parametrize("base_bytes", [0, 10, 8_000_000])
+@pytest.mark.parametrize("keeps_beginning", [True, False])
+def test_slab_files_outlive_their_checkpoint_and_the_end_of_the_journal(make_cluster, tmp_path, base_bytes, keeps_beginning):
+    cluster = make_cluster(1, SMALL_JOURNAL)
+    node = cluster.nodes[0]
+    folder = pathlib.Path(node.data)
+    if base_bytes:
+        records = [put(2 + i, b"base%d" % i, bytes(base_bytes // 10), 2 + i, 1) for i in range(10)]
+        (tmp_path / "snapshot").write_bytes(database(key=records))
+        run("snapshot", "restore", str(tmp_path / "snapshot"), "--data", node.data, "--skip-hash-check")
+        shutil.copy(folder / "base.snapshot", tmp_path)
+    cluster.started()
+    node.client.put(b"early", b"in the first segment")
+    node.client.put(b"k001", b"outdated")
+    shutil.copy(folder / "0000000001.journal", tmp_path)
+    fill(cluster)
+    wait_until(lambda: node.client.put(b"filler", bytes(500_000))
+               and any(value_of(KEYS - 1) in path.read_bytes() for path in slab_files(node.data)),
+               60, "all values are in slab files")
+    node.kill()
+    for pattern in "*.checkpoint", "*.journal", "synced":
+        for path in folder.glob(pattern):
+            path.unlink()
+    for name in ["0000000001.journal"] * keeps_beginning + ["base.snapshot"] * bool(base_bytes):
+        shutil.copy(tmp_path / name, folder)
+    assert "decree recover" in refused_start(cluster, "--memory-limit", "64MiB")
+    assert "--accept-damaged-values --data NEW_DIR" in refusal(node.data, "recover", "--data", node.data)
+    node.data = str(tmp_path / "new")
+    report = run("snapshot", "restore", str(folder), "--accept-damaged-values", "--data", node.data).stderr
+    assert "last_revision=unknown" in report and 'write_in_doubt key="k001"' in report and "users_lost" in report
+    cluster.started()
+    assert all(node.client.range(b"k%03d" % number).kvs[0].value == value_of(number) for number in range(KEYS))
+    assert node.client.range(b"early").count == 1
+    assert node.client.range(b"base", b"basf", count_only=True).count == 10 * bool(base_bytes)

@@ -280,6 +280,33 @@ def test_a_start_that_a_damaged_slab_file_stops_changes_nothing(make_cluster, te
     assert "start once with --accept-damaged-values" in refused_start(cluster)
 
 
+@pytest.mark.parametrize("end", ["kill", "terminate"])
+@pytest.mark.parametrize("way", ["put", "txn"])
+def test_a_start_that_a_damaged_value_stops_changes_nothing(make_cluster, end, way):
+    """After a kill the journal has only the vote for the last write, and not its decision."""
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    if way == "put":
+        node.client.put(b"k008", b"", ignore_value=True)
+    else:
+        put_if(node, b"k008", b"new", target="VALUE", result="GREATER", value=value_of(8)[:-1])
+    getattr(node, end)()
+    flip(node.data, value_of(8))
+    assert re.search('"k008".*--accept-damaged-values', refused_start(cluster))
+
+
+def test_a_damaged_value_that_only_the_other_branch_needs_stops_no_start(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    taken, other = (messages.RequestOp(request_put=request) for request in (
+        messages.PutRequest(key=b"new", value=b"1"), messages.PutRequest(key=b"k008", ignore_value=True)))
+    node.client.call("/etcdserverpb.KV/Txn", messages.TxnRequest(success=[taken], failure=[other]), messages.TxnResponse, 20)
+    node.kill()
+    flip(node.data, value_of(8))
+    cluster.started()
+    assert node.client.range(b"new").kvs[0].version == 1
+
+
 @pytest.mark.parametrize("name, text", [("identity", b"member"), ("base.snapshot", b"saved")])
 def test_the_refusals_of_the_only_member_name_a_remedy_that_works(make_cluster, tmp_path, name, text):
     cluster = make_cluster(1)

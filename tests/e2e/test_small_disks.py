@@ -30,12 +30,17 @@ def test_three_members_with_equal_disks_keep_that_room_through_elections(make_cl
             cluster.nodes[number % 3].client.put(b"%d/%d" % (number % 2, number), bytes(1000000), timeout=60)
 
     targets = itertools.cycle(cluster.nodes)
-    with ThreadPoolExecutor(96) as writers:
-        puts = [writers.submit(put, number) for number in range(200)]
-        while not all(each.done() for each in puts):
-            subprocess.run([DECREE, "move-leader", next(targets).name, "--endpoints", cluster.endpoints], capture_output=True,
-                           timeout=60)
-    assert any("disk_low" in node.text_of_log() for node in cluster.nodes)
+    numbers = itertools.count()
+
+    def load_fills_a_disk():
+        """On a busy machine one put may time out, and its client then cancels the others."""
+        with ThreadPoolExecutor(96) as writers:
+            puts = [writers.submit(put, next(numbers)) for _ in range(200)]
+            while not all(each.done() for each in puts):
+                subprocess.run([DECREE, "move-leader", next(targets).name, "--endpoints", cluster.endpoints], capture_output=True,
+                               timeout=60)
+        return any("disk_low" in node.text_of_log() for node in cluster.nodes)
+    wait_until(load_fills_a_disk, 300, "a member refuses writes")
     assert not any("journal_stuck" in node.text_of_log() for node in cluster.nodes)
     free_half_and_write(cluster.nodes[0])
 
@@ -59,31 +64,85 @@ def test_a_member_that_starts_on_a_disk_which_another_program_has_filled_frees_i
                "the member holds its spare room again")
 
 
-@pytest.mark.parametrize("remedy", ["enlarge", "move"])
-def test_a_member_that_its_peers_have_filled_stops_nobody_and_returns_with_a_larger_disk(make_cluster, make_disk, remedy):
+def overfilled(make_cluster, make_disk):
+    """The first member has a small disk, and the others have taken more than fits there. A sixth of the keys begins with 1."""
     cluster = make_cluster(3, STEADY)
     small, large = cluster.nodes[:2]
     disk = make_disk(32 << 20)
     small.data = str(disk / "data")
     cluster.started()
     for number in range(48):
-        wait_until(lambda: try_put(large, b"%d/%d" % (number % 2, number)), 120, "the other two members take writes")
-    wait_until(lambda: re.search(f"journal_stuck .* hint=.*{remedy}", small.text_of_log()), 60, "the small disk is full")
-    small.client.delete(b"0/", b"00", timeout=60)
-    assert large.client.range(b"0", b"2", count_only=True, timeout=60).count == 24
+        wait_until(lambda: try_put(large, b"%d/%d" % (number % 6 == 5, number)), 120, "the other two members take writes")
+    wait_until(lambda: "disk_too_small" in small.text_of_log(), 60, "the small disk is full")
+    return cluster, small, large, disk
 
-    def advice():
-        return subprocess.run([DECREE, "diagnose", "--no-probe", "--endpoints", large.endpoint], capture_output=True, text=True,
-                              timeout=60).stdout
-    wait_until(lambda: remedy in advice(), 60, "diagnose names the remedy", pause=0.3)
-    if remedy == "enlarge":
-        subprocess.run(["mount", "-o", f"remount,size={DISK_BYTES}", str(disk)], check=True)
-    else:
-        small.terminate()
-        small.data = str(shutil.copytree(small.data, make_disk(DISK_BYTES) / "data"))
+
+def wait_until_back(small):
+    def has_all_keys():
+        with contextlib.suppress(rpc.Failure):
+            return len(small.client.range(b"1/", b"10", timeout=5).kvs) == 8 and try_put(small, b"again")
+    wait_until(has_all_keys, 120, "the member is back", pause=0.2)
+
+
+@pytest.mark.parametrize("event", ["nothing", "restart", "replacement", "crash", "ballast"])
+def test_a_member_that_its_peers_have_filled_returns_when_the_live_data_fit(make_cluster, make_disk, event):
+    cluster, small, large, disk = overfilled(make_cluster, make_disk)
+    wait_until(lambda: "compact --all" in subprocess.run([DECREE, "diagnose", "--no-probe", "--endpoints", large.endpoint],
+                                                         capture_output=True, text=True, timeout=60).stdout,
+               60, "diagnose names the remedy", pause=0.3)
+    assert "store_given_up" not in small.text_of_log()
+    if event in ("restart", "replacement", "ballast"):
+        small.kill()
+    if event == "ballast":
+        fill(disk)
+    compact(large, large.client.delete(b"0/", b"00", timeout=60).header.revision)
+    if event == "ballast":  # The other program's file takes so much that only small values fit.
+        large.client.delete(b"1/", b"10", timeout=60)
+        for number in range(8):
+            revision = large.client.put(b"1/%d" % number, b"small", timeout=60).header.revision
+        compact(large, revision)
+    if event == "replacement":
+        shutil.rmtree(small.data)
+        subprocess.run([DECREE, "member", "replace", small.name, "--endpoints", large.endpoint], check=True, timeout=60)
+        small.start(cluster.spec, [*STEADY, "--join"])
+    if event == "crash":
+        wait_until(lambda: re.search("store_given_up.*restarting", small.text_of_log(), re.S), 60, "the files are deleted")
+        small.kill()
+    if small.process is None:
         cluster.start(small)
-        wait_until(cluster.leader, 60, "the member is back")
-    free_half_and_write(small)
+    wait_until_back(small)
+    assert event == "ballast" or "journal_stuck" not in small.text_of_log()
+    subprocess.run([DECREE, "member", "status", "--wait", "--endpoints", large.endpoint], check=True, timeout=120)
+    cluster.nodes[2].kill()
+    small.kill()
+    cluster.start(small)
+    wait_until_back(small)  # It has the data on its own disk, and votes.
+
+
+def test_a_member_keeps_its_store_while_only_one_peer_has_a_later_one(make_cluster, make_disk):
+    cluster, small, large, _ = overfilled(make_cluster, make_disk)
+    small.kill()
+    compact(large, large.client.delete(b"0/", b"00", timeout=60).header.revision)
+    cluster.nodes[2].kill()
+    cluster.start(small)
+    wait_until(lambda: small.text_of_log().count("warn disk_too_small") > 1, 60, "the member asks its only peer")
+    for number in range(40):
+        wait_until(lambda: try_small_put(large, b"2/%d" % number), 60, "the needed member votes")
+    assert "store_given_up" not in small.text_of_log()
+    cluster.start(cluster.nodes[2])
+    wait_until_back(small)
+
+
+def try_small_put(node, key):
+    with contextlib.suppress(rpc.Failure):
+        return node.client.put(key, b"small", timeout=10)
+
+
+def test_a_member_that_its_peers_have_filled_returns_with_a_larger_disk(make_cluster, make_disk):
+    _, small, _, disk = overfilled(make_cluster, make_disk)
+    subprocess.run(["mount", "-o", f"remount,size={DISK_BYTES}", str(disk)], check=True)
+    wait_until_back(small)
+    assert "store_given_up" not in small.text_of_log()
 
 
 def test_the_journal_keeps_its_room_on_a_disk_of_its_own(make_disk, tmp_path, request):

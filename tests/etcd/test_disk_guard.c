@@ -155,6 +155,35 @@ static void the_spare_file_goes_only_for_a_checkpoint_that_fits_and_frees_space(
     assert_false(wants_spare_file(facts)); /* The checkpoint gets this room. */
 }
 
+static void peers_leave_the_room_for_a_checkpoint_and_a_state_fits_in_the_place_of_the_files(
+    void **state)
+{
+    (void)state;
+    for (uint64_t room = 0; room < 64 * MIB; room += MIB / 2) {
+        struct disk_facts facts = {.room = room,
+                                   .journal_room = room,
+                                   .segment = 4 * MIB,
+                                   .unfiled = 2 * MIB,
+                                   .voted = MIB,
+                                   .filed = 20 * MIB};
+        struct disk_orders orders = disk_guard_judge(&(struct disk_guard){0}, &facts, 0), dropped;
+        uint64_t needed = facts.segment + facts.unfiled;
+
+        assert_true(orders.peer_bytes == 0 ||
+                    2 * (orders.peer_bytes + facts.voted) + needed < room);
+        assert_true(orders.beside_bytes == 0 || orders.beside_bytes + needed < room);
+        assert_true(orders.instead_bytes > orders.beside_bytes);
+        facts = (struct disk_facts){.room = room + facts.filed,
+                                    .journal_room = room + facts.filed,
+                                    .segment = facts.segment,
+                                    .missing = facts.filed};
+        dropped = disk_guard_judge(&(struct disk_guard){0}, &facts, 0);
+        assert_true(dropped.beside_bytes >= orders.instead_bytes);
+        assert_true(dropped.peer_bytes <= orders.peer_bytes);
+        assert_int_equal(dropped.instead_bytes, 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +191,8 @@ int main(void)
         cmocka_unit_test(writes_wait_before_they_are_refused),
         cmocka_unit_test(peers_pause_only_for_a_checkpoint_that_can_help),
         cmocka_unit_test(the_spare_file_goes_only_for_a_checkpoint_that_fits_and_frees_space),
+        cmocka_unit_test(
+            peers_leave_the_room_for_a_checkpoint_and_a_state_fits_in_the_place_of_the_files),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,3 +12,5 @@ foreach name : ['cluster_spec', 'engine', 'engine_checkpoint', 'lineage', 'lsn_m
 endforeach
 test('engine_registers', executable('test_engine_registers', 'test_engine_registers.c', 'register_world.c',
   dependencies: [host_dep, cmocka_dep]), suite: 'member', timeout: 60, priority: 1)
+test_shortage = executable('test_shortage', 'test_shortage.c', dependencies: [engine_dep, cmocka_dep])
+test('shortage', test_shortage, suite: 'member', timeout: 60)

@@ -12,6 +12,9 @@
 #include "logger_stderr.h"
 #include "lost_commands.h"
 #include "shown.h"
+#include "snapshot.h"
+
+#define SNAPSHOT_STEP_BYTES (256u << 10)
 
 struct folder_salvage {
     struct folder_layout layout;
@@ -65,6 +68,11 @@ static void log_findings(const struct logger *logger, const struct kv_salvage *s
                   "count=%" PRIu64 " reason=\"their times cannot be read, so each gets %d seconds\""
                   " hint=\"their keys are deleted then, unless clients renew them\"",
                   salvage->lost_leases, KV_SALVAGE_LEASE_SECONDS);
+    if (salvage->is_outdated && !salvage->lacks_users)
+        log_error(
+            logger, "users_lost",
+            "reason=\"users and roles are those of an earlier time; authentication is off if it was off then\""
+            " hint=\"keep clients away until you have checked the users, the roles and `decree auth status`\"");
     if (salvage->lacks_users)
         log_error(
             logger, "users_lost",
@@ -72,25 +80,32 @@ static void log_findings(const struct logger *logger, const struct kv_salvage *s
             " hint=\"keep clients away until you have added the users and roles, and run `decree auth enable`\"");
 }
 
-static int salvage_saved(struct folder_salvage *work, bool *ret_is_exact, char *sentence)
+static int explain_file_error(const struct folder_salvage *work, int error, char *sentence)
+{
+    if (error == SLAB_NO_MEMORY)
+        return sentence_explain(sentence, DECREE_NOMEM);
+    return sentence_fail(
+        sentence, DECREE_IO,
+        "cannot read a slab file in %.500s: %s; check the disk, and try again. If a sector is lost for good, use a "
+        "copy of the folder that has zeros there",
+        work->layout.home, strerror(error > 0 ? error : EIO));
+}
+
+static int salvage_saved(struct folder_salvage *work, bool is_outdated, bool *ret_is_exact,
+                         char *sentence)
 {
     struct kv_stores *stores = &work->store.store.backend.stores;
     const struct byte_buffer *saved = &work->remains.saved;
     struct kv_salvage salvage = {.saved = {saved->data, saved->size},
                                  .is_snapshot = work->remains.is_snapshot,
+                                 .is_outdated = is_outdated,
                                  .report_loss = log_loss,
                                  .report_doubt = log_doubt,
                                  .context = &work->logger.logger};
     struct kv *kv = kv_salvage(&salvage, &work->store.options);
 
-    if (kv == NULL && salvage.error == SLAB_NO_MEMORY)
-        return sentence_explain(sentence, DECREE_NOMEM);
     if (kv == NULL)
-        return sentence_fail(
-            sentence, DECREE_IO,
-            "cannot read a slab file in %.500s: %s; check the disk, and try again. If a sector is lost for good, use a "
-            "copy of the folder that has zeros there",
-            work->layout.home, strerror(salvage.error > 0 ? salvage.error : EIO));
+        return explain_file_error(work, salvage.error, sentence);
     log_findings(&work->logger.logger, &salvage);
     kv_free(stores->kv);
     stores->kv = kv;
@@ -106,11 +121,19 @@ static void begin_doubts(struct kv_backend *backend)
         kv_losses_begin_at_gap(&backend->losses, &backend->stores);
 }
 
+static void repeat_command(struct kv_backend *backend, const struct decree_pvalue *vote)
+{
+    const struct decree_machine machine = kv_backend_machine(backend);
+    const struct decree_value *command = vote->command.value;
+
+    if (command != NULL && command->size > 0 && command->data[0] == COMMAND_MACHINE_KV)
+        (void)machine.apply(machine.context, vote->slot, command->data, command->size);
+}
+
 /* If the slot of the saved store is not known, commands are repeated that it already has. Plain writes then end as they did the first
  * time, because all later ones follow. The keys of all other writes are named. */
 static void repeat_commands(const struct folder_remains *remains, struct kv_backend *backend)
 {
-    const struct decree_machine machine = kv_backend_machine(backend);
     struct lost_commands lost = {remains, backend->stores.logger, remains->slot + 1};
 
     if (!remains->knows_slot) {
@@ -124,16 +147,70 @@ static void repeat_commands(const struct folder_remains *remains, struct kv_back
         lost.next = remains->vote_count > 0 ? remains->votes[0].slot : remains->last_slot + 1;
     for (size_t i = 0; i < remains->vote_count; i++) {
         const struct decree_pvalue *vote = &remains->votes[i];
-        const struct decree_value *command = vote->command.value;
 
         if (vote->slot < lost.next)
             continue;
         if (lost_commands_log_before(&lost, vote->slot, kv_revision(backend->stores.kv)))
             begin_doubts(backend);
-        if (command != NULL && command->size > 0 && command->data[0] == COMMAND_MACHINE_KV)
-            (void)machine.apply(machine.context, vote->slot, command->data, command->size);
+        repeat_command(backend, vote);
     }
     lost_commands_log_rest(&lost, kv_revision(backend->stores.kv));
+}
+
+/* ---- a folder without a checkpoint ---- */
+
+/* Applies the journal up to its first gap, and moves remains->slot there. */
+static void repeat_beginning(struct folder_remains *remains, struct kv_backend *backend)
+{
+    for (size_t i = 0; i < remains->vote_count && remains->votes[i].slot == remains->slot + 1;
+         i++) {
+        repeat_command(backend, &remains->votes[i]);
+        remains->slot++;
+    }
+}
+
+/* Returns false without memory. */
+static bool save_store(const struct kv *kv, struct byte_buffer *saved)
+{
+    struct snapshot_writer *writer = snapshot_writer_new(kv);
+    bool is_sound = writer != NULL;
+
+    saved->size = 0;
+    while (is_sound && snapshot_writer_measure(writer))
+        continue;
+    while (is_sound && snapshot_writer_left(writer) > 0) {
+        uint8_t *room = byte_buffer_reserve(saved, SNAPSHOT_STEP_BYTES);
+        size_t size = 0;
+
+        is_sound = room != NULL && snapshot_writer_read(writer, room, SNAPSHOT_STEP_BYTES, &size);
+        if (is_sound)
+            byte_buffer_grew(saved, size);
+    }
+    snapshot_writer_free(writer);
+    return is_sound;
+}
+
+/* The base and the beginning of the journal may end long before the slab files, whose checkpoint is lost. */
+static int add_later_files(struct folder_salvage *work, char *sentence)
+{
+    struct kv_backend *backend = &work->store.store.backend;
+    struct folder_remains *remains = &work->remains;
+    struct kv_salvage files = {.error = 0};
+    int64_t last = kv_salvage_last_revision(&files, work->store.options.folder);
+    bool is_exact;
+
+    if (files.error != 0)
+        return explain_file_error(work, files.error, sentence);
+    if (last <= kv_revision(backend->stores.kv))
+        return 0;
+    byte_buffer_release(&remains->saved);
+    if (!save_store(backend->stores.kv, &remains->saved))
+        return sentence_explain(sentence, DECREE_NOMEM);
+    remains->is_snapshot = true;
+    remains->knows_slot = false;
+    kv_losses_release(&backend->losses);
+    backend->losses = (struct kv_losses){.stores = NULL};
+    return salvage_saved(work, true, &is_exact, sentence);
 }
 
 static int salvage_store(struct folder_salvage *work, const struct memory_limit *limit,
@@ -145,11 +222,15 @@ static int salvage_store(struct folder_salvage *work, const struct memory_limit 
 
     backend->stores.logger = &work->logger.logger;
     if (error == 0 && !work->remains.begins_empty)
-        error = salvage_saved(work, &is_exact, sentence);
+        error = salvage_saved(work, false, &is_exact, sentence);
+    if (error == 0 && !is_exact)
+        begin_doubts(backend);
+    if (error == 0 && (work->remains.begins_empty || work->remains.is_snapshot)) {
+        repeat_beginning(&work->remains, backend);
+        error = add_later_files(work, sentence);
+    }
     if (error != 0)
         return error;
-    if (!is_exact)
-        begin_doubts(backend);
     repeat_commands(&work->remains, backend);
     if (!work->remains.knows_slot && work->remains.vote_count == 0 && work->remains.knows_end)
         log_loss(

@@ -171,11 +171,14 @@ static int open_machines(struct recovery_trial *trial)
     return error;
 }
 
-/* The new cluster would be empty, or a copy of its base, although files of a later state are left. */
+/* The new cluster would be empty, a copy of its base, or the beginning of its history, although files of a later state are left. */
 static bool is_without_log(const struct recovery_trial *trial)
 {
     const struct engine_recovery *log = &trial->recovery.log;
 
+    if (trial->lost.remains != NULL && !trial->lost.remains->knows_end && !trial->has_checkpoint &&
+        trial->has_slab_files)
+        return true;
     return log->damaged && log->decided == 0 && log->kept == 0 && !trial->has_checkpoint &&
            (trial->has_slab_files ||
             folder_has_ending(trial->options->data_dir, CHECKPOINT_ENDING));

@@ -29,6 +29,12 @@
 /* The next measurement may take long. Until it comes, writes may take this part of the headroom, in the journal and in a file. */
 #define UNSEEN_PART 4u
 
+/* A peer's command is written to the journal and to a file. Until it is applied, each checkpoint also writes it again. */
+#define COPIES 2u
+
+/* A state takes up to this part more in files than in a stream. */
+#define FILED_PART 16u
+
 /* A segment or a slab file takes at most this part of the disk, but need not be smaller than the largest frame. */
 #define FILE_PART 16u
 #define FILE_BYTES_MIN (4 * MIB)
@@ -72,6 +78,21 @@ static bool wants_spare_file(const struct disk_guard *guard, const struct disk_f
            headroom >= 2 * DISK_GUARD_SPARE_FILE_BYTES;
 }
 
+static uint64_t stream_bytes_for(uint64_t room)
+{
+    return room - room / FILED_PART;
+}
+
+/* The slabs in memory go with the state, so they need no room. The files free nothing on a separate disk of the journal. */
+static uint64_t instead_bytes(const struct disk_facts *facts, uint64_t room, uint64_t journal_room,
+                              uint64_t journal_reserve)
+{
+    if (facts->filed == 0 || (facts->is_journal_apart && journal_room < facts->segment))
+        return 0;
+    return stream_bytes_for(beyond(min_u64(room, UINT64_MAX - facts->filed) + facts->filed,
+                                   journal_reserve + facts->tombstones));
+}
+
 /* While the slabs are written to a file, they count twice. So the disk is tight early enough for that too. */
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,
                                     uint64_t now_ns)
@@ -80,8 +101,10 @@ struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_
     uint64_t journal_room = beyond(facts->journal_room, facts->unwritten);
     uint64_t checkpoint = facts->repeated + facts->unfiled;
     uint64_t journal_reserve = facts->segment + SPARE_BYTES + facts->repeated;
-    uint64_t reserve = journal_reserve + facts->unfiled + facts->tombstones +
-                       min_u64(facts->largest_file, REWRITE_BYTES_MAX);
+    uint64_t least = journal_reserve + facts->unfiled + facts->tombstones;
+    uint64_t reserve = least + min_u64(facts->largest_file, REWRITE_BYTES_MAX);
+    uint64_t for_peers = min_u64(beyond(room, least + COPIES * (facts->missing + facts->voted)),
+                                 beyond(journal_room, journal_reserve + facts->voted));
     uint64_t headroom = min_u64(beyond(room, reserve), beyond(journal_room, journal_reserve));
     bool is_tight = headroom < TIGHT_SEGMENTS * facts->segment + facts->unfiled;
     bool is_scarce = headroom < SCARCE_SEGMENTS * facts->segment;
@@ -96,6 +119,9 @@ struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_
         .wants_spare_file = wants_spare_file(guard, facts, room, checkpoint, headroom),
         .undecided_bytes = guard->lacks_headroom ? 0 : headroom / UNDECIDED_PART + 1,
         .unseen_bytes = headroom / UNSEEN_PART,
+        .peer_bytes = for_peers / COPIES,
+        .beside_bytes = stream_bytes_for(beyond(room, least - (SPARE_BYTES - MIB))),
+        .instead_bytes = instead_bytes(facts, room, journal_room, journal_reserve),
         .rewrite_bytes = beyond(room, checkpoint + MIB)};
 }
 

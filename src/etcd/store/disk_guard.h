@@ -13,8 +13,9 @@
  *
  * A write takes its space only when it is decided. So the undecided ones must fit into the headroom too.
  *
- * The commands of peers cannot be refused for good, or one small disk would stop the cluster. But they may arrive more quickly
- * than a checkpoint frees the journal, and take the room that this checkpoint needs. So the member pauses them for it.
+ * The commands of peers may arrive more quickly than a checkpoint frees the journal, and take the room that this checkpoint needs.
+ * So the member pauses them for it. They may also take the room for a rewrite, because members with equal disks overshoot a
+ * little. They may not take the rest of the reserve; shortage.h says what the member does then.
  *
  * Another program may take the whole reserve. So a member with data also holds some room in a spare file. It gives that up only
  * for a checkpoint which then fits and frees space, because the other program might take this room too.
@@ -46,6 +47,10 @@ struct disk_facts {        /* in bytes */
     uint64_t largest_file; /* The rewrite of one slab file would write at most so much. */
     uint64_t tombstones;   /* The deletion of all keys would write so much to the data folder. */
     uint64_t freeable;     /* A checkpoint would free so much in slab files. */
+    uint64_t voted;        /* Commands of this size are in the journal, and not applied yet. */
+    uint64_t filed;        /* The member would free so much by giving up its state. */
+    uint64_t
+        missing; /* It lacks slab files of this size, and needs room to get their records again. */
     bool has_spare_file;
 };
 
@@ -61,6 +66,9 @@ struct disk_orders {
     uint64_t undecided_bytes; /* of writes that are proposed and not yet applied */
     uint64_t unseen_bytes;    /* of writes that are applied after this measurement */
     uint64_t rewrite_bytes;   /* The disk has room for a rewrite of this size. */
+    uint64_t peer_bytes;      /* of commands that peers may send after this measurement */
+    uint64_t beside_bytes;    /* of a peer's stream that fits beside the member's state */
+    uint64_t instead_bytes;   /* of a peer's whole state that fits in the place of it */
     bool is_tight, wants_checkpoint, trims_journal, refuses_peers, wants_spare_file;
 };
 

@@ -317,17 +317,22 @@ static bool lacks_value_alone(struct kv_backend *backend)
     return roster != NULL && roster->count == 1 && kv_is_complete(backend->stores.kv);
 }
 
-/* No new command gets here (kv_files_spoil()). */
-static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
+void kv_backend_stop_at_value(const struct kv_backend *backend)
 {
     struct slab_folder *folder = backend->stores.port.folder;
 
-    if (backend->losses.stores == NULL || folder->spoiled.read_error != 0)
-        folder->disk.report(folder->disk.context,
-                            &(struct slab_event){.kind = SLAB_VALUE_NEEDED,
-                                                 .file = folder->spoiled.slab->file->number,
-                                                 .error = folder->spoiled.read_error,
-                                                 .key = folder->spoiled.key});
+    folder->disk.report(folder->disk.context,
+                        &(struct slab_event){.kind = SLAB_VALUE_NEEDED,
+                                             .file = folder->spoiled.slab->file->number,
+                                             .error = folder->spoiled.read_error,
+                                             .key = folder->spoiled.key});
+}
+
+/* No new command gets here (kv_files_spoil()). */
+static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
+{
+    if (backend->losses.stores == NULL || backend->stores.port.folder->spoiled.read_error != 0)
+        kv_backend_stop_at_value(backend);
     kv_losses_accept(&backend->losses, data, size, &backend->result);
 }
 

@@ -114,4 +114,7 @@ int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls);
 
 void kv_backend_release(struct kv_backend *backend);
 
+/* Ends the only member, because the last command has returned KV_DAMAGED for a value of its complete store. */
+void kv_backend_stop_at_value(const struct kv_backend *backend);
+
 #endif

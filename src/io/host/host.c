@@ -269,6 +269,16 @@ void host_refuse_peers(struct host *host, bool is_on)
     engine_refuse_peers(host->engine, is_on);
 }
 
+struct engine_shortage host_shortage(const struct host *host)
+{
+    return engine_shortage(host->engine);
+}
+
+void host_note_room(struct host *host, const struct shortage_room *room, uint64_t admitted)
+{
+    engine_note_room(host->engine, room, admitted);
+}
+
 void host_trim_journal(struct host *host)
 {
     if (host->common.journal_thread != NULL)

@@ -22,6 +22,7 @@
 #include "cluster_spec.h"
 #include "engine.h"
 #include "engine_compare.h"
+#include "engine_room.h"
 #include "failpoints.h"
 #include "host_members.h"
 #include "journal_thread.h"
@@ -93,6 +94,8 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
      * it is. May be NULL. */
     void (*loading)(void *context, const char *text);
     void *loading_context;
+    /* Called with that context when the journal is read, and no file is changed yet. An error ends the start. May be NULL. */
+    int (*check_replay)(void *context, const struct engine *engine);
     /* After completions were called; may be NULL. May ask more of the engine: another turn
      * follows. */
     void (*after_turn)(void *context);
@@ -159,6 +162,8 @@ struct journal_growth host_journal_growth(const struct host *host);
 void host_trim_journal(struct host *host);
 uint64_t host_proposal_bytes(const struct host *host);
 void host_refuse_peers(struct host *host, bool is_on);
+struct engine_shortage host_shortage(const struct host *host);
+void host_note_room(struct host *host, const struct shortage_room *room, uint64_t admitted);
 
 /* See engine_compare.h. */
 struct engine_comparison host_comparison(const struct host *host);

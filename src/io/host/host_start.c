@@ -194,6 +194,15 @@ static int host_restore(void *context, const struct decree_record *record)
     return engine_restore(start->host->engine, record);
 }
 
+static int host_check_replay(void *context)
+{
+    const struct host_start *start = context;
+
+    return start->options.check_replay == NULL || start->host->engine == NULL
+               ? 0
+               : start->options.check_replay(start->options.loading_context, start->host->engine);
+}
+
 static void note_set_aside(const struct host *host, const struct store_error *cause)
 {
     bool is_unreadable = cause->system_errno != 0;
@@ -289,7 +298,9 @@ static void describe_start(struct host *host, struct host_start *start)
                      .public_ids = members->public_ids},
         .files = {.fs = host->fs,
                   .segment_bytes = host->segment_bytes,
-                  .value_bytes_max = record_bytes_max},
+                  .value_bytes_max = record_bytes_max,
+                  .check = host_check_replay,
+                  .check_context = start},
         .port = &port,
         .context = start,
         .can_load = options->machine.load_begin != NULL || options->disk_machine != NULL,

@@ -10,7 +10,9 @@
 #include <decree/error.h>
 
 #include "checkpoint.h"
+#include "directory.h"
 #include "fs_util.h"
+#include "segment.h"
 
 bool data_files_have_checkpoint(const char *directory)
 {
@@ -18,6 +20,20 @@ bool data_files_have_checkpoint(const char *directory)
     uint64_t number = 0;
 
     return checkpoint_find(fs_system(), directory, &number, &ignored) == 0 && number != 0;
+}
+
+bool data_files_lack_journal(struct fs *fs, const char *path)
+{
+    struct store_error ignored;
+    const struct directory directory = {fs != NULL ? fs : fs_system(), path, &ignored};
+    bool has_identity = true, has_end_mark = false, has_beginning = false;
+    char first[FS_NAME_MAX];
+
+    segment_name(first, 1);
+    (void)directory_has(&directory, IDENTITY_NAME, &has_identity);
+    (void)directory_has(&directory, END_MARK_NAME, &has_end_mark);
+    (void)directory_has(&directory, first, &has_beginning);
+    return has_identity && !(has_end_mark && has_beginning);
 }
 
 struct disk_space data_files_space(const char *directory)

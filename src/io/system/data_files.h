@@ -10,6 +10,10 @@
 /* Whether the node's state machine begins with a checkpoint there. */
 bool data_files_have_checkpoint(const char *directory);
 
+/* Returns true if the folder has been in use, and lacks the first segment or the end mark of its journal. fs may be NULL. */
+struct fs;
+bool data_files_lack_journal(struct fs *fs, const char *path);
+
 /* Writes a file that takes the place of another in one durable step. Returns 0 or DECREE_IO; then the
  * other file stays. */
 int data_files_replace(const char *directory, const char *name, const void *data, size_t size);

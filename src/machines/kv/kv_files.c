@@ -132,3 +132,28 @@ bool kv_files_spoil(const struct kv *kv, const struct command *command, bool cou
             return true;
     return false;
 }
+
+bool kv_files_spoil_decoded(const struct kv *kv, const struct command *command)
+{
+    const struct command_txn_body *txn = &command->u.txn_body;
+    struct reader reader;
+
+    if (command->op != COMMAND_TXN)
+        return kv_files_spoil(kv, command, false);
+    reader_init(&reader, txn->items.data, txn->items.size);
+    for (size_t i = 0; i < txn->compare_count; i++) {
+        const struct command_compare compare = command_read_compare(&reader);
+        const struct command alone = {.op = COMMAND_TXN,
+                                      .u.txn = {.compares = &compare, .compare_count = 1}};
+
+        if (kv_files_spoil(kv, &alone, false))
+            return true;
+    }
+    for (size_t i = 0; i < txn->success_count + txn->failure_count; i++) {
+        const struct command op = command_read_op(&reader);
+
+        if (kv_files_spoil_decoded(kv, &op))
+            return true;
+    }
+    return false;
+}

@@ -26,6 +26,9 @@ bool kv_files_lag(struct kv *kv);
  * of equality does not, but it would read that value. */
 bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality);
 
+/* The same for a command from command_decode(). No test of equality counts. */
+bool kv_files_spoil_decoded(const struct kv *kv, const struct command *command);
+
 /* Returns the bytes a second that writes may add; UINT64_MAX unless the disk frees space more slowly than they take it. */
 uint64_t kv_files_write_rate(const struct kv *kv);
 

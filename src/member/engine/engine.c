@@ -124,8 +124,8 @@ static bool engine_vote_is_late(const struct engine *engine, const struct decree
 /* The core does not know that this member drops the leader's commands before they reach it. */
 static bool engine_cannot_vote(const struct engine *engine)
 {
-    return engine_refuses_commands(engine, false) || engine_gets_state(engine) ||
-           engine->holder.bytes > HOLDER_BYTES_MAX;
+    return engine_refuses_commands(engine, false) || engine_is_paused(engine) ||
+           engine_gets_state(engine) || engine->holder.bytes > HOLDER_BYTES_MAX;
 }
 
 static void engine_send_own(struct engine *engine, struct decree_message own)
@@ -136,7 +136,8 @@ static void engine_send_own(struct engine *engine, struct decree_message own)
         return;
     if (own.type == DECREE_CATCH_UP && engine_gets_state(engine))
         return; /* these slots come with the checkpoint */
-    if (own.type == DECREE_CATCH_UP && engine_refuses_commands(engine, false))
+    if (own.type == DECREE_CATCH_UP &&
+        (engine_refuses_commands(engine, false) || engine_is_paused(engine)))
         return;
     if (own.type == DECREE_HEARTBEAT)
         heartbeat_extra_pack((struct heartbeat_extra){engine->view.has_roster,
@@ -424,6 +425,11 @@ static void engine_note_received(struct engine *engine, const struct decree_mess
     if (message->type <= 0 || message->type >= DECREE_MESSAGE_TYPES)
         return;
     engine->counters.received[message->type]++;
+    if (message->type == DECREE_HEARTBEAT_ACK) {
+        engine->not_voting &= ~roster_seat_bit(message->from);
+        if ((message->count & ACK_CANNOT_VOTE) != 0)
+            engine->not_voting |= roster_seat_bit(message->from);
+    }
     if (message->type == DECREE_HEARTBEAT) {
         abilities_on_heartbeat(
             &engine->abilities, message,
@@ -507,9 +513,10 @@ static bool engine_admit(struct engine *engine, const struct decree_message *mes
         (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
          message->type == DECREE_PROPOSE))
         return false;
-    if (engine_refuses_commands(engine, false) && message->pvalue_count > 0 &&
+    if (message->pvalue_count > 0 &&
         (message->type == DECREE_P2A || message->type == DECREE_DECISION ||
-         message->type == DECREE_PROPOSE))
+         message->type == DECREE_PROPOSE) &&
+        (engine_refuses_commands(engine, false) || !engine_has_room_for(engine, message)))
         return false;
     if (stamp_travels_with(message->type))
         marks_on_stamp(&engine->marks, peer->id, stamp_unpack(message));

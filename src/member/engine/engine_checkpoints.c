@@ -3,6 +3,7 @@
  * checkpoint (transfer.h), or as a stream (taker.h). */
 #include "engine_inside.h"
 
+#include "engine_room.h"
 #include "numbers.h"
 #include "register_members.h"
 
@@ -220,8 +221,10 @@ static int engine_follow_peer(struct engine *engine)
 {
     int error = engine_follow_loader(engine);
 
-    if (error == 0)
+    if (error == 0) {
         log_core_lose_dropped(&engine->log);
+        shortage_on_state(&engine->shortage);
+    }
     engine->counters.transfers += error != DECREE_FULL;
     return error;
 }
@@ -333,7 +336,8 @@ static void engine_turn_taker(struct engine *engine)
 {
     struct taker *taker = &engine->taker;
 
-    if (taker_turn(taker))
+    engine_judge_stream(engine);
+    if (taker->taking.state != TAKER_NONE && taker_turn(taker))
         engine_on_switched(engine);
     (void)engine_check_versions(engine);
     if (taker->taking.state == TAKER_READY) {
@@ -383,11 +387,15 @@ void engine_turn_streams(struct engine *engine)
 {
     if (engine->view.now_ns >= engine->tick_ns && engine->exchange.is_damaged != NULL)
         engine_turn_abstention(engine);
+    if (engine->view.now_ns >= engine->tick_ns && engine_shortage(engine).is_on)
+        engine_leave_lead(engine);
     if (engine->taker.taking.state != TAKER_NONE) {
         engine_turn_taker(engine);
     } else if (engine->view.now_ns >= engine->tick_ns && engine->transfer.from == 0 &&
                !engine_is_silent(engine)) {
-        taker_look_for_losses(&engine->taker, engine->saver.saving.state == SAVER_NONE);
+        if (!engine->shortage.is_paused ||
+            (!engine_ask_for_smaller_state(engine) && engine->taker.taking.state == TAKER_NONE))
+            taker_look_for_losses(&engine->taker, engine->saver.saving.state == SAVER_NONE);
         if (engine_takes_state(engine))
             engine_clear_for_stream(engine);
         engine_carry_out(engine);

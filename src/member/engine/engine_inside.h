@@ -6,6 +6,7 @@
  *     engine.c           messages, requests and turns of the cores
  *     engine_machine.c   a machine on disk
  *     engine_checkpoints.c   checkpoints, and the state that goes between members
+ *     engine_room.c      a disk that has no room for the peers' commands
  *     engine_members.c   the roster, and the parts that depend on it
  *     engine_versions.c  the version of the machine
  *     engine_effects.c   carries out the effects of parts
@@ -26,6 +27,7 @@
 #include "preference.h"
 #include "saver.h"
 #include "scrubber.h"
+#include "shortage.h"
 #include "stall.h"
 #include "steward.h"
 #include "taker.h"
@@ -44,10 +46,12 @@ struct engine {
     decree_lsn persisted_seen; /* by the journal's numbers: as of the last take */
     bool can_save;             /* machine and journal know checkpoints */
     bool peers_poll;
-    bool is_awaited;       /* see engine_await() */
-    bool refuses_peers;    /* see engine_refuse_peers() */
-    uint32_t asking_again; /* the seats of peers that have asked for the same slots before */
-    uint64_t warn_ns;      /* the earliest time for a difference that is repeated */
+    bool is_awaited;        /* see engine_await() */
+    bool refuses_peers;     /* see engine_refuse_peers() */
+    uint32_t asking_again;  /* the seats of peers that have asked for the same slots before */
+    uint32_t not_voting;    /* the seats of peers whose last answer said that they cannot vote */
+    uint64_t whole_request; /* the taker's last request for a whole state, because of a shortage */
+    uint64_t warn_ns;       /* the earliest time for a difference that is repeated */
     uint64_t round, round_sent_ns; /* of the last round of heartbeats */
     struct {
         struct decree_ballot ballot;
@@ -92,6 +96,7 @@ struct engine {
     struct taker taker;
     struct holder holder;
     struct abstention abstention;
+    struct shortage shortage;
     struct applier *applier; /* NULL: the machine is in memory */
     uint64_t room_ns;        /* its queue had room */
 
@@ -178,6 +183,20 @@ void engine_on_checkpoint_read(void *context, decree_node_id to, const struct jo
 
 /* The core continues after the loader's checkpoint. Errors: as decree_paxos_step(). */
 int engine_follow_loader(struct engine *engine);
+
+/* ---- engine_room.c ---- */
+
+/* Returns true while this member takes no command of a peer, for lack of room. */
+bool engine_is_paused(const struct engine *engine);
+
+/* Returns false if the message, which has commands, must be dropped. */
+bool engine_has_room_for(struct engine *engine, const struct decree_message *message);
+
+/* Gives up a stream that has just begun, if its state does not fit the disk. */
+void engine_judge_stream(struct engine *engine);
+
+/* Once in a heartbeat, during a pause without a stream. Returns true if a peer is ahead, so that only its state can help. */
+bool engine_ask_for_smaller_state(struct engine *engine);
 
 /* ---- engine_members.c ---- */
 

@@ -6,6 +6,7 @@
 
 #include "applier_state.h"
 #include "engine_inside.h"
+#include "repair.h"
 #include "sentence.h"
 #include "sized.h"
 
@@ -102,6 +103,16 @@ const struct machine_trouble *engine_machine_trouble(const struct engine *engine
 bool engine_lacks_state(const struct engine *engine)
 {
     return engine->applier != NULL && engine->applier->lacks_state;
+}
+
+const struct decree_value *engine_voted_command(const struct engine *engine, decree_slot slot)
+{
+    const struct decree_pvalue *vote = paxos_vote(engine->log.paxos, slot);
+
+    return vote != NULL && vote->command.origin != 0 &&
+                   (vote->command.incarnation & DECREE_CONFIGURES) == 0
+               ? vote->command.value
+               : NULL;
 }
 
 /* ---- requests of the owner ---- */

@@ -23,6 +23,10 @@ const struct machine_trouble *engine_machine_trouble(const struct engine *engine
 /* Returns true while the machine waits for a peer's state, although the log may lack no slot. */
 bool engine_lacks_state(const struct engine *engine);
 
+/* Returns the command for the machine that this node has voted for in a slot which is not applied, or NULL. It is borrowed until
+ * the engine's next step. */
+const struct decree_value *engine_voted_command(const struct engine *engine, decree_slot slot);
+
 /* As engine_copy_machine(). given may be NULL. */
 int engine_copy_versions(struct engine_versions *ret_versions,
                          const struct decree_machine_versions *given, bool is_on_disk,

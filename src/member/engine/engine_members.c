@@ -437,7 +437,7 @@ static void members_step_parts(struct engine *engine)
     engine_carry_out(engine);
     if (engine->registers.core != NULL)
         members_send_lists(engine, engine->registers.core);
-    if (!engine_gets_state(engine))
+    if (!engine_gets_state(engine) && !engine->shortage.is_paused)
         follow_turn(&engine->follow);
     engine_carry_out(engine);
     steward_turn(&engine->steward, &own);

@@ -149,7 +149,8 @@ bool taker_yields(struct taker *taker, decree_node_id from)
     return true;
 }
 
-void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need)
+static void taker_begin_from(struct taker *taker, decree_node_id from, enum taker_need need,
+                             decree_slot least, bool wants_all)
 {
     struct taking *taking = &taker->taking;
 
@@ -157,7 +158,7 @@ void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need)
     taking->hint.size = 0;
     taking->take = need == TAKER_NEEDS_PART
                        ? taker->exchange->mend_begin(taker_context(taker), &taking->hint)
-                       : taker->exchange->take_begin(taker_context(taker), taker->wants_all,
+                       : taker->exchange->take_begin(taker_context(taker), wants_all,
                                                      &taking->hint);
     if (taking->take == NULL)
         return;
@@ -165,15 +166,29 @@ void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need)
     taking->state = TAKER_ASKING;
     taking->need = need;
     taking->from = from;
-    taking->least = taker->view->applied + (need == TAKER_NEEDS_SLOTS);
-    if (need == TAKER_NEEDS_STATE && taker->view->held_slot != 0)
-        taking->least = taker->view->held_slot;
+    taking->least = least;
     taking->request = taker->view->run + ++taker->requests;
     taking->limit = taking->round_end = taking->window = STREAM_PIECES_FIRST;
     taking->heard_ns = taking->round_ns = taker->view->now_ns;
     taking->quickest_ns = GIVE_UP_NS;
     taker_wait_again(taker);
     taker_request(taker);
+}
+
+void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need)
+{
+    decree_slot least = taker->view->applied + (need == TAKER_NEEDS_SLOTS);
+
+    if (need == TAKER_NEEDS_STATE && taker->view->held_slot != 0)
+        least = taker->view->held_slot;
+    taker_begin_from(taker, from, need, least, taker->wants_all);
+}
+
+uint64_t taker_begin_whole(struct taker *taker, decree_node_id from)
+{
+    taker_begin_from(taker, from, TAKER_NEEDS_STATE,
+                     max_u64(taker->view->applied, taker->view->machine_slot), true);
+    return taker->taking.request;
 }
 
 void taker_look_for_losses(struct taker *taker, bool may_replace)

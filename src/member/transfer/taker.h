@@ -86,6 +86,9 @@ bool taker_yields(struct taker *taker, decree_node_id from);
 void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need);
 void taker_look_for_losses(struct taker *taker, bool may_replace);
 
+/* As taker_begin(), but it asks for a whole state that contains this member's. Returns the number of the request. */
+uint64_t taker_begin_whole(struct taker *taker, decree_node_id from);
+
 /* A piece, or word from the sender. bytes are those of the message. */
 void taker_on_message(struct taker *taker, decree_node_id from,
                       const struct stream_message *message, struct decree_value *bytes);

@@ -212,15 +212,15 @@ static void find_no_room(struct findings *findings, uint64_t self_id,
                          const struct backend_status *status)
 {
     if (status->is_disk_full)
-        findings_add(findings,
-                     &(struct finding){
-                         "disk_full",
-                         "Free space on that disk or enlarge it, but delete nothing in the data "
-                         "folder. The member then continues by itself. Or stop it, and "
-                         "move its folder to a larger disk.",
-                         SEVERITY_CRITICAL, self_id,
-                         .since_ms = findings->insight->vitals.disk_waits_ms},
-                     "The disk of %s is full, so it votes for nothing.", findings->self.text);
+        findings_add(
+            findings,
+            &(struct finding){
+                "disk_full",
+                "Free space on that disk or enlarge it, but delete nothing in the data "
+                "folder. If the other members have a quorum, you can instead delete keys "
+                "there, and run `decree compact --all`. The member then continues by itself.",
+                SEVERITY_CRITICAL, self_id, .since_ms = findings->insight->vitals.disk_waits_ms},
+            "The disk of %s is full, so it votes for nothing.", findings->self.text);
     else if (status->is_disk_low)
         findings_add(findings,
                      &(struct finding){

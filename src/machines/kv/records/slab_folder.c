@@ -340,10 +340,14 @@ bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_f
 static void folder_look_at_files(struct slab_folder *folder)
 {
     folder->freeable_bytes = folder->live_bytes = folder->largest_bytes = 0;
+    folder->disk_bytes = folder->missing_bytes = 0;
     for (struct slab_file *file = slab_folder_next(folder, NULL), *next; file != NULL;
          file = next) {
         next = slab_folder_next(folder, file);
         folder->live_bytes += file->live_bytes;
+        folder->disk_bytes += file->disk_bytes;
+        if (file->store != NULL && file->is_flawed && file->disk_bytes == 0)
+            folder->missing_bytes += file->size;
         folder->largest_bytes = max_u64(folder->largest_bytes, file->live_bytes);
         if (file->store == NULL)
             file_drop_plan(folder, file);
@@ -414,7 +418,7 @@ void slab_folder_release(struct slab_folder *folder)
         file_drop_plan(folder, file);
         assert(file->store == NULL && file->readers == 0);
         disk->unmap(disk->context, file->mapped, file->size);
-        if (file->listed == 0)
+        if (file->listed == 0 || folder->is_given_up)
             disk->remove(disk->context, file->number);
         list_remove(&file->link);
         free(file);

@@ -97,6 +97,10 @@ struct slab_folder {
     uint64_t freeable_bytes; /* by the next checkpoint, as of the last turn */
     uint64_t live_bytes;     /* likewise */
     uint64_t largest_bytes;  /* that one file has alive; likewise */
+    uint64_t disk_bytes;     /* that all files take; likewise */
+    uint64_t
+        missing_bytes; /* the sizes of the files that a store needs and the disk lacks; likewise */
+    bool is_given_up;  /* The owner sets this to have slab_folder_release() delete all files. */
     /* The owner sets these two. On a tight disk a little waste is worth a checkpoint or a rewrite. */
     bool is_tight;
     uint64_t rewrite_bytes_max;                       /* the disk has room for so many */

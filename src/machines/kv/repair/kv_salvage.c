@@ -151,7 +151,7 @@ static void read_saved(struct rebuilding *rebuilding)
     rebuilding->records.failed |= reader == NULL || image->rest.failed || image->records.failed;
     salvage->lacks_users = rebuilding->header.revision == 0 ||
                            rebuilding->auth_count < rebuilding->header.auth_count;
-    salvage->lacks_list &= !image->has_slabs;
+    salvage->lacks_list = salvage->is_outdated || (salvage->lacks_list && !image->has_slabs);
     salvage_image_records(
         image, rebuilding->header.revision != 0 ? rebuilding->header.revision : REVISION_MAX,
         &rebuilding->records);
@@ -223,7 +223,8 @@ static void sort_records(struct salvaged_records *records,
 static int64_t drop_later_records(struct rebuilding *rebuilding)
 {
     struct salvaged_records *records = &rebuilding->records;
-    int64_t revision = rebuilding->header.revision;
+    int64_t revision = rebuilding->salvage->is_outdated ? 0 : rebuilding->header.revision;
+    bool is_known = revision != 0;
 
     sort_records(records, compare_revisions);
     for (size_t i = records->count; revision == 0 && i-- > 0;)
@@ -232,7 +233,7 @@ static int64_t drop_later_records(struct rebuilding *rebuilding)
             revision = records->all[i].revision.main;
     for (; records->count > 0 && records->all[records->count - 1].revision.main > revision;
          records->count--)
-        if (rebuilding->header.revision == 0)
+        if (!is_known)
             salvaged_records_note_loss(records, revision, revision);
     return revision != 0 ? revision : 1;
 }
@@ -306,7 +307,8 @@ static void build_store(struct rebuilding *rebuilding)
     struct revision last = {0, 0};
 
     if (rebuilding->file_count > 0)
-        last_in_doubt = header->revision != 0 ? header->compacted : revision;
+        last_in_doubt = header->revision != 0 && !salvage->is_outdated ? header->compacted
+                                                                       : revision;
     if (header->revision != 0 || salvage->lacks_list)
         note_missing_revisions(records, header->compacted, revision);
     if (header->revision == 0 && salvage->lacks_list && records->count == 0)
@@ -345,21 +347,46 @@ static int rebuild(struct rebuilding *rebuilding)
     return slab_folder_zeroed_pages(rebuilding->folder) == zeroed_pages ? 0 : SLAB_BAD_SOURCE;
 }
 
+static void release_files(struct rebuilding *rebuilding)
+{
+    const struct slab_disk *disk = &rebuilding->folder->disk;
+
+    for (size_t i = 0; i < rebuilding->file_count; i++)
+        disk->unmap(disk->context, rebuilding->files[i].data, rebuilding->files[i].size);
+    free(rebuilding->files);
+    free(rebuilding->records.all);
+}
+
+int64_t kv_salvage_last_revision(struct kv_salvage *salvage, struct slab_folder *folder)
+{
+    struct rebuilding rebuilding = {.salvage = salvage, .folder = folder};
+    const struct salvaged_records *records = &rebuilding.records;
+    uint64_t zeroed_pages = slab_folder_zeroed_pages(folder);
+    int error = folder->disk.list(folder->disk.context, read_file, &rebuilding);
+    int64_t last = 0;
+
+    if (error == 0 && slab_folder_zeroed_pages(folder) != zeroed_pages)
+        error = SLAB_BAD_SOURCE;
+    if (salvage->error == 0)
+        salvage->error = error == 0 && records->failed ? SLAB_NO_MEMORY : error;
+    for (size_t i = 0; i < records->count; i++)
+        if (records->all[i].state != SALVAGED_UNSURE && records->all[i].revision.main > last)
+            last = records->all[i].revision.main;
+    release_files(&rebuilding);
+    return last;
+}
+
 struct kv *kv_salvage(struct kv_salvage *salvage, const struct kv_options *options)
 {
     struct rebuilding rebuilding = {.salvage = salvage, .folder = options->folder};
-    const struct slab_disk *disk = &options->folder->disk;
 
-    rebuilding.kv = load_exactly(&rebuilding, options);
+    rebuilding.kv = salvage->is_outdated ? NULL : load_exactly(&rebuilding, options);
     salvage->is_exact = rebuilding.kv != NULL;
     if (salvage->is_exact)
         return rebuilding.kv;
     rebuilding.kv = kv_new(options);
     salvage->error = rebuilding.kv != NULL ? rebuild(&rebuilding) : SLAB_NO_MEMORY;
-    for (size_t i = 0; i < rebuilding.file_count; i++)
-        disk->unmap(disk->context, rebuilding.files[i].data, rebuilding.files[i].size);
-    free(rebuilding.files);
-    free(rebuilding.records.all);
+    release_files(&rebuilding);
     byte_buffer_release(&rebuilding.image.rest);
     byte_buffer_release(&rebuilding.image.records);
     if (salvage->error == 0)

@@ -22,6 +22,7 @@ struct kv_salvage {
     /* ---- the caller sets these, and zeroes the rest ---- */
     struct kv_bytes saved; /* any bytes, or none */
     bool is_snapshot;      /* they were a snapshot (snapshot.h), and not an image */
+    bool is_outdated; /* The snapshot is older than the slab files, so their later records count. */
     /* A loss without a key has no count, and its records may not have existed. Its file is 0. */
     void (*report_loss)(void *context, const struct kv_loss *loss);
     void (*report_doubt)(void *context, struct kv_bytes key);
@@ -40,5 +41,8 @@ struct kv_salvage {
 /* The options must have the folder with the slab files, which is not started (slab_folder.h). No file is changed. Returns NULL
  * after an error; a read error is one, because it is no damage. */
 struct kv *kv_salvage(struct kv_salvage *salvage, const struct kv_options *options);
+
+/* Returns the highest revision that has a proved record in the slab files, or 0. It sets only salvage->error. */
+int64_t kv_salvage_last_revision(struct kv_salvage *salvage, struct slab_folder *folder);
 
 #endif

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_room.c -- tells the shortage (shortage.h) about the peers, and carries out its decisions. */
+#include "engine_room.h"
+
+#include "engine_inside.h"
+#include "repair.h"
+
+/* The journal takes about so many bytes for a command beside its value. */
+#define RECORD_BYTES 64u
+
+/* A member that has just started may not have heard all its peers yet, so it does not count as needed. */
+static struct shortage_peers engine_shortage_peers(const struct engine *engine)
+{
+    const struct view *view = &engine->view;
+    const struct roster *roster = &view->standing.roster;
+    struct shortage_peers peers = {.able = 0};
+    uint32_t voters = 0;
+    bool is_voter = false;
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        decree_node_id id = roster->members[i].id;
+        const struct peer *peer = peers_find(&engine->peers, id);
+        struct engine_progress progress = peers_progress(&engine->peers, id);
+        bool votes = (roster->members[i].flags & ROSTER_VOTER) != 0;
+        uint32_t seat = UINT32_C(1) << (roster_seat(id) - 1);
+
+        voters += votes;
+        is_voter = is_voter || (votes && id == view->self);
+        if (id == view->self || peer == NULL || !progress.heard || progress.in_doubt)
+            continue;
+        peers.able |= votes && (engine->not_voting & roster_seat_bit(id)) == 0 ? seat : 0;
+        peers.ahead |= peer->greeting.can_exchange && progress.applied > view->applied ? seat : 0;
+        peers.level |= peer->greeting.can_exchange && progress.applied == view->applied ? seat : 0;
+    }
+    peers.quorum = (uint32_t)max_u64(roster_quorums_need(roster->quorums, voters), 1);
+    peers.is_needed = is_voter && membership_size(peers.able) < peers.quorum &&
+                      (roster->count == 1 || view->now_ns - view->started_ns >= view->election_ns);
+    return peers;
+}
+
+struct engine_shortage engine_shortage(const struct engine *engine)
+{
+    const struct shortage *shortage = &engine->shortage;
+    struct engine_shortage state = {.admitted_bytes = shortage->admitted_bytes,
+                                    .voted_bytes = paxos_ahead_bytes(engine->log.paxos),
+                                    .is_paused = shortage->is_paused,
+                                    .gives_up = shortage->gives_up};
+
+    if (state.is_paused) {
+        struct shortage_peers peers = engine_shortage_peers(engine);
+
+        state.is_on = shortage_is_on(shortage, &peers, engine->view.now_ns);
+    }
+    return state;
+}
+
+void engine_note_room(struct engine *engine, const struct shortage_room *room, uint64_t admitted)
+{
+    assert(engine->view.has_roster);
+    shortage_on_room(&engine->shortage, room, admitted, engine->view.now_ns);
+}
+
+bool engine_is_paused(const struct engine *engine)
+{
+    return engine->shortage.is_paused && !engine_shortage_peers(engine).is_needed;
+}
+
+static bool engine_shuns_vote(const struct engine *engine, const struct decree_message *message)
+{
+    struct shortage_peers peers;
+
+    if (!engine->shortage.room.is_tight || message->type != DECREE_P2A ||
+        message->slot <= engine->view.applied + 1 ||
+        paxos_vote(engine->log.paxos, message->slot - 1) != NULL)
+        return false;
+    peers = engine_shortage_peers(engine);
+    return shortage_shuns_gaps(&engine->shortage, &peers);
+}
+
+bool engine_has_room_for(struct engine *engine, const struct decree_message *message)
+{
+    struct shortage_peers peers;
+    uint64_t bytes = 0;
+
+    if (engine_shuns_vote(engine, message))
+        return false;
+    for (uint32_t i = 0; i < message->pvalue_count; i++) {
+        const struct decree_value *value = message->pvalues[i].command.value;
+
+        bytes += RECORD_BYTES + (value != NULL ? value->size : 0);
+    }
+    if (shortage_admits_at_once(&engine->shortage, bytes))
+        return true;
+    peers = engine_shortage_peers(engine);
+    return shortage_admits(&engine->shortage, &peers, bytes, message->type != DECREE_DECISION,
+                           engine->view.now_ns);
+}
+
+void engine_judge_stream(struct engine *engine)
+{
+    const struct taking *taking = &engine->taker.taking;
+    struct shortage_peers peers;
+
+    if (taking->state != TAKER_ASKING || taking->received == 0 || !engine_takes_state(engine))
+        return;
+    peers = engine_shortage_peers(engine);
+    if (shortage_judge(&engine->shortage, &peers, roster_seat(taking->from) - 1, taking->estimate,
+                       taking->request == engine->whole_request,
+                       engine->view.now_ns) != SHORTAGE_TAKE)
+        taker_abandon(&engine->taker);
+}
+
+bool engine_ask_for_smaller_state(struct engine *engine)
+{
+    struct shortage *shortage = &engine->shortage;
+    struct shortage_peers peers = engine_shortage_peers(engine);
+    struct taker *taker = &engine->taker;
+
+    if (engine->saver.saving.state == SAVER_NONE &&
+        shortage_asks(shortage, &peers, engine->view.now_ns)) {
+        for (uint32_t i = 0; i < engine->peers.count; i++) {
+            decree_node_id id = engine->peers.all[i].id;
+
+            if (roster_seat(id) - 1 != shortage->asked_seat || taker->taking.state != TAKER_NONE)
+                continue;
+            if (shortage->asks_whole)
+                engine->whole_request = taker_begin_whole(taker, id);
+            else
+                taker_begin(taker, id, TAKER_NEEDS_SLOTS);
+        }
+    }
+    return peers.ahead != 0;
+}

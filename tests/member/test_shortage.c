@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: MIT */
+/* test_shortage.c -- a member without room drops commands only if it may, and gives up its state only for a quorum's proofs. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "shortage.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define LATER_NS SHORTAGE_WAIT_NS
+
+static const struct shortage_peers TWO = {.able = 6, .ahead = 6, .quorum = 2};
+static const struct shortage_peers ONE = {.able = 2, .ahead = 2, .quorum = 2, .is_needed = true};
+static const struct shortage_room FULL = {0, 2 * MIB, 10 * MIB, true, false};
+
+static bool admits(struct shortage *shortage, const struct shortage_peers *peers, uint64_t bytes,
+                   bool is_vote)
+{
+    return shortage_admits_at_once(shortage, bytes) ||
+           shortage_admits(shortage, peers, bytes, is_vote, 0);
+}
+
+static struct shortage paused(void)
+{
+    struct shortage shortage = {.is_measured = false};
+
+    shortage_on_room(&shortage, &FULL, 0, 0);
+    assert_false(admits(&shortage, &TWO, MIB, true));
+    return shortage;
+}
+
+static void commands_take_no_more_than_the_measured_room(void **state)
+{
+    struct shortage shortage = {.is_measured = false};
+
+    (void)state;
+    assert_true(admits(&shortage, &TWO, 2 * MIB, true));
+    shortage_on_room(&shortage, &(struct shortage_room){.command_bytes = 3 * MIB}, 0, 0);
+    assert_true(admits(&shortage, &TWO, MIB, true));
+    assert_false(admits(&shortage, &TWO, MIB, true));
+    assert_false(admits(&shortage, &TWO, 1, true));
+    assert_false(shortage_is_on(&shortage, &TWO, LATER_NS - 1));
+    assert_true(shortage_is_on(&shortage, &TWO, LATER_NS));
+    shortage_on_room(&shortage, &(struct shortage_room){.command_bytes = UINT64_MAX}, 3 * MIB, 0);
+    assert_true(admits(&shortage, &TWO, MIB, true));
+}
+
+static void small_commands_have_a_bounded_grace(void **state)
+{
+    struct shortage shortage = {.is_measured = false};
+
+    (void)state;
+    for (uint64_t i = 0; i < SHORTAGE_GRACE_BYTES / SHORTAGE_SMALL_BYTES; i++) {
+        shortage_on_room(&shortage, &FULL, shortage.admitted_bytes, 0);
+        assert_true(admits(&shortage, &TWO, SHORTAGE_SMALL_BYTES, false));
+    }
+    assert_false(admits(&shortage, &TWO, 1, false));
+}
+
+static void a_needed_member_votes_but_replays_nothing_large(void **state)
+{
+    struct shortage shortage = paused();
+
+    (void)state;
+    assert_true(shortage_shuns_gaps(&shortage, &TWO));
+    assert_false(shortage_shuns_gaps(&shortage, &ONE));
+    assert_true(admits(&shortage, &ONE, MIB, true));
+    assert_false(admits(&shortage, &ONE, MIB, false));
+}
+
+static void changes_that_fit_are_taken_and_end_the_pause(void **state)
+{
+    struct shortage shortage = paused();
+
+    (void)state;
+    assert_false(shortage_asks(&shortage, &TWO, 0));
+    assert_true(shortage_asks(&shortage, &TWO, LATER_NS));
+    assert_false(shortage.asks_whole);
+    assert_int_equal(shortage_judge(&shortage, &TWO, 1, 11 * MIB, false, LATER_NS),
+                     SHORTAGE_DECLINE);
+    assert_false(shortage_asks(&shortage, &TWO, 2 * LATER_NS - 1));
+    assert_true(shortage_asks(&shortage, &TWO, 2 * LATER_NS));
+    assert_int_equal(shortage_judge(&shortage, &TWO, 2, 2 * MIB, false, 2 * LATER_NS),
+                     SHORTAGE_TAKE);
+    shortage_on_state(&shortage);
+    assert_true(admits(&shortage, &TWO, 1, true));
+}
+
+/* Every peer answers at once with a state of this size. Returns true if the member gives up its own within a minute. */
+static bool gives_up(struct shortage *shortage, const struct shortage_peers *peers, uint64_t bytes)
+{
+    for (uint64_t now_ns = 0; now_ns < 30 * LATER_NS; now_ns += LATER_NS / 20)
+        if (shortage_asks(shortage, peers, now_ns) &&
+            shortage_judge(shortage, peers, shortage->asked_seat, bytes, shortage->asks_whole,
+                           now_ns) == SHORTAGE_GIVE_UP)
+            return shortage->gives_up;
+    return false;
+}
+
+static void the_state_goes_only_if_able_voters_with_a_later_one_are_a_quorum(void **state)
+{
+    (void)state;
+    for (uint32_t able = 0; able < 16; able++) {
+        for (uint32_t ahead = 0; ahead < 16; ahead++) {
+            const struct shortage_peers peers = {.able = able, .ahead = ahead, .quorum = 3};
+            struct shortage fitting = paused(), too_large = paused();
+
+            assert_int_equal(gives_up(&fitting, &peers, 10 * MIB),
+                             __builtin_popcount(able & ahead) >= 3);
+            assert_false(gives_up(&too_large, &peers, 10 * MIB + 1));
+        }
+    }
+}
+
+static void a_peer_that_returns_is_asked_for_its_proof(void **state)
+{
+    (void)state;
+    for (uint32_t first = 2; first <= 4; first += 2) {
+        struct shortage shortage = paused();
+
+        assert_false(
+            gives_up(&shortage, &(struct shortage_peers){first, first, 0, 2, true}, 5 * MIB));
+        shortage.ask_ns = 0;
+        assert_true(gives_up(&shortage, &TWO, 5 * MIB));
+    }
+}
+
+static void old_proofs_and_mere_changes_prove_nothing(void **state)
+{
+    struct shortage shortage = paused();
+    uint64_t late_ns = SHORTAGE_PROOF_NS;
+
+    (void)state;
+    assert_int_equal(shortage_judge(&shortage, &TWO, 1, 5 * MIB, false, 0), SHORTAGE_DECLINE);
+    assert_int_equal(shortage_judge(&shortage, &TWO, 2, 5 * MIB, true, 0), SHORTAGE_DECLINE);
+    assert_int_equal(shortage_judge(&shortage, &TWO, 1, 5 * MIB, false, 0), SHORTAGE_DECLINE);
+    assert_int_equal(shortage_judge(&shortage, &TWO, 1, 5 * MIB, true, late_ns), SHORTAGE_DECLINE);
+    assert_int_equal(shortage_judge(&shortage, &TWO, 2, 5 * MIB, true, late_ns), SHORTAGE_GIVE_UP);
+}
+
+static void a_stuck_journal_gets_room_although_no_slot_is_missing(void **state)
+{
+    struct shortage shortage = {.is_measured = false};
+
+    (void)state;
+    shortage_on_room(&shortage, &(struct shortage_room){0, 2 * MIB, 10 * MIB, true, true}, 0, 0);
+    assert_true(
+        gives_up(&shortage, &(struct shortage_peers){.able = 6, .level = 6, .quorum = 2}, MIB));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(commands_take_no_more_than_the_measured_room),
+        cmocka_unit_test(small_commands_have_a_bounded_grace),
+        cmocka_unit_test(a_needed_member_votes_but_replays_nothing_large),
+        cmocka_unit_test(changes_that_fit_are_taken_and_end_the_pause),
+        cmocka_unit_test(the_state_goes_only_if_able_voters_with_a_later_one_are_a_quorum),
+        cmocka_unit_test(a_peer_that_returns_is_asked_for_its_proof),
+        cmocka_unit_test(old_proofs_and_mere_changes_prove_nothing),
+        cmocka_unit_test(a_stuck_journal_gets_room_although_no_slot_is_missing),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
