@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* array.h -- arrays that grow. Bytes that are appended have byte_buffer.h.
+/* array.h -- arrays that grow. For a growing string of bytes, use byte_buffer.h.
  *
- * The owner keeps a pointer to the items, and their room as a size_t or a uint32_t. Both are zero at
- * first, and free() releases the items. The room at least doubles, so an item is copied only once on
- * average. The macros evaluate their arguments more than once.
+ * The owner keeps a pointer to the items, and their capacity (`room`) as a size_t or a uint32_t.
+ * Both are zero at first, and free() releases the items. The room at least doubles, so an item is
+ * copied only once on average. The macros evaluate their arguments more than once.
  */
 #ifndef DECREE_BASE_ARRAY_H
 #define DECREE_BASE_ARRAY_H
@@ -20,11 +20,12 @@
               : array_grow_u32, default             \
               : array_grow)(&(items), &(room), count, room_min, sizeof(*(items))))
 
-/* The same for the simulator, which cannot go on without memory. New items are zero, and room is a size_t. */
+/* Works like ARRAY_RESERVE(), but asserts that memory is available, which suits the simulator. New
+ * items are zero. room must be a size_t. */
 #define ARRAY_EXTEND(items, room, count) \
     ((count) <= (room) ? (void)0 : array_extend(&(items), &(room), count, sizeof(*(items))))
 
-/* For the macros. items is the address of the pointer. */
+/* Only the macros call these functions. items is the address of the pointer. */
 bool array_grow(void *items, size_t *room, size_t count, size_t room_min, size_t item_bytes);
 bool array_grow_u32(void *items, uint32_t *room, size_t count, size_t room_min, size_t item_bytes);
 void array_extend(void *items, size_t *room, size_t count, size_t item_bytes);

@@ -44,7 +44,7 @@ static unsigned digit_of(char character)
     return character == '/' || character == '_' ? 63 : NO_DIGIT;
 }
 
-/* Padding may be missing, but if it is there it is right. */
+/* Padding is optional, but a text that has padding must have the right amount. */
 static bool strip_padding(const char *text, size_t *size)
 {
     size_t padding = 0;

@@ -10,7 +10,8 @@
 #define BURST_CHECK_NS UINT64_C(200000000)
 #define BURST_BYTES_PER_CHECK_MIN (UINT64_C(2) << 20)
 
-struct burst { /* all zero when its count begins */
+/* A burst starts as all zeros, when the count of bytes is 0. */
+struct burst {
     uint64_t checked_ns, checked_bytes;
     bool goes_on;
 };

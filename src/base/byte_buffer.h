@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* byte_buffer.h -- bytes that grow at the end, for requests as they come in and responses as they
- * are made.
+/* byte_buffer.h -- a string of bytes that grows at its end, for incoming requests and for responses
+ * that are being built.
  *
- * Running out of memory makes the buffer failed: what is in it stays, every later call is a no-op,
- * and the owner asks once, at the end. Zero-initialised is empty.
+ * If memory runs out, the buffer is marked as failed. It keeps its contents and ignores all later
+ * appends, so the owner needs to check only once, at the end. A buffer of all zeros is empty.
  */
 #ifndef DECREE_BASE_BYTE_BUFFER_H
 #define DECREE_BASE_BYTE_BUFFER_H
@@ -38,8 +38,8 @@ static inline void byte_buffer_reset(struct byte_buffer *buffer, size_t keep_byt
     buffer->failed = false;
 }
 
-/* Room for size more bytes at data + size, to be taken with byte_buffer_grew(); NULL when there is
- * none. */
+/* Returns a pointer to room for size more bytes, or NULL if the buffer has failed. The caller fills
+ * the room, and then calls byte_buffer_grew(). */
 static inline uint8_t *byte_buffer_reserve(struct byte_buffer *buffer, size_t size)
 {
     size_t capacity = buffer->capacity > 0 ? buffer->capacity : BYTE_BUFFER_FIRST_BYTES;

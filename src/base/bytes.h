@@ -44,13 +44,13 @@ static inline size_t reader_left(const struct reader *reader)
     return (size_t)(reader->end - reader->at);
 }
 
-/* True when everything was read, and nothing failed. */
+/* Returns true if all input was read, and no read has failed. */
 static inline bool reader_done(const struct reader *reader)
 {
     return !reader->failed && reader->at == reader->end;
 }
 
-/* The next size bytes to write to, or NULL. */
+/* Reserves the next size bytes and returns their address, or NULL if they do not fit. */
 static inline uint8_t *write_space(struct writer *writer, size_t size)
 {
     uint8_t *space = writer->at;
@@ -108,7 +108,7 @@ static inline size_t varint_bytes(uint64_t number)
     return size;
 }
 
-/* Far from the end, one look at it serves all bytes. */
+/* If the longest varint fits, one check of the bounds is enough for all bytes. */
 static inline void write_varint(struct writer *writer, uint64_t number)
 {
     uint8_t *at = writer->at;
@@ -125,7 +125,7 @@ static inline void write_varint(struct writer *writer, uint64_t number)
     writer->at = at + 1;
 }
 
-/* The next size bytes, borrowed from the input, or NULL. */
+/* Returns the next size bytes, borrowed from the input, or NULL if the input is too short. */
 static inline const uint8_t *read_bytes(struct reader *reader, size_t size)
 {
     const uint8_t *data = reader->at;

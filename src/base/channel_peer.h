@@ -11,7 +11,8 @@
 struct channel_peer {
     char address[CHANNEL_ADDRESS_BYTES]; /* "10.0.0.9:40312" */
     bool has_tls;
-    char common_name[CHANNEL_NAME_BYTES]; /* of a verified certificate, or empty; untrusted text */
+    /* This name comes from a verified certificate, or is empty. Treat it as untrusted text. */
+    char common_name[CHANNEL_NAME_BYTES];
 };
 
 #endif

@@ -31,7 +31,7 @@ void deadline_disarm(struct deadline_wheel *wheel, struct deadline *deadline)
     wheel->count--;
 }
 
-/* A slot holds later rounds of the wheel too: they go back. */
+/* A slot also holds deadlines for later revolutions of the wheel. Those return to the slot. */
 static void turn_slot(struct deadline_wheel *wheel, struct list_link *slot, uint64_t now_ms,
                       void (*expired)(void *context, struct deadline *deadline), void *context)
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* deadline_wheel.h -- very many deadlines, nearly all of which are called off before they come.
+/* deadline_wheel.h -- keeps very many deadlines, nearly all of which are cancelled before they
+ * expire.
  *
- * A hashed wheel: slot n holds what ends in a tick congruent to n. To arm and to disarm cost a few
- * pointers; a turn looks at the slots of the ticks that have passed. A deadline is reported up to a
- * tick late, never early.
+ * This is a hashed timing wheel: slot n holds the deadlines whose tick is n modulo DEADLINE_SLOTS.
+ * Arming and disarming change only a few pointers. A turn visits the slots of the ticks that have
+ * passed. A deadline is reported up to one tick late, but never early.
  */
 #ifndef DECREE_BASE_DEADLINE_WHEEL_H
 #define DECREE_BASE_DEADLINE_WHEEL_H
@@ -16,23 +17,26 @@
 #define DEADLINE_SLOTS 256u
 
 struct deadline {
-    struct list_link link; /* initialised by the owner; alone while not armed */
+    /* The owner initialises this link. It is in no list while the deadline is not armed. */
+    struct list_link link;
     uint64_t at_ms;
 };
 
 struct deadline_wheel {
     struct list_link slots[DEADLINE_SLOTS];
-    uint64_t tick; /* the last one that was looked at */
+    uint64_t tick; /* the last tick whose slot was visited */
     uint32_t count;
 };
 
 void deadline_wheel_init(struct deadline_wheel *wheel, uint64_t now_ms);
 
-/* Arms, or changes when it is armed already. */
+/* Arms the deadline, or moves it if it is armed already. */
 void deadline_arm(struct deadline_wheel *wheel, struct deadline *deadline, uint64_t at_ms);
-void deadline_disarm(struct deadline_wheel *wheel, struct deadline *deadline); /* if it is armed */
+/* Does nothing if the deadline is not armed. */
+void deadline_disarm(struct deadline_wheel *wheel, struct deadline *deadline);
 
-/* Disarms what has come by now_ms and reports it; expired may arm and disarm whatever it likes. */
+/* Disarms each deadline that has expired by now_ms, and calls expired() for it. That callback may
+ * arm and disarm any deadline. */
 void deadline_wheel_turn(struct deadline_wheel *wheel, uint64_t now_ms,
                          void (*expired)(void *context, struct deadline *deadline), void *context);
 

@@ -15,9 +15,10 @@
 struct histogram {
     uint32_t bound_count;
     uint64_t bounds[HISTOGRAM_BOUNDS_MAX]; /* in rising order */
-    /* By bound: numbers above the one before and not above this one. The last: above all. */
+    /* counts[i] counts the numbers above bounds[i - 1] and up to bounds[i]. The last entry counts
+     * the numbers above all bounds. */
     uint64_t counts[HISTOGRAM_BOUNDS_MAX + 1];
-    uint64_t sum; /* of the numbers */
+    uint64_t sum; /* the sum of all added numbers */
 };
 
 /* An empty histogram with the bounds first, first * factor, and so on. */
@@ -65,7 +66,7 @@ static inline uint64_t histogram_count(const struct histogram *histogram)
     return count;
 }
 
-/* Returns how many of them were above one of the histogram's bounds. */
+/* Returns how many added numbers were above bound, which must be one of the histogram's bounds. */
 static inline uint64_t histogram_above(const struct histogram *histogram, uint64_t bound)
 {
     uint64_t count = 0;

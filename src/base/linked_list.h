@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* linked_list.h -- a circular list whose links live inside its members: to enter and to leave costs
- * no memory.
+/* linked_list.h -- an intrusive, circular, doubly linked list. The links are fields of the items,
+ * so adding and removing allocate nothing.
  *
- * The head is a link too. A link that points to itself is in no list; one that is all zero was
- * never initialised and must be, first.
+ * The head is a link too. A link that points to itself is in no list. A link of all zeros is not
+ * valid: call list_init() first.
  */
 #ifndef DECREE_BASE_LINKED_LIST_H
 #define DECREE_BASE_LINKED_LIST_H
@@ -25,7 +25,7 @@ static inline void list_init(struct list_link *link)
     link->previous = link;
 }
 
-/* Of a head: there are no members. Of a member: it is in no list. */
+/* Returns true if link is the head of an empty list, or belongs to an item that is in no list. */
 static inline bool list_alone(const struct list_link *link)
 {
     assert(link->next != NULL);

@@ -16,7 +16,7 @@ struct pages {
     void (*trim)(void *memory, size_t size);
 };
 
-/* In these functions, pages NULL stands for the C library. */
+/* If pages is NULL, these functions use the C library's allocator. */
 static inline void *pages_take(const struct pages *pages, size_t size)
 {
     return pages == NULL ? calloc(1, size) : pages->take(size);

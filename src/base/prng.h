@@ -36,7 +36,7 @@ static inline uint64_t prng_below(struct prng *prng, uint64_t bound)
     return prng_next(prng) % bound;
 }
 
-/* True in per_million of a million cases. */
+/* Returns true with a probability of per_million in a million. */
 static inline bool prng_chance(struct prng *prng, uint32_t per_million)
 {
     return prng_below(prng, 1000000) < per_million;

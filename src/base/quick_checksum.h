@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Eight bytes, little-endian. */
+/* Reads eight bytes as a little-endian number. */
 static inline uint64_t quick_word(const uint8_t *at)
 {
     uint64_t word;

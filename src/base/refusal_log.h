@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* refusal_log.h -- logs refused connections, so that a flood makes few lines and hides nothing new.
+/* refusal_log.h -- logs refused connections, so that a flood writes few lines but hides no new
+ * refusal.
  *
- * In each interval, a pair of host and reason makes one line. One host, or one reason, gets only a part of
- * the interval's lines. The next line counts the refusals that made none.
+ * In each interval, a pair of host and reason is logged once. A single host or a single reason may
+ * use only a part of the interval's lines. The next line that is written says how many refusals
+ * were suppressed.
  */
 #ifndef DECREE_BASE_REFUSAL_LOG_H
 #define DECREE_BASE_REFUSAL_LOG_H
@@ -12,6 +14,7 @@
 #include "logger.h"
 
 #define REFUSAL_LOG_INTERVAL_MS 10000u
+/* An interval has at most this many lines in all, and this many for one host or one reason. */
 #define REFUSAL_LOG_LINES_MAX 64u
 #define REFUSAL_LOG_SIMILAR_LINES_MAX 16u
 

@@ -15,8 +15,9 @@
 
 #include <stddef.h>
 
-/* Fills all own_size bytes of ret_own from the program's struct; given NULL counts as all zeros. name is that of
- * the struct, for the sentence of SENTENCE_BYTES, which may be NULL. Errors: INVALID. */
+/* Fills all own_size bytes of ret_own from the program's struct. If given is NULL, it counts as all
+ * zeros. name is the struct's name, for the error text. sentence has room for SENTENCE_BYTES, or is
+ * NULL. Errors: INVALID. */
 int sized_copy_in(void *ret_own, size_t own_size, const void *given, const char *name,
                   char *sentence);
 

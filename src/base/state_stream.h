@@ -45,7 +45,7 @@ bool state_write(struct state_writer *state, struct writer *output);
 /* ---- reading ---- */
 
 struct state_reader {         /* initialise it with zeros */
-    struct byte_buffer bytes; /* not yet taken */
+    struct byte_buffer bytes; /* input that no element has consumed yet */
     size_t wanted;            /* bytes that the next element needs, if known */
     uint64_t sum;
 };
@@ -60,14 +60,16 @@ typedef int state_take(void *context, struct reader *input);
 int state_read(struct state_reader *state, const uint8_t *data, size_t size, state_take *take,
                void *context);
 
-/* For take: a number could not be read. Returns STATE_MORE if the rest of a head may follow, or
- * CORRUPT. available is the number of bytes from the beginning of the element on. */
+/* A state_take function calls this if it could not read a number. Returns STATE_MORE if the rest of
+ * a head may follow, and otherwise CORRUPT. available is the number of bytes from the beginning of
+ * the element on. */
 int state_incomplete(size_t available);
 
-/* For take: adds the bytes of a head or a body to the sum. */
+/* A state_take function calls this to add the bytes of a head or a body to the sum. */
 void state_sum(struct state_reader *state, const uint8_t *data, size_t size);
 
-/* For take: reads the sum. Returns 0, STATE_MORE, or CORRUPT if it is wrong. */
+/* A state_take function calls this to read the sum. Returns 0, STATE_MORE, or CORRUPT if the sum is
+ * wrong. */
 int state_take_sum(struct state_reader *state, struct reader *input);
 
 void state_reader_release(struct state_reader *state);

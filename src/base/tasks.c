@@ -5,12 +5,16 @@
 #include "arithmetic.h"
 
 #define MS_NS UINT64_C(1000000)
+/* A turn ends after this time or this many steps, so that the loop soon reads its sockets again. */
 #define TURN_NS UINT64_C(1000000)
 #define TURN_STEPS 4096u
-#define BULK_NS UINT64_C(300000) /* between two pauses; to send its results takes as long again */
-#define WRITES_MS 200u           /* without a write; then nothing pauses */
+/* A pause is due after this much bulk work. Sending the results of the work takes as long again. */
+#define BULK_NS UINT64_C(300000)
+#define WRITES_MS 200u /* Bulk work stops pausing when no client has written for this long. */
+/* Bulk work that is not urgent gets one part in this many of the time while clients write. */
 #define TIME_PER_WORK 3u
-#define REST_NS_MAX (10 * MS_NS) /* a slice that has waited for the disk earns no more */
+/* This limits a rest, so that a slice that has waited for the disk does not cause a long one. */
+#define REST_NS_MAX (10 * MS_NS)
 
 static struct task *task_at(const struct list_link *link)
 {
@@ -137,7 +141,7 @@ static void run_first(struct list_link *list)
     task->run(task);
 }
 
-/* The first task runs whatever the timers have left of the budget. */
+/* The first task always runs, even if the timers have used up the budget. */
 static void tasks_run_rounds(struct tasks *tasks)
 {
     struct list_link *first = tasks->round_is_first ? &tasks->round : &tasks->retries;

@@ -32,10 +32,10 @@
 /* One clock that never goes back, read in two ways. Its start is arbitrary, but not 0. */
 struct task_clock {
     void *context;
-    uint64_t (*now_ms)(void *context); /* cheap; may stand still during a turn */
+    uint64_t (*now_ms)(void *context); /* This is cheap, and may not advance during a turn. */
     uint64_t (*now_ns)(void *context); /* exact */
-    /* Called outside of turns, when tasks_next_ms() may have become earlier. NULL: the owner asks that
-     * after all that it has done. */
+    /* The queue calls this outside of turns, when tasks_next_ms() may have become earlier. It may
+     * be NULL if the owner calls tasks_next_ms() after everything that it does. */
     void (*wake)(void *context);
 };
 
@@ -45,31 +45,33 @@ struct task { /* embedded in its owner */
     void (*drop)(struct task *task); /* called in place of run after tasks_stop(); may be NULL */
     uint64_t at_ms;
     bool is_due;
-    bool outlasts_stop; /* the owner may set it */
+    bool outlasts_stop; /* The owner may set this to keep the task running after tasks_stop(). */
 };
 
 struct tasks {
     struct task_clock clock;
     struct list_link round, due;
-    struct list_link retries, later, polling; /* the first is the round of the other two */
-    struct list_link timed, timers;           /* the earliest first; those of this turn */
+    /* Tasks move from `later` and `polling` to `retries`, which is their round. */
+    struct list_link retries, later, polling;
+    /* `timed` is sorted, earliest first. `timers` has the timed tasks that run in this turn. */
+    struct list_link timed, timers;
     uint64_t poll_ms;
-    uint64_t until_ns; /* with steps_left: the budget of this turn */
+    uint64_t until_ns; /* This time and steps_left are the budget of the present turn. */
     uint32_t steps_left, steps_max;
-    uint64_t bulk_ns;               /* of work since the last pause */
-    uint64_t bulk_ended_ns;         /* the last turn with such work */
+    uint64_t bulk_ns;               /* the time spent on bulk work since the last pause */
+    uint64_t bulk_ended_ns;         /* when the last turn with bulk work ended */
     uint64_t rested_ns;             /* see tasks_rest_ms() */
     uint64_t writes, writes_end_ms; /* see tasks_note_bulk() */
     bool is_turning, is_stopped, has_bulk;
     bool round_is_first; /* the retries have used up the last turn */
 };
 
-/* steps_max bounds a turn also where the clock stands still; 0: the default. */
+/* steps_max limits a turn even if the clock does not advance. 0 selects the default. */
 void tasks_init(struct tasks *tasks, const struct task_clock *clock, uint32_t steps_max);
 void task_init(struct task *task, void (*run)(struct task *task), void (*drop)(struct task *task));
 
-/* A task is in the queue once: each of these replaces an earlier one. A task that is due already keeps
- * its place in tasks_add(). */
+/* A task is queued at most once, so each of these calls replaces an earlier one. But tasks_add()
+ * leaves a task that is already due in its place. */
 void tasks_add(struct tasks *tasks, struct task *task);
 void tasks_add_later(struct tasks *tasks, struct task *task);
 void tasks_poll(struct tasks *tasks, struct task *task);
@@ -81,7 +83,7 @@ static inline void task_cancel(struct task *task)
     task->is_due = false;
 }
 
-/* False while it runs. */
+/* Returns false while the task runs. */
 static inline bool task_is_queued(const struct task *task)
 {
     return !list_alone(&task->link);
@@ -89,27 +91,31 @@ static inline bool task_is_queued(const struct task *task)
 
 void tasks_turn(struct tasks *tasks);
 
-/* For a task that takes several small steps at a time: counts one, and says if this turn has room for it. */
+/* A task that takes several small steps calls this before each. It counts the step, and returns
+ * false if the turn's budget is used up. */
 bool tasks_spend(struct tasks *tasks);
 
-/* For a running task that has much to send. writes is any number that changes when a client writes. */
+/* A running task calls this if it has much to send. writes is any number that changes when a client
+ * writes. */
 void tasks_note_bulk(struct tasks *tasks, uint64_t writes);
 
-/* After that: how many slices of 0.1 ms the task may take. A write passes the loop several times, and waits for them at each.
- * So while clients write it is one, unless other work has taken so long that the task would fall behind. */
+/* After tasks_note_bulk(), returns how many slices of 0.1 ms the task may use. A write passes
+ * through the loop several times, and waits for these slices each time. So while clients write, the
+ * task gets one slice, unless other work has taken so long that the task would fall behind. */
 uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most);
 
-/* For bulk work that is in no hurry, when it has worked since began_ns: how long it should wait, so that it has a third of the time
- * while clients write. The time of other work counts as rest. */
+/* Returns how long bulk work that is not urgent should wait, after it has worked since began_ns.
+ * While clients write, such work gets a third of the time. Time spent on other work counts as
+ * rest. */
 uint64_t tasks_rest_ms(struct tasks *tasks, uint64_t began_ns);
 
 /* Returns true once for each pause that is due. */
 bool tasks_take_pause(struct tasks *tasks);
 
-/* When the next turn has to come; 0: at once. */
+/* Returns when the next turn is due, or 0 if it is due at once. */
 uint64_t tasks_next_ms(const struct tasks *tasks);
 
-/* Drops all tasks, and from now on each task at once when it is added. */
+/* Drops all tasks. From now on, a task that is added is dropped at once. */
 void tasks_stop(struct tasks *tasks);
 
 static inline uint64_t tasks_now_ms(const struct tasks *tasks)

@@ -24,7 +24,7 @@
     "the text is not UTF-8, but probably in a code page such as Windows-1252 (ANSI) or Latin-1; save it as UTF-8"
 
 struct text_decoder { /* begins as all zero */
-    char output[16];  /* of the last push */
+    char output[16];  /* the output of the last push */
     size_t output_size;
     const char *problem; /* the cause and its remedy; no output follows once it is set */
 
@@ -37,7 +37,7 @@ struct text_decoder { /* begins as all zero */
     bool has_early_line_end; /* the first byte was returned before the encoding was known */
     bool is_in_line;
     bool holds_control_z;
-    size_t mark_bytes; /* held, because they may begin a byte order mark */
+    size_t mark_bytes; /* bytes that are held back, because they may begin a byte order mark */
     unsigned returns;  /* 1: after a CR; 2: a further CR is held */
 };
 

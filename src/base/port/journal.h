@@ -11,9 +11,9 @@
  * it, and the journal deletes them.
  *
  * An adapter embeds struct journal as its first member. Calls and callbacks happen on the owner's
- * thread (the loop's; in the simulator, the only one). append() never blocks and never fails: what
- * cannot be written stays queued, nothing of it is reported persisted, and trouble() says why; when
- * writing works again the adapter goes on by itself and trouble(0) says so.
+ * thread (the loop's; in the simulator, the only one). append() never blocks and never fails. Records
+ * that cannot be written stay queued and are not reported as persisted, and trouble() gives the
+ * reason. When writing works again, the adapter continues by itself and calls trouble(0).
  */
 #ifndef DECREE_PORT_JOURNAL_H
 #define DECREE_PORT_JOURNAL_H
@@ -24,78 +24,92 @@ struct journal {
     const struct journal_ops *ops;
 };
 
-struct journal_piece {      /* of a checkpoint */
-    uint64_t digest, bytes; /* of all of it */
+/* A piece of a checkpoint. */
+struct journal_piece {
+    uint64_t digest, bytes; /* These describe the whole checkpoint. */
     uint64_t offset;
     struct decree_value *value;
 };
 
-struct journal_members { /* what the node knows of its cluster, kept beside the journal */
+/* The node's knowledge of its cluster, which is stored beside the journal. */
+struct journal_members {
     struct decree_value *contents;
-    bool binding;   /* programs that do not read it must refuse the directory from now on */
-    bool repaired;  /* what was set aside after damage can be deleted */
-    bool recovered; /* ... but it may be the last copy, so it is kept under other names */
+    /* From now on, programs that do not read these contents must refuse the directory. */
+    bool binding;
+    bool repaired; /* The files that were set aside after damage can be deleted. */
+    /* Those files may be the last copy, so they are kept under other names instead. */
+    bool recovered;
 };
 
 struct journal_ops {
-    /* Queues records for the next batch, in order; takes its own references on the values and drops
-     * them when they are durable. The journal numbers what it gets, on from its last record: the
-     * lsn in a record is that of its writer, of which there may be several, and is not looked at.
-     * sync_lsn, by the journal's numbers, is not 0: make everything up to it durable as soon as
-     * possible. */
+    /* Queues records for the next batch, in order. The journal takes its own references on the
+     * values, and drops them when the records are durable. It numbers the records itself,
+     * continuing from its last one. It ignores the lsn in a record, because several writers may
+     * each have their own numbers. If sync_lsn is not 0, the journal makes all records up to that
+     * number (its own) durable as soon as possible. */
     void (*append)(struct journal *journal, const struct decree_record *records, uint32_t count,
                    decree_lsn sync_lsn);
 
-    /* Follows the appends, after the messages that go with them: a journal may delay a sync until then.
-     * May be NULL. */
+    /* The node calls this after the appends, when it has sent the messages that belong to them. A
+     * journal may delay its sync until then. May be NULL. */
     void (*flush)(struct journal *journal);
 
-    /* Reads back decided slots [first, last], as many as fit into about 1 MiB; answered by
-     * fetched(), perhaps later, or never. Only slots that a DECIDE record has covered are asked
-     * for. */
+    /* Reads back the decided slots [first, last], as many as fit into about 1 MiB. The answer is a
+     * call of fetched(), which may come later or never. The node asks only for slots that a DECIDE
+     * record has covered. */
     void (*fetch)(struct journal *journal, const struct decree_fetch *fetch);
 
-    /* Writes and syncs what is queued if it can, stops its thread, drops the lock, frees. */
+    /* Writes and syncs the queued records if it can. Then it stops its thread, releases its lock,
+     * and frees the journal. */
     void (*close)(struct journal *journal);
 
     /* The functions below are NULL in a journal that keeps all records or none. */
 
-    /* All members know checkpoints, so the journal may ask for them. May be called again. */
+    /* Reports that all members support checkpoints, so the journal may ask for them. May be called
+     * again. */
     void (*permit_checkpoints)(struct journal *journal);
 
-    /* A checkpoint would have about so many bytes now, with the records that are appended again for it; 0:
-     * unknown. May be NULL in any journal. */
+    /* Reports about how large a checkpoint would be now, including the records that are appended
+     * again for it. 0 means unknown. May be NULL in any journal. */
     void (*note_state_size)(struct journal *journal, uint64_t bytes);
 
-    /* Returns true if a checkpoint is due: the journal has grown so much, or the latest checkpoint is
-     * damaged, or is_smaller: the state is now much smaller than that. */
+    /* Returns true if a checkpoint is due: the journal has grown enough, or the latest checkpoint
+     * is damaged. The caller sets is_smaller if it has a reason of its own, mainly that the state
+     * is now much smaller than that checkpoint. */
     bool (*wants_checkpoint)(struct journal *journal, bool is_smaller);
 
-    /* Writes the next piece of a checkpoint; first begins a new one, and gives up the one before. Takes
-     * its own reference on piece. One call at a time: wait for checkpointed(). */
+    /* Writes the next piece of a checkpoint. If first is set, the piece begins a new checkpoint,
+     * and an unfinished one is abandoned. The journal takes its own reference on piece. The caller
+     * must wait for checkpointed() before the next call. */
     void (*write_checkpoint)(struct journal *journal, struct decree_value *piece, bool first);
 
-    /* Completes the checkpoint, and then deletes the records before first_lsn. All that must outlive
-     * them was appended from first_lsn on, and is durable. 0: as for the checkpoint before; of a peer's
-     * state, which replaces no records of this node. again_bytes: about the size of the records that were
-     * appended again for that. Another checkpoint would not save them, so it is not due for them. */
+    /* Completes the checkpoint, and then deletes the records before first_lsn. Everything that must
+     * outlive them has been appended again from first_lsn on, and is durable.
+     *
+     * first_lsn 0 keeps the value of the previous checkpoint. That is for a peer's state, which
+     * replaces no records of this node. again_bytes is about the size of the records that were
+     * appended again. Another checkpoint would not free them, so they do not count towards the next
+     * one.
+     */
     void (*finish_checkpoint)(struct journal *journal, decree_lsn first_lsn, uint64_t again_bytes);
 
-    /* Reads a piece of the latest checkpoint for a peer; answered by checkpoint_read(), later or never.
-     * digest is that of the checkpoint that the peer has begun; 0: it has not. If there is another one by
-     * now, the answer is its first piece. */
+    /* Reads a piece of the latest checkpoint for a peer. The answer is a call of checkpoint_read(),
+     * which may come later or never. digest names the checkpoint that the peer has begun to
+     * receive, or is 0. If another checkpoint has replaced that one, the answer is the first piece
+     * of the new one. */
     void (*read_checkpoint)(struct journal *journal, decree_node_id to, uint64_t digest,
                             uint64_t offset);
 
-    /* Later cuts leave at least so many bytes of the replaced records, for peers that get a stream. May be NULL in any
-     * journal. */
+    /* Makes later cuts keep at least this many bytes of the records that a checkpoint replaces, for
+     * peers that are receiving a stream. May be NULL in any journal. */
     void (*keep_tail)(struct journal *journal, uint64_t bytes);
 
-    /* Stores it soon, at the latest in close(); a later call replaces an earlier one. Takes its own
-     * reference on the contents. */
+    /* Stores the members soon, at the latest in close(). A later call replaces an earlier one. The
+     * journal takes its own reference on the contents. */
     void (*keep_members)(struct journal *journal, const struct journal_members *members);
 
-    /* Returns true if the contents of the last such call are durable. May be NULL in any journal. */
+    /* Returns true if the contents of the last keep_members() are durable. May be NULL in any
+     * journal. */
     bool (*has_kept_members)(struct journal *journal);
 };
 
@@ -109,13 +123,15 @@ struct journal_sink {
     void *context;
     /* Everything up to lsn is on stable storage. */
     void (*persisted)(void *context, decree_lsn lsn);
-    /* count 0: the journal no longer has these slots. */
+    /* Answers fetch(). A count of 0 means that the journal has deleted these slots. */
     void (*fetched)(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
                     uint32_t count);
-    /* Writing fails, or, with 0, is possible again; what: a sentence. */
+    /* Reports that writing fails or, with system_errno 0, works again. `what` is a sentence for the
+     * operator. */
     void (*trouble)(void *context, int system_errno, const char *what);
-    /* The last order for a checkpoint is carried out; bytes: the size of a finished one, else 0. error is
-     * not 0: the checkpoint was given up, and what says why. May be NULL if none is written. */
+    /* Reports that the last write_checkpoint() or finish_checkpoint() is complete. bytes is the
+     * size of a finished checkpoint, and otherwise 0. If error is not 0, the checkpoint was
+     * abandoned, and `what` says why. May be NULL if the node writes no checkpoints. */
     void (*checkpointed)(void *context, uint64_t bytes, int error, const char *what);
     /* The piece is borrowed for the call. May be NULL if none is read. */
     void (*checkpoint_read)(void *context, decree_node_id to, const struct journal_piece *piece);

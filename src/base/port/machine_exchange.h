@@ -32,35 +32,39 @@
 #define EXCHANGE_ROOM_BYTES_MIN (64u << 10)
 #define EXCHANGE_PREFETCH_MAX 32u
 
-enum exchange_step { /* or an error, which is negative and ends the stream */
-                     EXCHANGE_DONE = 0,
-                     EXCHANGE_MORE, /* call again in the next turn */
-                     EXCHANGE_WAIT  /* call again in a millisecond: another thread works */
+/* The result of a step. A function may also return an error, which is negative and ends the
+ * stream. */
+enum exchange_step {
+    EXCHANGE_DONE = 0,
+    EXCHANGE_MORE, /* call again in the next turn */
+    EXCHANGE_WAIT  /* call again in a millisecond: another thread works */
 };
 
 /* A machine with mend_begin may return this from apply: it is damaged, and has not applied the command. The engine
  * offers the same command again from time to time, and keeps the later ones (holder.h). */
 #define EXCHANGE_HELD ((void *)1)
 
-struct exchange_hint { /* its meaning is the machine's; size 0 asks for the whole state */
+/* Only the machine interprets a hint. A size of 0 asks for the whole state. */
+struct exchange_hint {
     size_t size;
     uint8_t bytes[EXCHANGE_HINT_BYTES_MAX];
 };
 
-struct machine_exchange { /* all zero: the machine's checkpoints go to peers as they are */
-    void *context;        /* NULL: that of the struct decree_machine */
+/* If this struct is all zeros, peers receive the machine's checkpoints as they are. */
+struct machine_exchange {
+    void *context; /* If this is NULL, the context of the struct decree_machine is used. */
 
-    /* These commands will probably be applied next, so the machine may ask the processor for what they will read. count
+    /* These commands will probably be applied next, so the machine may prefetch the memory that they will read. count
      * is at most EXCHANGE_PREFETCH_MAX. May be NULL. */
     void (*prefetch)(void *context, const struct decree_value *const *commands, uint32_t count);
 
     /* ---- checkpoints ---- */
 
-    /* As save_begin, but of a local checkpoint. The machine's save_next and save_end follow, and its load_begin takes
-     * both kinds. save_next returns 0 only when all files that it names are durable.
+    /* Works like save_begin, but begins a local checkpoint. The machine's save_next and save_end follow, and its
+     * load_begin takes both kinds. save_next returns 0 only when all files that it names are durable.
      *
      * The engine calls save_begin instead while a member lacks this port, as earlier releases do. If save_begin is
-     * NULL, all checkpoints are local, and such a member cannot catch up behind a cut of the journals. */
+     * NULL, all checkpoints are local, and such a member cannot catch up once the journals have been cut. */
     void *(*local_begin)(void *context);
     /* The state that was saved last, or loaded last from a peer's checkpoint, is durable under its name. No start needs
      * the files of earlier ones any more. May be NULL. */
@@ -77,8 +81,9 @@ struct machine_exchange { /* all zero: the machine's checkpoints go to peers as 
     /* Writes the next bytes, perhaps none. size is at least EXCHANGE_ROOM_BYTES_MIN. Returns a step; DONE comes with or
      * after the last bytes. */
     int (*give_next)(void *context, void *give, uint8_t *data, size_t size, size_t *ret_size);
-    /* About how many bytes the stream has in all; 0: not known yet. It serves the report of progress, and the sender
-     * keeps as much of its journal for the receiver. */
+    /* Returns about how many bytes the whole stream has, or 0 if that is not known yet. The engine
+     * uses it to report progress, and the sender keeps that many bytes of its journal for the
+     * receiver. */
     uint64_t (*give_size)(void *context, void *give);
     /* Frees what give_begin has made, complete or not. */
     void (*give_end)(void *context, void *give);
@@ -88,8 +93,9 @@ struct machine_exchange { /* all zero: the machine's checkpoints go to peers as 
     /* Describes the present state in the hint, which is empty at first. If wants_all is set, the last stream was
      * refused, and the hint must ask for the whole state. Returns a pointer for the next calls; NULL: not now. */
     void *(*take_begin)(void *context, bool wants_all, struct exchange_hint *hint);
-    /* Takes some of the next bytes, and sets ret_taken. Returns a step, of which MORE and DONE mean the same: the engine
-     * comes back with the rest. WAIT holds the sender back. The present state stays as it is. */
+    /* Consumes some of the next bytes, and sets ret_taken to their number. Returns a step. MORE and
+     * DONE mean the same here: the engine calls again with the remaining bytes. WAIT slows the
+     * sender down. The present state stays as it is. */
     int (*take_next)(void *context, void *take, const uint8_t *data, size_t size,
                      size_t *ret_taken);
     /* All bytes are taken. Checks and completes the new state, and is called until it returns DONE. */
@@ -109,9 +115,10 @@ struct machine_exchange { /* all zero: the machine's checkpoints go to peers as 
      * peers in turn for one that is at least at its applied slot. Each decision meanwhile ends that stream, unless
      * commands are held. */
     bool (*lacks_state)(void *context);
-    /* Returns NULL, or a pointer as take_begin does, and then the hint names a part. The
-     * engine asks the peers in turn for its stream. It ends with take_finish and take_end, without take_switch, and
-     * commands are applied meanwhile. After DONE, this function is called again at once. */
+    /* Returns NULL if the machine needs nothing. Otherwise it returns a pointer as take_begin does,
+     * and the hint names a part of the state. The engine asks the peers in turn for a stream of
+     * that part. The stream ends with take_finish and take_end, without take_switch, and commands
+     * are applied meanwhile. After DONE, this function is called again at once. */
     void *(*mend_begin)(void *context, struct exchange_hint *hint);
 };
 

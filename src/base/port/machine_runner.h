@@ -16,11 +16,13 @@ struct runner_job {
     void (*run)(struct runner_job *job);
 };
 
-struct machine_runner { /* all zero: the engine runs each job itself, within a turn */
+/* If this struct is all zeros, the engine runs each job itself, within a turn. */
+struct machine_runner {
     void *context;
     void (*start)(void *context, struct runner_job *job);
     bool (*is_done)(void *context); /* must be quick */
-    /* Only when the engine closes. Returns when the last job, if any, has run or never will. */
+    /* The engine calls this only when it closes. It returns when the last job, if any, has run or
+     * never will. */
     void (*wait)(void *context);
 };
 

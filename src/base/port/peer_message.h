@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* peer_message.h -- what nodes say to each other: a message of one of the protocols. */
+/* peer_message.h -- a message between nodes, in any of the protocols. */
 #ifndef DECREE_PORT_PEER_MESSAGE_H
 #define DECREE_PORT_PEER_MESSAGE_H
 
@@ -37,7 +37,8 @@ struct peer_message { /* borrows the message that it points to */
     } u;
 };
 
-/* A message of one of the protocols itself: for who makes one, or keeps one. */
+/* A letter contains its message, where a peer_message only points to one. It is for code that
+ * builds or keeps a message. */
 struct peer_letter {
     enum peer_protocol protocol;
     union {
@@ -92,7 +93,8 @@ static inline decree_node_id peer_message_to(const struct peer_message *message)
     return 0;
 }
 
-/* What others wait for, and never large: it goes past what is large, on a way of its own. */
+/* Returns true for small messages that other nodes wait for. They travel on a separate path, so
+ * that they overtake large messages. */
 static inline bool peer_message_is_urgent(const struct peer_message *message)
 {
     if (message->protocol != PEER_PAXOS)
@@ -123,7 +125,8 @@ static inline bool peer_message_is_urgent(const struct peer_message *message)
     return false;
 }
 
-/* See member/messages.h. It is the only message that a stranger may send. */
+/* Returns true for a greeting (member/messages.h), the only message that an unknown node may
+ * send. */
 static inline bool peer_message_is_greeting(const struct peer_message *message)
 {
     return message->protocol == PEER_PAXOS && message->u.paxos->type == DECREE_HEARTBEAT_ACK &&
@@ -131,7 +134,8 @@ static inline bool peer_message_is_greeting(const struct peer_message *message)
            message->u.paxos->pvalues[0].command.value != NULL;
 }
 
-/* To be dropped while more than this is under way to its receiver. */
+/* A transport drops a retransmission while more than this many bytes are on their way to its
+ * receiver. */
 #define PEER_MESSAGE_AGAIN_BYTES (256u << 10)
 
 static inline bool peer_message_is_again(const struct peer_message *message)

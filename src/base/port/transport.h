@@ -20,23 +20,25 @@ struct transport_ops {
      * values that it keeps. */
     void (*send)(struct transport *transport, const struct peer_message *message);
 
-    /* End of a turn: what was queued goes out now, in as few system calls as possible. */
+    /* The node calls this at the end of a turn. It sends the queued messages in as few system calls
+     * as possible. */
     void (*flush)(struct transport *transport);
 
-    /* Begins to close; closed(context) is called, from the loop, when nothing is left. Frees itself
-     * then. */
+    /* Begins to close the transport. When nothing is left, the transport calls closed(context) from
+     * the loop, and frees itself. */
     void (*close)(struct transport *transport, void (*closed)(void *context), void *context);
 
-    /* A flush may also come between the messages of one turn. Failpoints and traces need a turn's messages together. */
+    /* If this is set, the node may also flush between the messages of one turn. Failpoints and
+     * traces cannot allow that, because they need a turn's messages together. */
     bool flushes_early;
 };
 
-/* What went to a peer and came from it, since the transport opened; of one that counts. */
+/* The traffic with one peer since the transport opened. Not every transport counts it. */
 struct peer_traffic {
     uint64_t bytes_sent, bytes_received;
-    bool connected;   /* now: what is sent goes out at once */
-    bool is_plain;    /* a connection to it is open, and has no TLS */
-    uint64_t dropped; /* messages for it, or packets of them, that did not go out */
+    bool connected;   /* A message that is sent now leaves at once. */
+    bool is_plain;    /* A connection to the peer is open, and has no TLS. */
+    uint64_t dropped; /* messages for the peer, or packets of them, that were not sent */
 };
 
 struct transport_sink {
