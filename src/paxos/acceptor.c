@@ -25,7 +25,7 @@ static void acceptor_hold(const struct acceptor *acceptor, struct held *reply,
     outbox_hold(outbox, reply);
 }
 
-/* The latest configuration of which this node knows that it is decided. */
+/* Returns the epoch of the latest configuration that this node knows to be decided. */
 static uint64_t acceptor_epoch(const struct acceptor *acceptor, const struct outbox *outbox)
 {
     return outbox->epoch + (acceptor->log->end != 0 ? 1 : 0);

@@ -40,11 +40,11 @@ void acceptor_on_p1a(struct acceptor *acceptor, const struct decree_message *mes
 void acceptor_on_p2a(struct acceptor *acceptor, const struct decree_message *message,
                      struct outbox *outbox);
 
-/* A peer reports the command of the next decided slot. */
+/* Accepts and decides the next slot, whose decided command a peer has reported. */
 void acceptor_learn(struct acceptor *acceptor, const struct decree_pvalue *pvalue,
                     struct outbox *outbox);
 
-/* The held answer is released: the promise that it was held under is durable. */
+/* Notes that the promise under which this answer was held is now durable. */
 void acceptor_on_durable(struct acceptor *acceptor, const struct held *held);
 
 /* Writes the p1b or p2b of a released answer, from the acceptor's state as it is now. Its pvalues
@@ -56,11 +56,12 @@ bool acceptor_answer(const struct acceptor *acceptor, const struct held *held,
 /* Takes in a journal record while the node restores. Errors: CORRUPT. */
 int acceptor_restore(struct acceptor *acceptor, const struct decree_record *record);
 
-/* The same for the ballot alone, of a vote for a slot that a snapshot contains. */
+/* Restores only the ballot of a vote, because a snapshot already contains the vote's slot. */
 int acceptor_restore_promise(struct acceptor *acceptor, struct decree_ballot ballot);
 
-/* Takes over the promise of another node's vote, and the vote if its ballot is the highest in an undecided
- * slot. No reply is sent. */
+/* Takes over another node's vote, without a reply. The acceptor promises at least the vote's
+ * ballot. It accepts the vote if the slot is undecided and has no vote with that ballot or a higher
+ * one. */
 void acceptor_adopt(struct acceptor *acceptor, const struct decree_pvalue *pvalue,
                     struct outbox *outbox);
 

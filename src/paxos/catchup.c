@@ -4,9 +4,10 @@
 
 #include <assert.h>
 
-/* Slots in one answer at most. */
+/* One answer carries at most this many slots. */
 #define CATCHUP_SLOTS 4096u
 
+/* The grace period grows to at most this many heartbeat intervals. */
 #define GRACE_HEARTBEATS_MAX 32u
 
 static bool catchup_member_is_ahead(const struct catchup *catchup, uint32_t member)
@@ -147,8 +148,8 @@ bool catchup_is_again(const struct catchup *catchup, decree_node_id to, const st
     return member != DECREE_MEMBERS_MAX && catchup->wanted_again[member];
 }
 
-/* The peer needs a snapshot. But that is expensive, and another member may still have the slots, so it must
- * have asked twice. */
+/* The peer asks for slots that only a snapshot has. Sending one is expensive, and another member
+ * may still have the slots, so the peer gets it only when it asks for the second time. */
 static void catchup_give_none(const struct catchup *catchup, uint32_t member, struct outbox *outbox)
 {
     decree_slot first = catchup->wanted[member];

@@ -18,33 +18,37 @@
 #include "outbox.h"
 
 struct catchup {
-    decree_slot decided[DECREE_MEMBERS_MAX]; /* as each member has reported */
-    decree_slot wanted[DECREE_MEMBERS_MAX];  /* first slot that a member asks for; 0: none */
+    /* the last decided slot that each member has reported */
+    decree_slot decided[DECREE_MEMBERS_MAX];
+    decree_slot wanted[DECREE_MEMBERS_MAX]; /* first slot that a member asks for; 0: none */
     decree_slot wanted_last[DECREE_MEMBERS_MAX];
-    bool wanted_again[DECREE_MEMBERS_MAX]; /* it has asked for the same slots before */
+    bool wanted_again[DECREE_MEMBERS_MAX]; /* The member has asked for the same slots before. */
     decree_slot asked;                     /* first slot of this node's open question; 0: none */
     uint32_t turn;                         /* index of the member asked last */
-    decree_slot reached;                   /* log.decided when it last moved */
-    uint64_t reached_ns;                   /* when that was */
-    uint64_t waited_ns; /* since when this node lacks a slot; while the timer runs */
+    decree_slot reached;                   /* the value of log.decided after its last change */
+    uint64_t reached_ns;                   /* the time of that change */
+    uint64_t waited_ns; /* when this node began to lack a slot; valid while the timer runs */
     uint64_t grace_ns;  /* the grace period */
-    bool is_guest;      /* the host gets a snapshot, or the decisions */
+    /* This node asks for nothing, because its host fetches a snapshot or the decisions. */
+    bool is_guest;
     struct log *log;
 };
 
-/* For every message: notes how far its sender has decided. */
+/* Notes how far the sender has decided. The core calls this for every message. */
 void catchup_note(struct catchup *catchup, const struct decree_message *message,
                   struct outbox *outbox);
 
-/* After every message: decided may have moved. answered: the message has a run of slots that this
- * node asked for. Then it asks for the next run, if the peer has more. */
+/* The core calls this after every message, because log.decided may have advanced. answered means
+ * that the message has a run of slots that this node asked for. The node then asks for the next
+ * run, if the peer has more. */
 void catchup_on_progress(struct catchup *catchup, bool answered, struct outbox *outbox);
 void catchup_on_timer(struct catchup *catchup, struct outbox *outbox);
 
 void catchup_on_catch_up(struct catchup *catchup, const struct decree_message *message,
                          struct outbox *outbox);
 
-/* The members change; see requests_move(). */
+/* Moves the entries to the places that their members have in the next configuration; see
+ * requests_move(). */
 void catchup_move(struct catchup *catchup, const uint32_t before[DECREE_MEMBERS_MAX]);
 
 /* Returns true if the member has asked for the same slots before. */

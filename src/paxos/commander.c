@@ -6,10 +6,15 @@
 
 #include "ballot.h"
 
+/* While nothing is decided, the time between retries of a p2a doubles up to this many times. */
 #define RETRY_DOUBLINGS_MAX 3u
-#define ALL_PEERS UINT32_MAX /* in place of the origins: the announcement is due */
-#define ANNOUNCE_PARTS 64u   /* an announcement waits for this part of a heartbeat interval */
-#define STREAK_MAX 4u        /* after so many, another proposal is expected */
+/* This value of `origins` means that the announcement to all peers is due. */
+#define ALL_PEERS UINT32_MAX
+/* An announcement waits for the heartbeat interval divided by this, in case a p2a can carry it. */
+#define ANNOUNCE_PARTS 64u
+/* After this many proposals in quick succession, the leader expects another one to carry the
+ * announcement. */
+#define STREAK_MAX 4u
 
 static uint32_t *commander_votes(const struct commander *commander, decree_slot slot)
 {

@@ -35,13 +35,16 @@ struct commander {
     decree_slot announced; /* peers know that slots up to it are decided */
     uint32_t origins;      /* members whose commands were decided since the last flush */
     bool is_prompt;        /* see paxos_announce_promptly() */
-    uint32_t streak;       /* flushes with proposals that have come soon after the one before */
-    uint64_t proposed_ns;  /* the last of them */
-    decree_slot overdue;   /* slots up to it have waited since the last retry */
-    bool retry;            /* the next flush repeats their p2a; until then the log may change */
-    decree_slot reached;   /* log.decided at the last retry */
-    uint32_t doublings;    /* of the time between retries, since decided last moved */
-    uint32_t *votes;       /* members that have voted, by slot; a ring as large as the log */
+    /* counts successive flushes with proposals that each came soon after the one before */
+    uint32_t streak;
+    uint64_t proposed_ns; /* when the last flush with proposals happened */
+    decree_slot overdue;  /* slots up to it have waited since the last retry */
+    /* The next flush repeats the p2a of overdue slots. The log may change until then. */
+    bool retry;
+    decree_slot reached; /* log.decided at the last retry */
+    /* how often the time between retries has doubled since log.decided advanced */
+    uint32_t doublings;
+    uint32_t *votes; /* members that have voted, by slot; a ring as large as the log */
     struct log *log;
 };
 
@@ -55,8 +58,8 @@ void commander_proposed(struct commander *commander);
 bool commander_on_p2b(struct commander *commander, const struct decree_message *message,
                       struct outbox *outbox);
 
-/* Decides all slots that have enough votes and no undecided slot below them. Catch-up may have
- * decided that one. Returns true if a slot was decided. */
+/* Decides all slots that have enough votes and no undecided slot below them. Catch-up may just have
+ * closed such a gap. Returns true if a slot was decided. */
 bool commander_decide(struct commander *commander, const struct outbox *outbox);
 
 /* Announces the decisions to all other members at once. There must be room for the messages. */

@@ -19,7 +19,7 @@
 
 #define CONFIGURATION_BYTES_MAX (28u + 4u * DECREE_MEMBERS_MAX + DECREE_NOTES_MAX)
 
-/* The bytes that decree_members_encode() makes a value of. */
+/* These functions measure and write the bytes that decree_members_encode() puts into a value. */
 size_t configuration_size(const struct decree_members *members);
 void configuration_write(const struct decree_members *members, struct writer *writer);
 
@@ -30,12 +30,12 @@ int configuration_decode(const uint8_t *data, size_t size, struct decree_members
 int configuration_check(const struct decree_members *members, decree_node_id self,
                         struct membership *ret_membership);
 
-/* If the command replaces the configuration of this epoch, returns true and the next one. All nodes
- * decide this alike. */
+/* Returns true if the command replaces the configuration of this epoch, and then stores the next
+ * one in ret_membership. All nodes get the same result. */
 bool configuration_of(const struct decree_command *command, uint64_t epoch, decree_node_id self,
                       struct membership *ret_membership);
 
-/* Returns true if the command is of that kind, with or without effect. */
+/* Returns true if the command proposes a configuration, whether or not that takes effect. */
 static inline bool configuration_is(const struct decree_command *command)
 {
     return (command->incarnation & DECREE_CONFIGURES) != 0;

@@ -28,16 +28,19 @@ struct decree_paxos {
     const struct pages *pages; /* see rest.h; may be NULL */
     bool started;
     bool speaking; /* the BOOT record is durable, so this node may send messages of its own */
-    bool passive;  /* see repair.h */
-    uint64_t reluctance_ns; /* likewise */
-    uint64_t
-        could_scout_ns; /* since when this node only waits for others to scout; 0: it does not */
-    struct decree_ballot configured_ballot; /* that has chosen the members; bottom: config */
-    struct decree_value *configuration;     /* the command that has set the members; NULL: config */
-    decree_slot configured;  /* the first slot that they govern, as far as is known */
-    decree_lsn decide_lsn;   /* of a DECIDE record that is not durable yet; 0: none */
+    bool passive;  /* see paxos_set_passive() */
+    uint64_t reluctance_ns; /* see paxos_set_reluctance() */
+    /* From this time on, the node could have scouted but has let others go first. It is 0 if the
+     * node is not waiting. */
+    uint64_t could_scout_ns;
+    /* The present members were chosen in this ballot. It is bottom if they come from `config`. */
+    struct decree_ballot configured_ballot;
+    /* This command has set the present members. It is NULL if they come from `config`. */
+    struct decree_value *configuration;
+    decree_slot configured;  /* the first slot that these members govern, as far as is known */
+    decree_lsn decide_lsn;   /* the lsn of a DECIDE record that is not durable yet, or 0 */
     decree_slot decide_slot; /* the slot of that record */
-    decree_lsn recorded_lsn; /* of the last DECIDE record, which may be a later one */
+    decree_lsn recorded_lsn; /* the lsn of the latest DECIDE record, which may be a later one */
     decree_slot traced;      /* decisions are traced up to this slot */
     struct numbers numbers;
     struct outbox outbox;

@@ -7,6 +7,7 @@
 #include "ballot.h"
 #include "peer_settings.h"
 
+/* At first, a node gives another node's scout this many heartbeat intervals to become leader. */
 #define YIELD_HEARTBEATS 3u
 
 static void election_note_round(struct election *election, struct decree_ballot ballot)
@@ -133,7 +134,8 @@ static void election_take_heartbeat(struct election *election, const struct decr
                   message->age_ns >= outbox->now_ns;
 
     election_note_round(election, message->ballot);
-    /* An overtaken heartbeat is ignored. But 0.2.0 could count beyond the rounds of its next start. */
+    /* A heartbeat that a later one has overtaken is ignored, but only for an election timeout:
+     * release 0.2.0 could use higher rounds before a restart than after it. */
     if (message->round < election->heard_round[member] &&
         outbox->now_ns - election->named_ns[member] < outbox->config->suspect_after_ns)
         return;

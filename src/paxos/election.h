@@ -26,7 +26,7 @@
 struct election {
     /* The highest ballot that is known to lead; bottom: none. */
     struct decree_ballot leader;
-    uint64_t followed_ns; /* when it was first heard of */
+    uint64_t followed_ns; /* when this node first heard of that ballot */
     uint64_t heard_ns;    /* when that leader last spoke to any node, as far as known; 0: never */
     uint64_t direct_ns;   /* when it last spoke to this node; 0: never */
     decree_node_id via;   /* the member that reported it last */
@@ -34,25 +34,29 @@ struct election {
     /* The ballot that each member's latest heartbeat named; bottom: none. */
     struct decree_ballot named[DECREE_MEMBERS_MAX];
     uint64_t named_ns[DECREE_MEMBERS_MAX];
-    uint64_t round;                           /* of the last heartbeat sent */
-    uint64_t heard_round[DECREE_MEMBERS_MAX]; /* of each member's latest heartbeat */
+    uint64_t round; /* the round of the last heartbeat that this node has sent */
+    uint64_t heard_round[DECREE_MEMBERS_MAX]; /* the round of each member's latest heartbeat */
     uint64_t acked_round[DECREE_MEMBERS_MAX];
     uint64_t acked_ns[DECREE_MEMBERS_MAX];
-    uint64_t backoff_ns;     /* before the next scout; grows with each ballot lost */
-    uint64_t highest_round;  /* of any ballot seen */
-    uint64_t yield_until_ns; /* another node's scout has until then to become leader; 0: none has */
-    uint64_t yield_ns;       /* it gets so long; this grows when it was too short */
+    uint64_t backoff_ns;    /* the wait before the next scout; it grows with each lost ballot */
+    uint64_t highest_round; /* the highest round of any ballot that this node has seen */
+    /* Another node's scout has until this time to become leader. It is 0 if this node yields to no
+     * scout. */
+    uint64_t yield_until_ns;
+    /* Such a scout gets this much time. The time grows when it has proved too short. */
+    uint64_t yield_ns;
     /* The last leader that has resigned, or whose process the host reported as gone. */
     struct decree_ballot lost;
-    uint64_t lost_ns; /* when; reports of other members from before that time do not count */
+    uint64_t lost_ns; /* when that leader was lost; older reports from other members do not count */
 };
 
 void election_start(struct election *election, uint64_t incarnation, struct outbox *outbox);
 
-/* leading: the ballot that this node leads in, or bottom. */
+/* leading is the ballot in which this node leads, or bottom. */
 void election_send_heartbeats(struct election *election, struct decree_ballot leading,
                               decree_slot decided, struct outbox *outbox);
-/* promised: the ballot to answer with, acceptor.durable. Returns the answer, which is in the outbox. */
+/* Answers a heartbeat with the ballot `promised`, which is acceptor.durable. Returns the answer,
+ * which is in the outbox. */
 struct decree_message *election_on_heartbeat(struct election *election,
                                              const struct decree_message *message,
                                              struct decree_ballot promised, struct outbox *outbox);
@@ -64,13 +68,15 @@ void election_on_unreachable(struct election *election, decree_node_id node, str
 void election_back_off(struct election *election, struct decree_ballot higher,
                        struct outbox *outbox);
 
-/* The latest heartbeat round that a read quorum has answered, this node included. */
+/* Returns the latest heartbeat round that a read quorum has answered. This node counts as having
+ * answered. */
 uint64_t election_confirmed_round(const struct election *election, const struct outbox *outbox);
 
-/* The members, this node included, that have answered a heartbeat within the election timeout. */
+/* Returns the set of this node and all members that have answered a heartbeat within the election
+ * timeout. */
 uint32_t election_reached(const struct election *election, const struct outbox *outbox);
 
-/* True if these are enough for both phases. */
+/* Returns true if the members that this node reaches are a quorum for both phases. */
 bool election_can_lead(const struct election *election, const struct outbox *outbox);
 
 /* Returns true if a leader was heard of within the election timeout. */
@@ -84,27 +90,31 @@ void election_wait(struct election *election, struct outbox *outbox);
  * meanwhile. */
 void election_yield(struct election *election, struct outbox *outbox);
 
-/* This node scouts. If it has yielded in vain, the other node may have won, and have had a long first turn. So the
- * next scout gets twice as long, up to the election timeout, until one leader has lasted that long. */
+/* Notes that this node begins to scout. If it had yielded to another scout and heard of no leader,
+ * that scout may have won but been slow in its first turn. So this node yields twice as long the
+ * next time, up to the election timeout. The time is reset when one leader has lasted for an
+ * election timeout. */
 void election_scout(struct election *election, const struct outbox *outbox);
 
 /* This node leads, so it follows no other. */
 void election_lead(struct election *election, struct outbox *outbox);
 
-/* The leader has no vote in the next configuration. */
+/* Gives up the leader, because it has no vote in the next configuration. */
 void election_end_leader(struct election *election, struct outbox *outbox);
 
-/* The members change; see requests_move(). */
+/* Moves the entries to the places that their members have in the next configuration; see
+ * requests_move(). */
 void election_move(struct election *election, const uint32_t before[DECREE_MEMBERS_MAX]);
 
 /* Forgets a leader that has been silent too long. */
 void election_forget_silent(struct election *election, struct outbox *outbox);
 
-/* The node to forward to: the leader if this node hears it, otherwise a member that does; 0:
- * none. */
+/* Returns the node to which requests are forwarded: the leader if this node hears it, otherwise a
+ * member that does. Returns 0 without a leader. */
 decree_node_id election_route(const struct election *election, const struct outbox *outbox);
 
-/* Another member that hears the leader, the next one with each call; 0: none. */
+/* Returns another member that hears the leader, or 0. Successive calls rotate through such
+ * members. */
 decree_node_id election_detour(struct election *election, const struct outbox *outbox);
 
 #endif

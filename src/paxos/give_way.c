@@ -7,17 +7,24 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 
-/* The transports replace a dead connection within four seconds, which needs no election. */
+/* A leader waits for the longer of this time and this many election timeouts before it gives way.
+ * The transports replace a dead connection within four seconds, which needs no election. */
 #define PATIENCE_NS (5 * SECOND_NS)
 #define PATIENCE_ELECTIONS 5u
 
-/* A line of 64 kbit/s carries so much. A leader on such a line keeps the lead, whatever the size of the commands. */
+/* This is the rate of a line with 64 kbit/s. A leader on such a line keeps the lead, whatever the
+ * size of the commands. */
 #define SLOW_BYTES_PER_SECOND UINT64_C(8000)
 
-/* A command may be on a line so often: at first, as a retry, and as the answer to a member that catches up. */
+/* A command may cross a line this many times: when it is first sent, as a retry, and as the answer
+ * to a member that catches up. */
 #define REPETITIONS 3u
 
+/* If the member that was asked has not taken the lead after this many election timeouts, the leader
+ * asks again. */
 #define ASK_AGAIN_ELECTIONS 2u
+/* A member that has given way rests for this many election timeouts, in which it lets others lead.
+ * The rest doubles with each repetition, up to DOUBLINGS_MAX times. */
 #define REST_ELECTIONS 60u
 #define DOUBLINGS_MAX 5u
 
@@ -111,7 +118,7 @@ static void give_way_trust_links(struct give_way *give_way)
         give_way->peers[i].has_link_failed = false;
 }
 
-/* This node, and the members to which commands may still be on their way. */
+/* Returns the set of this node and the members to which commands may still be on their way. */
 static uint32_t give_way_linked(const struct decree_paxos *paxos)
 {
     uint32_t linked = 0;
@@ -282,7 +289,8 @@ static bool give_way_is_due(const struct decree_paxos *paxos)
                give_way_patience_ns(paxos, may_arrive ? give_way->transit_ns : 0);
 }
 
-/* The tests are in the order of their weight. A witness has shown that it receives commands. */
+/* Rates a member as the next leader. Each condition outweighs all later ones together. A witness
+ * has shown that it receives commands. */
 static uint32_t give_way_merit(const struct decree_paxos *paxos, uint32_t member)
 {
     const struct give_way_peer *peer = &paxos->give_way.peers[member];

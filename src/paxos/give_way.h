@@ -27,26 +27,29 @@
 #include <decree/paxos.h>
 
 enum ack_flag {
-    ACK_CANNOT_VOTE = 1,    /* its journal is stalled, or its owner takes no commands */
-    ACK_RELAYS_IN_VAIN = 2, /* the field decided then has the last slot that it has performed */
+    ACK_CANNOT_VOTE = 1, /* The node's journal is stalled, or its owner takes no commands. */
+    /* A command that the node has relayed is stuck. The field `decided` then has the last slot that
+     * the node has performed. */
+    ACK_RELAYS_IN_VAIN = 2,
     ACK_HAS_GIVEN_WAY = 4
 };
 
 struct give_way_peer {
-    uint32_t flags;      /* of its latest answer */
-    decree_slot decided; /* as its latest heartbeat says */
+    uint32_t flags;      /* the flags of the peer's latest HEARTBEAT_ACK */
+    decree_slot decided; /* the last decided slot, according to its latest heartbeat */
     /* The leader's first unused slot when the peer began to complain; 0: it does not complain. A command that the leader had
      * received by then is in an earlier slot. */
     decree_slot horizon;
-    bool is_witness;      /* it has performed all earlier slots, and still complains */
-    bool has_link_failed; /* during this node's present wait */
+    bool is_witness; /* The peer has performed all slots before the horizon, and still complains. */
+    /* The connection to the peer has failed during this node's present wait. */
+    bool has_link_failed;
 };
 
 /* A command that this node has relayed to the leader, and has not performed yet. */
 struct relayed_command {
     struct decree_command name; /* It has no value. If its origin is 0, there is no such command. */
     uint64_t origin_start;      /* changes when the origin restarts, and so forgets the command */
-    uint64_t transit_ns;        /* its message may take so long on a slow line */
+    uint64_t transit_ns;        /* how long its message may take on a slow line */
     uint64_t waited_ns;
 };
 
@@ -57,19 +60,20 @@ struct give_way {
     struct relayed_command relayed;
 
     /* These describe the present wait of this node as the leader. */
-    decree_slot slot;     /* the first undecided one; 0: none is proposed */
-    uint64_t transit_ns;  /* its message may take so long on a slow line */
-    uint64_t waited_ns;   /* for that slot */
+    decree_slot slot;     /* the first undecided slot; 0 if no slot is proposed */
+    uint64_t transit_ns;  /* how long the p2a for that slot may take on a slow line */
+    uint64_t waited_ns;   /* how long that slot has waited */
     decree_node_id asked; /* the member that was last asked to lead; 0: none */
     uint64_t asked_ns;
 
     /* These describe the last time that this node has given way. */
-    uint32_t times; /* 0: never, or long ago */
+    uint32_t times; /* how often it has given way; 0 means never, or long ago */
     uint64_t given_ns;
-    uint64_t stuck_sequence; /* of its oldest open command at that time; 0: it had none */
+    uint64_t stuck_sequence; /* the sequence of its oldest open command at that time, or 0 */
 };
 
-/* Once in a heartbeat. Returns the member that should be asked to lead now, or 0. */
+/* The core calls this once per heartbeat. Returns the member that should be asked to lead now, or
+ * 0. */
 decree_node_id give_way_tick(struct decree_paxos *paxos);
 
 /* ack is this node's answer to the heartbeat, and gets its flags. */
@@ -81,7 +85,8 @@ void give_way_on_relay(struct decree_paxos *paxos, const struct decree_message *
 /* Another node leads now, or this one does. */
 void give_way_on_change(struct decree_paxos *paxos);
 
-/* The members change; see requests_move(). */
+/* Moves the entries to the places that their members have in the next configuration; see
+ * requests_move(). */
 void give_way_move(struct give_way *give_way, const uint32_t before[DECREE_MEMBERS_MAX]);
 
 /* The transport has lost its connection for commands to this peer, or could not make one. This is only a hint, and may come

@@ -23,7 +23,8 @@
 
 #include "core.h"
 
-struct invariants_past { /* an earlier state of a core: none of this may shrink */
+/* An earlier state of a core. None of these fields may shrink. */
+struct invariants_past {
     struct decree_ballot promised;
     decree_slot decided, delivered;
 };
@@ -31,7 +32,8 @@ struct invariants_past { /* an earlier state of a core: none of this may shrink 
 /* One core alone: A2, L1, R2, R5. */
 const char *invariants_core(const struct decree_paxos *paxos);
 
-/* One core, compared with its past: A1, R4. Then past becomes the present. */
+/* Checks A1 and R4 by comparing a core with its earlier state, and then stores the present state in
+ * past. */
 const char *invariants_growth(const struct decree_paxos *paxos, struct invariants_past *past);
 
 /* All cores of a cluster, NULL for those that are down: A4, A5, R1, and invariants_core() for

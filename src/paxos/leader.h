@@ -32,11 +32,12 @@ struct leader {
     struct commander commander;
     struct scout *scout;
     struct acceptor *acceptor;
-    struct requests proposed; /* in this ballot, or performed before it */
+    /* commands that were proposed in this ballot, or performed before it */
+    struct requests proposed;
 };
 
-/* The scout's ballot is adopted: the leader becomes active. performed: commands that need no
- * slot. */
+/* Makes the leader active, because the scout's ballot is adopted. The commands in `performed` need
+ * no slot. */
 void leader_adopt(struct leader *leader, const struct requests *performed, struct outbox *outbox);
 void leader_deactivate(struct leader *leader, struct outbox *outbox);
 

@@ -36,7 +36,8 @@ void leadership_stop(struct decree_paxos *paxos, struct decree_ballot higher);
 
 /* This node has led until its configuration ended, and has a vote in the next one, so it scouts at once. Until that
  * scout ends, its heartbeats go on naming the last ballot: otherwise the followers would scout too, and one could
- * win. That is safe, because such a heartbeat is the same as a delayed one. last: leadership_ballot() at the end. */
+ * win. That is safe, because such a heartbeat is the same as a delayed one. `last` is the result of
+ * leadership_ballot() when the configuration ended. */
 void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last);
 
 /* The paper's preempted: stops scouting and leading if a message or this node's acceptor names a

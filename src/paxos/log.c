@@ -9,9 +9,11 @@
 #include "configuration.h"
 #include "value.h"
 
+/* These are the first sizes of the ring after log_shrink() and after log_keep_recent(). */
 #define SMALL_RING_SLOTS 32u
 #define RECENT_RING_SLOTS 512u
 #define RECENT_SHIFT 6u
+/* The log prefetches the value of the slot that is this far ahead. */
 #define AHEAD_SLOTS 12u
 
 static uint32_t log_value_size(const struct decree_pvalue *pvalue)
@@ -142,7 +144,8 @@ const struct decree_pvalue *log_deliver(struct log *log)
     next = log_at(log, ++log->delivered);
     log->kept_bytes += log_value_size(next);
     log->ahead_bytes -= log_value_size(next);
-    /* The journal's thread has drawn the values to its core. */
+    /* The journal's thread has read the values, so they are in the cache of another processor
+     * core. */
     __builtin_prefetch(log->pvalues[(log->delivered + AHEAD_SLOTS) & (log->ring - 1)].command.value,
                        1);
     return next;
@@ -166,7 +169,7 @@ void log_load(struct log *log, decree_slot slot)
     log->loaded = slot;
     if (log->end <= slot)
         log->end = 0;
-    log->kept_bytes = 0; /* of delivered slots, and none is left */
+    log->kept_bytes = 0; /* It counts delivered slots, and none of them is left. */
     log->delivered = slot;
     log->decided = max_u64(log->decided, slot);
     log->recorded = max_u64(log->recorded, slot);

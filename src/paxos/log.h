@@ -25,8 +25,8 @@
  *
  * Pvalues of successive slots are adjacent in memory, so a message can point to a run of them.
  *
- * A ring may begin with a small part of its capacity. It then doubles only when more than a certain part of it is not
- * settled and delivered. So a log with few commands under way touches little memory.
+ * The ring may at first use only a small part of its capacity. It doubles only when more than ring >> busy_shift of
+ * its slots are not yet settled and delivered. So a log with few commands under way touches little memory.
  */
 #ifndef DECREE_PAXOS_LOG_H
 #define DECREE_PAXOS_LOG_H
@@ -39,23 +39,25 @@
 
 struct log {
     struct decree_pvalue *pvalues;
-    uint32_t capacity;   /* slots, a power of two */
-    uint32_t ring;       /* the slots of it that are in use, a power of two */
-    uint32_t busy_shift; /* that part is ring >> busy_shift */
-    uint32_t window;     /* slots, half of the capacity */
+    uint32_t capacity;   /* the number of allocated slots, a power of two */
+    uint32_t ring;       /* the number of slots that the ring uses now, a power of two */
+    uint32_t busy_shift; /* decides when the ring doubles; see above */
+    uint32_t window;     /* half of the capacity, in slots */
     decree_slot first, loaded, settled, delivered, decided, recorded, last;
     decree_slot end;      /* 0: none */
-    uint64_t kept_bytes;  /* of values in [first, delivered] */
-    uint64_t ahead_bytes; /* of values after delivered */
+    uint64_t kept_bytes;  /* the size of the values in [first, delivered] */
+    uint64_t ahead_bytes; /* the size of the values after delivered */
 };
 
 void log_init(struct log *log, struct decree_pvalue *pvalues, uint32_t capacity);
 void log_release(struct log *log);
 
-/* Lets the ring of an empty log begin small, and keep at least as many slots as are under way. */
+/* Makes the ring of an empty log small. It grows so that it keeps at least as many old slots as
+ * there are slots under way. */
 void log_shrink(struct log *log);
 
-/* The same with 63 times as many. */
+/* Works like log_shrink(), but the ring keeps 63 times as many old slots as there are slots under
+ * way. */
 void log_keep_recent(struct log *log);
 
 /* The pvalue of a slot in [first, first + ring). */
@@ -77,14 +79,15 @@ bool log_fits(const struct log *log, decree_slot slot);
 /* Replaces the pvalue of an undecided slot; takes a reference on the value. */
 void log_accept(struct log *log, const struct decree_pvalue *pvalue);
 
-/* Returns true if the next slot is not empty and may be decided as far as the configuration is
- * concerned. */
+/* Returns true if the next slot is not empty, and no decided change of the configuration waits for
+ * its delivery. */
 static inline bool log_may_decide(const struct log *log)
 {
     return log->end == 0 && log_has(log, log->decided + 1);
 }
 
-/* Decides the next slot, for which log_may_decide() is true. epoch: of its configuration. */
+/* Decides the next slot, for which log_may_decide() is true. epoch is that of the slot's
+ * configuration. */
 void log_decide(struct log *log, uint64_t epoch);
 
 /* Delivers the next decided slot: returns its pvalue. */
@@ -93,8 +96,8 @@ const struct decree_pvalue *log_deliver(struct log *log);
 /* Drops settled and delivered slots, oldest first, until at most bytes_max of values are left. */
 void log_trim(struct log *log, uint64_t bytes_max);
 
-/* The state machine was loaded as it is after this slot, which was not delivered: drops all slots up to
- * it. */
+/* Drops all slots up to this one, because the state machine was loaded from a snapshot that
+ * includes it. The slot must not be delivered yet. */
 void log_load(struct log *log, decree_slot slot);
 
 /* Returns the last slot of a run that fits into one message. The run starts at slot and ends at

@@ -31,7 +31,8 @@ const char *decree_trace_name(enum decree_trace_type type)
     return trace_names[index < sizeof(trace_names) / sizeof(trace_names[0]) ? index : 0];
 }
 
-/* The limit of the node that took a command decides about its size, not that of this node. */
+/* The size of a command is not checked here: only the limit of the node that first took the command
+ * applies. */
 static bool message_command_is_sane(const struct decree_command *command)
 {
     if (command->origin == 0)
@@ -120,7 +121,7 @@ bool message_is_sane(const struct decree_message *message, uint32_t window,
     case DECREE_READ:
     case DECREE_READ_OK:
         return true;
-    case DECREE_CHECKPOINT: /* the host's */
+    case DECREE_CHECKPOINT: /* The host handles these messages, not the core. */
     case DECREE_CHECKPOINT_ASK:
     case DECREE_SURVEY_ASK:
     case DECREE_SURVEY:

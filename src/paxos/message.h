@@ -14,11 +14,11 @@
  * never overflow. */
 #define NUMBER_MAX (UINT64_MAX / 2)
 
-/* window: the most slots that a message may carry. */
+/* window is the largest number of slots that a message may carry. */
 bool message_is_sane(const struct decree_message *message, uint32_t window,
                      const struct outbox *outbox);
 
-/* The same for the pvalues alone: a run of slots, each with its ballot. */
+/* Checks only the pvalues, which must be a run of slots that each have a ballot. */
 bool message_votes_are_sane(const struct decree_message *message, uint32_t window);
 
 #endif

@@ -6,14 +6,16 @@
 
 #include "core.h"
 
-#define ROUNDS_AHEAD (UINT64_C(1) << 24) /* a quarter of an hour under full load */
+/* The next incarnation is recorded this many rounds before the range ends. They last for a quarter
+ * of an hour under full load. */
+#define ROUNDS_AHEAD (UINT64_C(1) << 24)
 
 static uint64_t numbers_last_round(const struct decree_paxos *paxos)
 {
     return paxos->election.round > paxos->reads.batch ? paxos->election.round : paxos->reads.batch;
 }
 
-/* The origin distinguishes such a record from that of a start. */
+/* Appends a BOOT record. It has an origin, unlike the BOOT record of a start. */
 static bool numbers_append(struct decree_paxos *paxos, uint64_t incarnation,
                            struct decree_value *value)
 {

@@ -18,9 +18,10 @@
 #define NUMBERS_ROUND_BITS 32u
 
 struct numbers {
-    uint64_t skipped_rounds; /* at the beginning of this start's range */
+    /* the rounds that this start leaves out at the beginning of its range */
+    uint64_t skipped_rounds;
     uint64_t recorded;       /* the highest incarnation that has a record */
-    decree_lsn recorded_lsn; /* of that record, until it is durable; else 0 */
+    decree_lsn recorded_lsn; /* the lsn of that record until it is durable, and then 0 */
     uint64_t round_end;      /* rounds and batches stay below it */
     uint64_t ballot_leap;    /* the next scout skips so many rounds */
     bool holds_proposals, holds_reads;
@@ -28,13 +29,14 @@ struct numbers {
 
 /* ---- for the core ---- */
 
-/* At START: above all in the journal, and above that of a twin whose commands were restored. */
+/* Returns the incarnation for START. It is above all incarnations in the journal, and above that of
+ * a twin whose commands were restored. */
 uint64_t numbers_next_incarnation(const struct decree_paxos *paxos);
 
-/* The BOOT record of this start is appended. */
+/* Begins the range of rounds of this start, after its BOOT record was appended. */
 void numbers_start(struct decree_paxos *paxos);
 
-/* At a take: records the next incarnation if the range of rounds nears its end. */
+/* Records the next incarnation if the range of rounds nears its end. Each take calls this. */
 void numbers_extend(struct decree_paxos *paxos);
 
 /* Returns false while the next round or batch waits for that record. */
@@ -42,7 +44,8 @@ bool numbers_have_round(const struct decree_paxos *paxos);
 
 /* ---- for the engine ---- */
 
-/* Before START: this start leaves out so many sequences, and so many rounds; less than 2^32 of these. */
+/* Makes this start leave out this many sequences and rounds. Call it before START. rounds must be
+ * less than 2^32. */
 void paxos_skip_numbers(struct decree_paxos *paxos, uint64_t sequences, uint64_t rounds);
 
 /* The ballot of the next scout is so many rounds higher than it has to be. */
@@ -51,7 +54,7 @@ void paxos_leap_ballot(struct decree_paxos *paxos, uint64_t rounds);
 /* While they are held, this node's commands are neither proposed nor sent to the leader. */
 void paxos_hold_proposals(struct decree_paxos *paxos, bool hold);
 
-/* The same for reads. */
+/* While reads are held, this node sends out no batch of reads. */
 void paxos_hold_reads(struct decree_paxos *paxos, bool hold);
 
 /* The highest incarnation that has a record. */

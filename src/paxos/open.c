@@ -14,9 +14,10 @@
 #define TABLE_ALIGNMENT 64u
 
 struct table {
-    void *field; /* the address of its pointer */
+    void *field; /* the address of the core's pointer to the table */
     size_t bytes;
-    bool is_queue; /* needs no zeros: its entries are written before they are read */
+    /* A queue needs no zeros, because its entries are written before they are read. */
+    bool is_queue;
 };
 
 static bool core_is_power_of_two(uint32_t number)
@@ -83,7 +84,8 @@ static void core_deallocate(const struct decree_config *config, void *memory)
 
 /* ---- the tables ---- */
 
-/* Returns their size as one block, with room to align each; SIZE_MAX if that is too large. */
+/* Lists the core's tables. Returns their size as one block, with room to align each, or SIZE_MAX if
+ * that is too large. */
 static size_t core_list_tables(struct decree_paxos *paxos, struct table ret_tables[TABLES])
 {
     const struct decree_config *config = &paxos->config;
@@ -105,7 +107,8 @@ static size_t core_list_tables(struct decree_paxos *paxos, struct table ret_tabl
     TABLE(paxos->replica.proposals, config->proposals_max, false);
     TABLE(paxos->leader.commander.votes, config->log_slots_max, false);
     TABLE(paxos->reads.ring, config->reads_max, false);
-    TABLE(outbox->held, OUTBOX_HELD_MAX, true); /* the last: with it, the core has all */
+    /* This table comes last, so a core that has it has all tables. */
+    TABLE(outbox->held, OUTBOX_HELD_MAX, true);
 #undef TABLE
     assert(count == TABLES);
     return total >= SIZE_MAX / 2 ? SIZE_MAX : (size_t)total;

@@ -166,8 +166,8 @@ const struct held *outbox_next_leaving(struct outbox *outbox)
         if (next->to != outbox->config->self)
             return next;
     }
-    if (outbox->held_first ==
-        outbox->held_end) /* so a ring that is seldom full touches little memory */
+    /* Restarting at 0 saves memory, as the ring is seldom full. */
+    if (outbox->held_first == outbox->held_end)
         outbox->held_first = outbox->held_released = outbox->held_end = 0;
     return NULL;
 }

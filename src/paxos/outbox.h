@@ -29,12 +29,13 @@
 #define OUTBOX_SCRATCH_MAX 8192u
 #define OUTBOX_DECISIONS_MAX 4096u
 
-/* While more values than this wait for the journal, messages with values are refused; in units of
- * proposal_bytes_max. All others are taken: without heartbeats the node would depose the leader, and the
- * next one would send all values again. */
+/* The core refuses messages with values while more than this many times proposal_bytes_max wait for
+ * the journal. It still takes all other messages: without heartbeats the node would depose the
+ * leader, and the next one would send all values again. */
 #define OUTBOX_WAITING_FACTOR 4u
 
-/* The most that one step adds. A message is taken in only if there is room for this. */
+/* One step adds at most this many messages, held replies and records. The core takes in a message
+ * only if it has room for them. */
 #define OUTBOX_STEP_MESSAGES (2 * DECREE_MEMBERS_MAX + 2)
 #define OUTBOX_STEP_HELD 2u
 #define OUTBOX_STEP_RECORDS 4u
@@ -55,9 +56,9 @@ struct held {
     decree_lsn lsn;
     enum decree_message_type type; /* P1B or P2B */
     decree_node_id to;
-    struct decree_ballot ballot; /* of the p1a or p2a */
-    struct decree_ballot
-        promised; /* the acceptor's promise when the reply was held; durable with lsn */
+    struct decree_ballot ballot; /* the ballot of the p1a or p2a that is answered */
+    /* This was the acceptor's promise when the reply was held. It is durable once lsn is. */
+    struct decree_ballot promised;
     decree_slot slot;
     uint32_t count; /* P1B: the count of the p1a; P2B: slots voted for */
     uint64_t turn;
@@ -66,7 +67,7 @@ struct held {
 struct outbox {
     const struct decree_config *config;
     struct membership members;
-    uint64_t epoch; /* of this configuration */
+    uint64_t epoch; /* the epoch of the configuration in `members` */
     struct prng prng;
     uint64_t now_ns;
     uint64_t turn; /* counts takes */
@@ -85,12 +86,13 @@ struct outbox {
     struct held *held;
     uint64_t held_first, held_released, held_end;
     decree_lsn appended, persisted;
-    uint64_t appended_bytes; /* of values, in all records so far */
-    decree_lsn value_lsn;    /* of the last record with a value */
-    decree_lsn marked_lsn;   /* when this record is durable, ... */
-    uint64_t marked_bytes;   /* ... so are this many bytes */
-    uint64_t durable_bytes;  /* a lower bound, by the last mark */
-    uint64_t moved_at_ns;    /* when the journal last reported progress, or a reply began to wait */
+    uint64_t appended_bytes; /* the size of the values in all records so far */
+    decree_lsn value_lsn;    /* the lsn of the last record with a value */
+    /* When the record marked_lsn is durable, marked_bytes of the values are durable. */
+    decree_lsn marked_lsn;
+    uint64_t marked_bytes;
+    uint64_t durable_bytes; /* a lower bound for the durable bytes, taken from the last mark */
+    uint64_t moved_at_ns;   /* when the journal last reported progress, or a reply began to wait */
 
     uint64_t timers_ns[TIMERS];
     uint64_t dropped_messages;

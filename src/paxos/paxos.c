@@ -183,9 +183,10 @@ static int core_step_configure(struct decree_paxos *paxos, struct decree_value *
                       : replica_propose(&paxos->replica, value, DECREE_CONFIGURES, &paxos->outbox);
 }
 
-/* Once a DECIDE record is durable, its slots can be read back from the journal. Under load the last one
- * is never durable, so an earlier one is tracked too. The last one must count without a further decision,
- * because that may need a peer which waits for these slots. */
+/* Advances log.settled. Once a DECIDE record is durable, its slots can be read back from the
+ * journal. Under load the latest such record is never durable yet, so the core also tracks an
+ * earlier one. When the latest one does become durable, it must count at once: a further decision
+ * may need a peer that waits for these slots. */
 static void core_settle_decided(struct decree_paxos *paxos)
 {
     if (paxos->recorded_lsn <= paxos->outbox.persisted) {

@@ -22,7 +22,8 @@
 
 #include "outbox.h"
 
-struct peer_settings { /* of the members that differ from this node; mostly none */
+/* The settings of those members that differ from this node. Usually the list is empty. */
+struct peer_settings {
     uint32_t count;
     struct {
         decree_node_id id;
@@ -30,7 +31,7 @@ struct peer_settings { /* of the members that differ from this node; mostly none
     } others[DECREE_MEMBERS_MAX];
 };
 
-/* For the field slot of a heartbeat. */
+/* Returns the settings as the number for the field `slot` of a heartbeat. */
 uint64_t peer_settings_pack(const struct decree_config *config);
 
 /* Notes the settings in a sane message. Returns false if its sender must be ignored. */

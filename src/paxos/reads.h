@@ -23,12 +23,16 @@
 #include "outbox.h"
 
 #define READS_OPEN UINT64_MAX
+/* A leader has at most this many rounds under way for reads. Further reads wait in the open
+ * batch. */
 #define READ_ROUNDS_MAX 64u
+/* The wait before reads are sent again doubles at most this many times. */
 #define READS_DOUBLINGS_MAX 8u
-#define READS_NOBODY UINT32_MAX /* in place of a peer that will ask again */
+/* This replaces the id of a peer that gets no answer, because it will ask again. */
+#define READS_NOBODY UINT32_MAX
 
 struct read {
-    uint64_t name;       /* from the host, or the batch number of the peer */
+    uint64_t name;       /* the host's name for the read, or the peer's batch number */
     decree_node_id node; /* the peer that asked; 0: this node's host */
     uint64_t batch;      /* READS_OPEN: not sent out yet */
     decree_slot slot;    /* 0: not confirmed yet */
@@ -46,12 +50,12 @@ struct reads {
     uint64_t batch;            /* number of the last batch sent */
     uint64_t confirmed;        /* every read before this position has its slot */
     uint64_t watched;          /* the timer expects this position to be confirmed */
-    uint32_t doublings;        /* of the timer, since a read was confirmed */
+    uint32_t doublings; /* how often the timer's interval has doubled since a read was confirmed */
     struct read_round rounds[READ_ROUNDS_MAX];
     uint32_t round_count;
 };
 
-/* A new read, of the host or of a peer. Errors: FULL. */
+/* Adds a read of the host or of a peer to the open batch. Errors: FULL. */
 int reads_add(struct reads *reads, uint64_t name, decree_node_id node);
 
 /* Returns true if the open batch has a read. */
@@ -69,17 +73,17 @@ void reads_on_round(struct reads *reads, uint64_t round);
 /* Batches up to this one may be answered from the state at slot. */
 void reads_confirm(struct reads *reads, uint64_t batch, decree_slot slot);
 
-/* The timer is set for all reads that are sent now. */
+/* Notes which reads have been sent by now, when the timer is set. */
 void reads_watch(struct reads *reads);
-/* Returns true if these are confirmed. */
+/* Returns true if the reads that reads_watch() has noted are confirmed. */
 bool reads_have_moved(const struct reads *reads);
 
 /* Reads without a confirmation go back to the open batch; peers ask again themselves. */
 void reads_again(struct reads *reads);
 
-/* Answers confirmed reads: of the host when their slot is delivered, of peers at once. leading:
- * this node's ballot if it leads, from which the peer learns what is decided. Returns false if
- * there was no room for all: then take again. */
+/* Answers confirmed reads: those of the host when their slot is delivered, and those of peers at
+ * once. leading is this node's ballot if it leads, and lets the peer learn what is decided. Returns
+ * false if there was no room for all answers; the caller must then take again. */
 bool reads_release(struct reads *reads, decree_slot delivered, struct decree_ballot leading,
                    struct outbox *outbox);
 

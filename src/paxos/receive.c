@@ -7,7 +7,8 @@
 #include "ballot.h"
 #include "leadership.h"
 
-/* An answer from a later configuration: this node must learn that one before it scouts again. */
+/* Returns true, and stops the scout, if a later configuration is decided. This node must learn that
+ * one before it scouts again. */
 static bool receive_later_epoch(struct decree_paxos *paxos, const struct decree_message *p1b)
 {
     if (p1b->round <= paxos->outbox.epoch && paxos->log.end == 0)
@@ -152,8 +153,8 @@ static void receive_heartbeat_ack(struct decree_paxos *paxos, const struct decre
         reads_on_round(&paxos->reads, election_confirmed_round(&paxos->election, outbox));
 }
 
-/* Counts only if its sender still leads as far as this node knows. A repeated one does not restart
- * a scout that is running. */
+/* A HAND_OVER counts only if its sender still leads as far as this node knows. A repeated one does
+ * not restart a running scout. */
 static void receive_hand_over(struct decree_paxos *paxos, const struct decree_message *message)
 {
     if (ballot_equal(message->ballot, paxos->election.leader))

@@ -69,8 +69,8 @@ static bool reconfigure_keeps_ballot(const struct decree_paxos *paxos,
            reconfigure_has_same_votes(&paxos->outbox.members, next);
 }
 
-/* Otherwise the leader's ballot ends with its configuration. It begins the next one with a scout, if it has a vote
- * there. */
+/* Changes the configuration of a started core. Unless the leader can keep its ballot, the ballot
+ * ends with its configuration. The leader then scouts in the next one, if it has a vote there. */
 static void reconfigure_live(struct decree_paxos *paxos, const struct membership *next,
                              uint64_t epoch, struct decree_value *value)
 {

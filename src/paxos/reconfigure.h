@@ -24,7 +24,7 @@
  *      the beginning.
  *
  * An acceptor need not know who is a member. It votes for slots of e+1 also before it has learned the
- * change: who counts the votes decides.
+ * change. The leader that counts the votes knows whose votes count.
  *
  * The sizes of quorums belong to the configuration, and need no relation to those of the one before.
  */
@@ -33,11 +33,12 @@
 
 #include "core.h"
 
-/* After a delivery: if the configuration ends there, the next one begins. Returns true if further slots
- * may be decided now. */
+/* Begins the next configuration if the last delivered slot has ended the present one. Returns true
+ * if further slots may be decided now. */
 bool reconfigure_if_due(struct decree_paxos *paxos);
 
-/* Takes over the configuration of a snapshot. value is its command, and referred to. */
+/* Takes over the configuration of a snapshot. value is the configuration's command, and the core
+ * takes a reference on it. */
 void reconfigure_load(struct decree_paxos *paxos, const struct membership *members, uint64_t epoch,
                       struct decree_value *value);
 

@@ -13,10 +13,11 @@ int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, 
 /* A passive core starts no scout, not even as the only voter. */
 void paxos_set_passive(struct decree_paxos *paxos, bool passive);
 
-/* When its turn to scout has come, the core waits so much longer for another leader. A campaign does not wait. */
+/* Makes the core wait this much longer for another leader when its turn to scout has come. A
+ * campaign does not wait. */
 void paxos_set_reluctance(struct decree_paxos *paxos, uint64_t reluctance_ns);
 
-/* After the last RESTORE: the next incarnation is above this one. */
+/* Makes the next incarnation higher than this one. Call it after the last RESTORE. */
 void paxos_skip_incarnations(struct decree_paxos *paxos, uint64_t incarnation);
 
 /* Returns true if the incarnation of this run is durable. */
@@ -25,7 +26,8 @@ bool paxos_has_booted(const struct decree_paxos *paxos);
 /* Returns true if the records that were taken cover all delivered slots and all votes. */
 bool paxos_has_recorded(const struct decree_paxos *paxos);
 
-/* The vote in a slot that is not delivered; NULL: none. Borrowed until the next step or take. */
+/* Returns this node's vote in a slot that is not delivered, or NULL. The vote is borrowed until the
+ * next step or take. */
 const struct decree_pvalue *paxos_vote(const struct decree_paxos *paxos, decree_slot slot);
 
 /* The bytes of the values in slots that are not delivered. */

@@ -13,6 +13,7 @@ static struct decree_pvalue *replica_proposal_at(const struct replica *replica, 
     return &replica->proposals[sequence & (replica->performed.width - 1)];
 }
 
+/* The wait before open proposals are sent again doubles at most this many times. */
 #define RETRY_DOUBLINGS_MAX 4u
 
 /* Sets the time at which open proposals are sent again. */

@@ -21,22 +21,26 @@
 struct replica {
     struct log *log;
     struct requests performed;
-    /* By sequence, a ring of proposals_max; performed ones have no value. */
+    /* The proposals, in a ring of proposals_max entries that is indexed by sequence. A performed
+     * proposal has no value. */
     struct decree_pvalue *proposals;
     uint64_t incarnation;
     uint64_t skipped;     /* sequences that this start has left out; see numbers.h */
     uint64_t twin;        /* see paxos_twin() */
     uint64_t first, next; /* sequences: oldest not performed, first unused */
-    uint64_t sent;        /* sent to the present leader up to this sequence */
-    uint64_t given;       /* sent to it once already, up to this sequence */
-    uint32_t
-        doublings;  /* of the time until proposals are sent again; one less for each performed */
-    uint64_t bytes; /* of the proposals' values */
+    uint64_t sent;        /* Proposals up to this sequence were sent to the present leader. */
+    uint64_t given;       /* Sending a proposal up to this sequence is a retransmission. */
+    /* The wait before proposals are sent again has doubled this many times. Each performed proposal
+     * takes one doubling back. */
+    uint32_t doublings;
+    uint64_t bytes;        /* the size of the values of the open proposals */
     decree_node_id detour; /* the peer that forwards proposals to the leader; 0: none is needed */
-    decree_lsn boot_lsn;   /* of this run's BOOT record */
-    struct decree_ballot hint;       /* the log's pvalues in this ballot are decided ... */
-    decree_slot hint_last;           /* ... up to this slot */
-    struct decree_value *configured; /* the next configuration was delivered; one reference */
+    decree_lsn boot_lsn;   /* the lsn of this start's BOOT record */
+    /* The log's pvalues in the ballot `hint` are decided up to the slot hint_last. */
+    struct decree_ballot hint;
+    decree_slot hint_last;
+    /* This is the next configuration, once it is delivered. The replica holds one reference. */
+    struct decree_value *configured;
 };
 
 /* Takes in a command of a client. configures: 0, or DECREE_CONFIGURES. Errors: FULL, TOO_LARGE. */
@@ -67,7 +71,8 @@ bool replica_decide(struct replica *replica, const struct outbox *outbox);
 /* Hands out decisions in order. Returns false if there was no room for all: then take again. */
 bool replica_deliver(struct replica *replica, struct outbox *outbox);
 
-/* The log has a command of this node with this incarnation, and a sequence between these two. */
+/* Checks whether a decided command with this node's id comes from a twin (numbers.h). The command
+ * has this incarnation, and a sequence between low and high. */
 void replica_look_for_twin(struct replica *replica, uint64_t incarnation, uint64_t low,
                            uint64_t high);
 

@@ -75,8 +75,8 @@ void requests_mark(struct requests *requests, uint32_t member, const struct decr
         return;
     if (requests_incarnation(command) > window->incarnation)
         requests_reset(requests, window, requests_incarnation(command));
-    /* A correct origin never has more than width open. Otherwise the oldest are taken for seen, on
-     * all nodes alike. */
+    /* A correct origin never has more than `width` commands open. If one does, its oldest commands
+     * count as seen, on all nodes alike. */
     if (command->sequence > window->low + 2 * (uint64_t)requests->width) {
         requests_reset(requests, window, window->incarnation);
         window->low = command->sequence - requests->width;

@@ -18,12 +18,12 @@
 struct request_window {
     uint64_t incarnation;
     uint64_t low;   /* every sequence up to it is in the set */
-    uint64_t *bits; /* for the proposals_max sequences above it, a ring */
+    uint64_t *bits; /* a ring with one bit for each of the proposals_max sequences above low */
 };
 
 struct requests {
     struct request_window windows[DECREE_MEMBERS_MAX];
-    uint32_t width; /* bits, a power of two */
+    uint32_t width; /* the number of bits in each window, a power of two */
 };
 
 /* The incarnation that is a part of the command's name. */
@@ -38,9 +38,9 @@ bool requests_seen(const struct requests *requests, uint32_t member,
 /* Adds the command. */
 void requests_mark(struct requests *requests, uint32_t member,
                    const struct decree_command *command);
-/* Moves the sets to the places that their origins have in the next configuration. before[i] is the place
- * in the present one of the member in place i of the next; DECREE_MEMBERS_MAX: it is new, and its set
- * empty. */
+/* Moves the sets to the places that their origins have in the next configuration. before[i] is the
+ * present place of the member that gets place i. It is DECREE_MEMBERS_MAX for a new member, whose
+ * set is empty. */
 void requests_move(struct requests *requests, const uint32_t before[DECREE_MEMBERS_MAX]);
 void requests_copy(struct requests *requests, const struct requests *from);
 

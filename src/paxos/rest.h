@@ -16,21 +16,24 @@
 int paxos_open_in(struct decree_paxos **ret_paxos, const struct decree_config *config,
                   bool is_guest, const struct pages *pages);
 
-/* After a take. Returns true if nothing waits, and each slot that the node knows of is decided, delivered and durable. */
+/* Returns true if nothing waits, and each slot that the node knows of is decided, delivered and
+ * durable. Call it after a take. */
 bool paxos_is_calm(const struct decree_paxos *paxos);
 
-/* Before anything else: the core keeps only recent slots in memory (log.h), and fetches older ones from the journal. */
+/* Makes the core keep only recent slots in memory (log.h), and fetch older ones from the journal.
+ * Call it right after opening the core. */
 void paxos_keep_recent(struct decree_paxos *paxos);
 
-/* For members that pass each decision on: a leader tells all of them at once, unless proposals come so fast that the next one
- * will carry it. */
+/* Makes a leader announce each decision to all members at once, unless proposals come so fast that
+ * the next p2a will carry it. This suits members that pass each decision on. */
 void paxos_announce_promptly(struct decree_paxos *paxos);
 
 /* Gives the tables back if the core is calm, has pages, and has no vote for an undecided slot.
  * Then it must rise before the next step or take. */
 void paxos_rest(struct decree_paxos *paxos);
 
-/* Does nothing unless the core rests. Returns false without memory. */
+/* Allocates the tables of a resting core again. Does nothing if the core does not rest. Returns
+ * false if memory runs out. */
 bool paxos_rise(struct decree_paxos *paxos);
 
 /* See pages_trim(). */

@@ -36,8 +36,9 @@ int core_restore(struct decree_paxos *paxos, const struct decree_record *record)
     case DECREE_RECORD_BOOT:
         if (record->pvalue.command.incarnation >= NUMBER_MAX)
             return DECREE_CORRUPT;
+        /* An equal incarnation is allowed, because a cut of the journal repeats the record. */
         if (record->pvalue.command.incarnation < paxos->replica.incarnation)
-            return DECREE_CORRUPT; /* the same one comes again where the journal was cut */
+            return DECREE_CORRUPT;
         paxos->replica.incarnation = record->pvalue.command.incarnation;
         break;
     case DECREE_RECORD_ACCEPT:

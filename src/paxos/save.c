@@ -94,7 +94,7 @@ static bool saved_read(const uint8_t *data, size_t size, struct saved *ret_saved
     return true;
 }
 
-/* It follows the members, which take so many bytes. Errors: CORRUPT. */
+/* Reads the configuration, which follows the members_bytes of the members. Errors: CORRUPT. */
 static int saved_read_configuration(struct saved *saved, size_t members_bytes)
 {
     struct reader reader = saved->members;
@@ -112,7 +112,8 @@ static int saved_read_configuration(struct saved *saved, size_t members_bytes)
     return size == 0 ? 0 : configuration_decode(reader.at, size, &saved->configuration);
 }
 
-/* A start goes on from the incarnation that the state has of its node, so higher ones must be left. */
+/* Returns false if the saved incarnation of this node is so high that later starts, which count on
+ * from it, could run out of numbers. */
 static bool saved_leaves_incarnations(const struct saved *saved, decree_node_id self,
                                       size_t member_bytes)
 {

@@ -61,8 +61,8 @@ static void scout_send_p1a(struct scout *scout, uint32_t member, bool again, str
     message->count = again;
 }
 
-/* Repeats go to all members: one whose answer is complete yields to this scout only while it hears from
- * it. */
+/* Sends p1a to the members whose answers are missing. A retry is sent to all members, because a
+ * member that has answered yields to this scout only while it hears from it. */
 static void scout_ask_missing(struct scout *scout, bool again, struct outbox *outbox)
 {
     outbox_timer(outbox, TIMER_PREPARE, outbox->now_ns + outbox->config->heartbeat_every_ns);

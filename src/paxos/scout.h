@@ -26,14 +26,14 @@
 struct scout {
     bool running;
     bool claimed; /* this node's own promise is complete, so the others may be asked */
-    bool holding; /* pvalues has entries, ... */
-    decree_slot lowest, highest; /* ... and none outside of these slots */
+    bool holding; /* The ring `pvalues` has entries. */
+    decree_slot lowest, highest; /* All its entries lie between these slots. */
     struct decree_ballot ballot;
     decree_slot base;                     /* highest slot that is known to be decided */
-    decree_slot last;                     /* highest slot accepted by any */
+    decree_slot last;                     /* the highest slot that any answer reports as accepted */
     decree_slot next[DECREE_MEMBERS_MAX]; /* first slot of the next page, for each member */
     uint32_t promised;                    /* members whose answers are complete: not in waitfor */
-    uint64_t moved_ns;                    /* when it started, or last got a new page */
+    uint64_t moved_ns;                    /* when the scout started, or last got a new page */
     struct decree_pvalue *pvalues;        /* by slot, a ring over (base, base + window] */
     uint32_t window;                      /* a power of two */
 };

@@ -27,7 +27,7 @@
 
 #include "ballot.h"
 
-#define BACKOFF_MAX 16u /* in retry_after_ns */
+#define BACKOFF_MAX 16u /* The back-off grows to at most this many times retry_after_ns. */
 
 static void synod_set_value(struct decree_value **slot, struct decree_value *value)
 {

@@ -8,34 +8,36 @@
 #include "membership.h"
 #include "prng.h"
 
-#define MESSAGES_PER_MEMBER \
-    4u /* an answer, a prepare or an accept, and a question; or a decision */
+/* One take sends a member at most an answer, a prepare or an accept, and a question; or else a
+ * decision. */
+#define MESSAGES_PER_MEMBER 4u
 
 enum synod_phase { SYNOD_IDLE, SYNOD_PREPARING, SYNOD_ACCEPTING };
 
 struct synod_answer {
     enum decree_synod_message_type type; /* NONE: there is no answer to send */
     struct decree_ballot ballot;
-    uint64_t version; /* of the record that must be durable before it leaves */
+    uint64_t version; /* The answer leaves when this version of the record is durable. */
 };
 
 struct decree_synod {
     struct membership members;
     uint64_t retry_after_ns;
     struct prng prng;
-    bool begun; /* too late to restore */
+    bool begun; /* An event has been taken in, so it is too late to restore. */
     uint64_t now_ns, retry_at_ns;
 
-    struct decree_synod_record state; /* of the acceptor */
-    uint64_t handed_out, durable;     /* versions */
+    struct decree_synod_record state; /* the state of the acceptor */
+    /* the latest versions of the record that were taken, and stored */
+    uint64_t handed_out, durable;
     struct synod_answer owed[DECREE_MEMBERS_MAX];
 
-    enum synod_phase phase; /* of the proposer */
+    enum synod_phase phase; /* the phase of the proposer */
     struct decree_ballot ballot, best;
     struct decree_value *proposal, *best_value;
     uint32_t promised, accepted; /* members, as bits */
-    uint64_t backoff;            /* before the next ballot, in retry_after_ns */
-    uint64_t highest_round;      /* of any ballot seen */
+    uint64_t backoff;            /* the wait before the next ballot, in units of retry_after_ns */
+    uint64_t highest_round;      /* the highest round of any ballot that this node has seen */
 
     uint32_t known; /* other members that have stored the decision, as a set */
     /* Members that must get a message, as sets. */

@@ -5,10 +5,12 @@
 #include "ballot.h"
 #include "leadership.h"
 
-/* A member that has given way scouts so many election timeouts later, and so after those that should lead last. */
+/* A member that has given way delays its scout by this many election timeouts. So it scouts even
+ * later than the members that should lead last. */
 #define GIVEN_WAY_ELECTIONS 3u
 
-/* The wait begins anew after each leader. A leader that goes on after a change of members does not wait. */
+/* Returns true while this node delays its scout in favour of others. The delay begins anew after
+ * each leader. A leader that continues after a change of members does not wait. */
 static bool timers_lets_others_scout(struct decree_paxos *paxos)
 {
     uint64_t now_ns = paxos->outbox.now_ns, wait_ns = paxos->reluctance_ns;
