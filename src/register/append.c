@@ -435,7 +435,8 @@ static void append_drop(struct decree_registers *registers, struct operation *op
 static void append_give_up(struct decree_registers *registers, struct operation *operation)
 {
     assert(operation->askers == NULL);
-    registers->open++; /* in the place of its asker: it may need a round and a timer */
+    /* It counts as open in place of its asker, because it may need a round and a timer. */
+    registers->open++;
     if (operation->tried != 0 && append_was_tried(operation->next))
         return;
     while (operation != NULL && operation->askers == NULL) {

@@ -39,45 +39,53 @@
 
 #define CATCH_UP_NOTE 4u
 #define CATCH_UP_LIST_VERSIONS_MAX 4096u
-#define CATCH_UP_FETCHES_MAX 16u /* at a time; each may hold a value from every member */
+/* This many gets run at a time. Each may hold a value from every member. */
+#define CATCH_UP_FETCHES_MAX 16u
+/* A member counts as late when it has been behind for this many retransmission intervals. */
 #define CATCH_UP_LATE_RETRIES 10u
 #define CATCH_UP_ASK_RETRIES 100u
 
 enum catch_up_note_type { CATCH_UP_LIST = 1, CATCH_UP_DONE, CATCH_UP_ASK, CATCH_UP_HAVE };
 
-struct catch_up_stretch { /* consecutive versions of a key */
+/* A stretch is a range of consecutive versions of one key. */
+struct catch_up_stretch {
     struct decree_register_key key;
     uint64_t forgotten, version, count;
-    struct decree_ballot chosen_in; /* bottom: they are undecided */
+    struct decree_ballot chosen_in; /* bottom if the versions are undecided */
 };
 
-struct catch_up_outgoing {     /* this node is the source */
-    bool scans;                /* all versions are being listed: ... */
-    struct cell *cell;         /* ... a cursor, which is at ... */
-    uint64_t version;          /* ... this version, with ... */
-    uint64_t scan_left;        /* ... about so many to go */
+/* The lists that this node sends to one peer. */
+struct catch_up_outgoing {
+    bool scans;                /* This node is listing all its versions. */
+    struct cell *cell;         /* the key at which that scan is; a cursor */
+    uint64_t version;          /* the version at which the scan is */
+    uint64_t scan_left;        /* about how many versions the scan has left */
     uint64_t position;         /* the first change that is not listed yet */
     bool has_more;             /* the last list has announced another one */
-    struct decree_value *list; /* NULL: all lists are confirmed */
-    uint64_t number, listed;   /* of that list; listed: versions */
-    uint64_t due_ns;           /* of its next sending */
+    struct decree_value *list; /* the open list; NULL if the peer has confirmed all lists */
+    uint64_t number, listed;   /* the number of that list, and its count of versions */
+    uint64_t due_ns;           /* when the list is sent next */
     uint32_t sendings;
     uint64_t since_ns; /* when the peer last had nothing to confirm */
-    uint64_t question,
-        question_position; /* the peer's latest one; the end of the changes when it came */
+    /* These are the number of the peer's latest question, and the end of the changes when it
+     * arrived. */
+    uint64_t question, question_position;
     bool owes_answer;
 };
 
-struct catch_up_incoming {     /* the peer is the source */
-    struct decree_value *list; /* its stretches; NULL: all lists are dealt with */
+/* The lists that this node receives from one peer. */
+struct catch_up_incoming {
+    struct decree_value *list; /* the stretches of the open list; NULL if all lists are done */
     uint64_t number, listed, later;
-    uint64_t since_ns; /* when the first of the lists came that follow each other */
+    uint64_t since_ns; /* when the first list of the present series arrived */
     bool owes_done;
-    uint64_t answered,
-        ask_ns; /* the latest question that the peer has answered; when it is asked again */
+    /* These are the latest question that the peer has answered, and the time at which this node
+     * asks again. */
+    uint64_t answered, ask_ns;
 };
 
-struct catch_up_peer { /* all zero: not in use */
+/* An entry of all zeros is not in use. */
+struct catch_up_peer {
     decree_node_id id;
     uint64_t run;
     struct catch_up_outgoing out;
@@ -86,28 +94,31 @@ struct catch_up_peer { /* all zero: not in use */
 
 struct decree_registers;
 
-struct catch_up { /* all zero: nothing has begun */
+/* This struct is all zeros before anything has begun. */
+struct catch_up {
     struct catch_up_peer peers[DECREE_MEMBERS_MAX];
-    uint32_t places;                    /* of these, the first so many have ever been in use */
-    uint64_t ripe, sampled, sampled_ns; /* positions: changes before ripe are old enough */
-    bool has_notes;                     /* catch_up_next_note() may have one before the next tick */
-    uint64_t question, asks_until_ns;   /* this node's latest one */
+    uint32_t places; /* Only this many entries of `peers` have ever been in use. */
+    /* Changes before the position `ripe` are old enough to be listed. `sampled` was the end of the
+     * changes at sampled_ns, and is the next value of `ripe`. */
+    uint64_t ripe, sampled, sampled_ns;
+    bool has_notes; /* catch_up_next_note() may return a note before the next tick. */
+    uint64_t question, asks_until_ns; /* this node's latest question, and when it stops asking */
 
-    uint32_t waiting;           /* incoming lists that are not in work yet, as a set of indexes */
-    struct catch_up_peer *peer; /* its incoming list is in work; NULL: none */
+    uint32_t waiting; /* the indexes of the peers whose lists wait for their turn, as a set */
+    struct catch_up_peer *peer; /* the peer whose list is being processed, or NULL */
     uint32_t turn;              /* the index of the last such peer */
-    size_t at;                  /* the next stretch, ... */
-    uint64_t passed;            /* ... of which so many versions are dealt with */
-    bool compacts;              /* the second pass over the list */
-    bool has_fetched;           /* the first pass has begun a get, so ... */
-    uint64_t record;            /* ... the second one waits until this record is durable */
+    size_t at;                  /* the place of the next stretch in that list */
+    uint64_t passed;            /* how many versions of that stretch are done */
+    bool compacts;              /* The second pass over the list, which compacts, is under way. */
+    bool has_fetched;           /* The first pass has begun a get. */
+    uint64_t record; /* In that case, the second pass waits until this record is durable. */
     uint64_t due_ns;
     uint32_t fetch_count;
 };
 
 struct catch_up_progress {
     uint64_t behind; /* versions that the member has not confirmed; it may have them */
-    bool is_late;    /* these are more than the writes of the last moments */
+    bool is_late;    /* The member has been behind for too long to blame only recent writes. */
 };
 
 /* ---- for the owner of the core, after START; run: any number that differs for each start of the peer ---- */
@@ -123,7 +134,8 @@ struct decree_value *catch_up_next_note(struct decree_registers *registers, decr
 void catch_up_on_note(struct decree_registers *registers, decree_node_id from, uint64_t run,
                       const struct decree_value *note, uint64_t now_ns);
 
-/* Of a peer: by this node's lists. Of this node: by the lists of its peers. */
+/* Returns how far a member is behind. A peer is measured by this node's lists, and this node by the
+ * lists of its peers. */
 struct catch_up_progress catch_up_progress(const struct decree_registers *registers,
                                            decree_node_id member);
 
@@ -135,8 +147,11 @@ bool catch_up_is_confirmed(const struct decree_registers *registers, uint64_t qu
 
 void catch_up_release(struct catch_up *catch_up);
 
-/* catch_up_fetch.c: takes in a list behind its type; does a bounded amount of work, and returns false if none
- * was due; returns when work is due, UINT64_MAX: never; drops the list of a peer. */
+/* These functions are in catch_up_fetch.c.
+ * - catch_up_on_list() takes in a list, whose type has been read already.
+ * - catch_up_fetch() does a bounded amount of work, and returns false if none was due.
+ * - catch_up_fetch_at() returns when work is due, or UINT64_MAX for never.
+ * - catch_up_drop_list() drops the list of a peer. */
 void catch_up_on_list(struct decree_registers *registers, struct catch_up_peer *peer,
                       struct reader *reader);
 bool catch_up_fetch(struct decree_registers *registers);

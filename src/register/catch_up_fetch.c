@@ -75,7 +75,7 @@ void catch_up_on_list(struct decree_registers *registers, struct catch_up_peer *
     catch_up->waiting |= list_bit(catch_up, peer);
 }
 
-/* Fetches that have begun go on. */
+/* Fetches that have begun continue. */
 void catch_up_drop_list(struct catch_up *catch_up, struct catch_up_peer *peer)
 {
     decree_value_unref(peer->in.list);

@@ -6,11 +6,14 @@
 #include "ballot.h"
 #include "registers_core.h"
 
+/* The node keeps at most this many recent changes. A peer that needs older ones gets a list of all
+ * versions. */
 #define CHANGES_MAX (1u << 17)
 #define LIST_BYTES 4096u /* a list ends with the first stretch beyond this size */
 #define HEAD_BYTES_MAX (4u * VARINT_BYTES_MAX)
 #define STRETCH_BYTES_MAX (DECREE_REGISTER_KEY_BYTES_MAX + 6u * VARINT_BYTES_MAX)
-#define INTERVAL_DOUBLINGS 3u /* of the time between two sendings of a list */
+/* The time between two sendings of a list doubles at most this many times. */
+#define INTERVAL_DOUBLINGS 3u
 
 /* --- peers --- */
 
@@ -97,7 +100,8 @@ void catch_up_tick(struct decree_registers *registers, uint64_t now_ns)
 
 /* --- lists --- */
 
-struct draft { /* of a list */
+/* A list that is being written. */
+struct draft {
     uint8_t bytes[HEAD_BYTES_MAX + LIST_BYTES + 2 * STRETCH_BYTES_MAX];
     struct writer writer;
     struct catch_up_stretch open; /* not written yet; count 0: none */

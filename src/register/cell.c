@@ -9,8 +9,8 @@
 #include "array.h"
 #include "ballot.h"
 
-/* About the memory beside keys and values. The numbers are the same on all platforms, because they decide
- * when a simulated node takes a checkpoint. */
+/* These constants estimate the memory that is used in addition to keys and values. They are the
+ * same on all platforms, because they decide when a simulated node takes a checkpoint. */
 #define CELL_BYTES 384u
 #define ENTRY_BYTES 96u
 #define VOTE_BYTES 48u /* a vote also counts its key, which its record repeats */

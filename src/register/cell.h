@@ -28,7 +28,7 @@ struct cell_version {
     struct decree_value *value;
     bool decided;         /* value is chosen */
     bool reported;        /* a source of a copy has a vote here; see copy.c */
-    bool reported_in_run; /* ... which follows the version below (run.h) */
+    bool reported_in_run; /* That vote follows the version below (run.h). */
     bool was_chosen;      /* a damaged journal has the decision without the value; see copy.c */
 };
 
@@ -39,10 +39,12 @@ struct operation_list { /* in the order of arrival */
 };
 
 struct cell {
-    struct hash_entry entry;      /* first */
+    struct hash_entry entry;      /* This must be the first field. */
     struct cell *next, *previous; /* in the list of all cells, the newest first */
     struct decree_value *name;
-    uint64_t *kept_bytes; /* of all cells: about their memory, and no less than their records */
+    /* This points to the total of all cells, which estimates their memory and is no less than the
+     * size of their records. */
+    uint64_t *kept_bytes;
 
     struct decree_ballot promised; /* for every version */
     uint64_t first;                /* versions below it are compacted; at least 1 */
@@ -51,26 +53,31 @@ struct cell {
     uint64_t latest;       /* the highest version with a vote that is no blank; 0: none */
     uint64_t named;        /* no higher version has had a vote with a named mark (mark.h) */
     uint64_t chosen;       /* the highest version known to be chosen; 0: none */
-    struct cell_version *versions; /* room, of which [start, start + count) are in use */
+    /* an array of `room` entries, of which [start, start + count) are in use */
+    struct cell_version *versions;
     uint32_t start, count, room;
-    uint32_t cursors; /* of copies that are at this cell */
+    uint32_t cursors; /* the number of cursors that point to this cell */
     uint64_t record;  /* the last record that replies about this key must wait for */
 
     /* The proposer's part. */
-    uint64_t counter;                      /* the round of this run's last ballot; 0: none yet */
-    struct decree_ballot highest;          /* seen in a refusal */
-    struct decree_ballot hold;             /* a prepare quorum promised it for every version */
-    uint64_t hold_latest;                  /* the latest version then, which was chosen ... */
-    struct decree_ballot hold_chosen;      /* ... in this ballot */
-    uint64_t hold_named;                   /* the quorum's highest named version then */
-    bool hold_deleted;                     /* the latest version is a deletion */
-    bool holds;                            /* no proposer has been seen to compete since */
-    struct operation_list appends, others; /* the first append is under way, with its run */
-    struct operation *getting, *get_next;  /* gets of the latest: under way; to begin after it */
+    uint64_t counter;             /* the round of the last ballot since this node started, or 0 */
+    struct decree_ballot highest; /* the highest ballot that a refusal has named */
+    struct decree_ballot hold;    /* A prepare quorum has promised this ballot for every version. */
+    uint64_t hold_latest;         /* the latest version when that promise was made */
+    struct decree_ballot hold_chosen; /* the ballot in which that version was chosen */
+    uint64_t hold_named;              /* the highest named version that the quorum reported then */
+    bool hold_deleted;                /* The latest version is a deletion. */
+    bool holds; /* No other proposer has been seen to compete since that promise. */
+    /* The first append is under way, together with its run. */
+    struct operation_list appends, others;
+    /* These are gets of the latest version: the one under way, and the one that begins after it. */
+    struct operation *getting, *get_next;
     struct operation *contender, *repair_contender; /* see CONTENDERS in operation.h; or NULL */
-    uint64_t unannounced; /* chosen, but the other members do not know; 0: none */
-    struct decree_ballot unannounced_ballot; /* that it was chosen in */
-    struct timer_node announce_timer;        /* for a message of its own, if no accept reports it */
+    uint64_t unannounced; /* a chosen version that the other members do not know of yet, or 0 */
+    struct decree_ballot unannounced_ballot; /* the ballot in which that version was chosen */
+    /* When this timer expires, a separate message announces the version, unless an accept has done
+     * so. */
+    struct timer_node announce_timer;
 };
 
 /* Returns true if the entry, which may be NULL, has a vote that is no blank (mark.h). */
@@ -126,7 +133,8 @@ void cell_decide(struct cell *cell, struct cell_version *version);
 
 /* Drops the versions below first, which is at most chosen. */
 void cell_compact(struct cell *cell, uint64_t first);
-/* Returns the first of the last keep versions up to chosen; with 0, the first version. */
+/* Returns the lowest version that stays if the last `keep` versions up to `chosen` are kept. With
+ * keep 0, it returns the first version. */
 uint64_t cell_keep_from(const struct cell *cell, uint64_t keep);
 
 #endif

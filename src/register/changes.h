@@ -15,17 +15,19 @@ struct change {
     uint64_t version;
 };
 
-struct changes { /* all zero: changes are only counted */
+/* If this struct is all zeros, it only counts changes. */
+struct changes {
     struct change *ring;
     uint32_t room, room_max; /* powers of two, or 0 */
-    uint64_t first, end;     /* positions: [first, end) are kept */
+    uint64_t first, end;     /* The changes at the positions [first, end) are kept. */
 };
 
 void changes_release(struct changes *changes);
 void changes_add(struct changes *changes, const struct cell *cell, uint64_t version);
 /* Drops the changes before this position, which is at most end. */
 void changes_drop(struct changes *changes, uint64_t position);
-/* The position must be kept. Borrowed until the next add or drop. */
+/* Returns the change at a position that is still kept. It is borrowed until the next add or
+ * drop. */
 const struct change *changes_at(const struct changes *changes, uint64_t position);
 
 #endif

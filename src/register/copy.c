@@ -59,6 +59,7 @@
 
 #include "operation.h"
 
+/* A copy works in slices of at most this many steps, with this pause between them. */
 #define SLICE_STEPS 2048u
 #define SLICE_PAUSE_NS UINT64_C(100000)
 

@@ -6,7 +6,7 @@
 #include "cell.h"
 #include "copy_stream.h"
 
-#define COPY_RESOLUTIONS_MAX 64u /* at a time */
+#define COPY_RESOLUTIONS_MAX 64u /* A copy resolves at most this many versions at a time. */
 
 enum copy_stage {
     COPY_IDLE = 1,
@@ -16,26 +16,27 @@ enum copy_stage {
     COPY_COMPLETE
 };
 
-struct copy_pull { /* from one source; all zero: not begun */
+/* The state of the copy from one source. It is all zeros before that has begun. */
+struct copy_pull {
     uint64_t number;
-    uint64_t name;             /* of the source's stream */
-    uint64_t page;             /* the next one */
-    uint64_t due_ns;           /* of the next request */
-    uint32_t sendings;         /* of the request for that page */
-    struct copy_stream stream; /* the beginning of a record */
+    uint64_t name;             /* the name of the source's stream */
+    uint64_t page;             /* the next page to ask for */
+    uint64_t due_ns;           /* when the next request is due */
+    uint32_t sendings;         /* how often the request for that page was sent */
+    struct copy_stream stream; /* holds the beginning of an incomplete record */
 };
 
 struct copy {
     enum copy_stage stage;
     bool repairs;
-    uint64_t due_ns;                            /* of the next copy_work() */
-    struct copy_pull pulls[DECREE_MEMBERS_MAX]; /* by index */
-    uint32_t greeted, pulled; /* sets: sources that have sent page 0; their last page */
-    struct cell *cell;        /* a cursor: the search for undecided versions is here, ... */
-    uint64_t below;           /* ... and goes on below this version */
+    uint64_t due_ns;                            /* when the next copy_work() is due */
+    struct copy_pull pulls[DECREE_MEMBERS_MAX]; /* by the index of the source */
+    uint32_t greeted, pulled; /* the sets of sources that have sent page 0, and their last page */
+    struct cell *cell;        /* the key at which the search for undecided versions is; a cursor */
+    uint64_t below;           /* The search continues below this version. */
     struct operation *resolutions[COPY_RESOLUTIONS_MAX];
     uint32_t resolution_count;
-    uint64_t record; /* the last one of a complete copy */
+    uint64_t record; /* the last record of a complete copy */
 };
 
 void copy_init(struct copy *copy, bool repairs);

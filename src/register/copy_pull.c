@@ -9,7 +9,8 @@
 #include "floor.h"
 #include "registers_core.h"
 
-#define INTERVAL_DOUBLINGS 3u /* of the time between two sendings of a request */
+/* The time between two sendings of a request doubles at most this many times. */
+#define INTERVAL_DOUBLINGS 3u
 
 static uint32_t pull_sources(const struct decree_registers *registers, const struct copy *copy)
 {

@@ -7,6 +7,7 @@
 #include "ballot.h"
 #include "round.h"
 
+/* A page ends after this many bytes or this many steps through the keys, whichever comes first. */
 #define PAGE_BYTES_MAX (128u * 1024)
 #define PAGE_STEPS_MAX 2048u
 

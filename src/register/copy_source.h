@@ -12,14 +12,14 @@
 #include "copy_stream.h"
 
 struct copy_source {              /* all zero: not in use */
-    uint64_t number;              /* of the asker's pulls */
-    uint64_t name;                /* of the stream */
-    uint64_t page;                /* the last one that was made, and ... */
-    struct decree_value *bytes;   /* ... its bytes; NULL: none */
+    uint64_t number;              /* the number that the asker's pulls carry */
+    uint64_t name;                /* the name of the stream */
+    uint64_t page;                /* the last page that was made */
+    struct decree_value *bytes;   /* the bytes of that page, or NULL */
     struct copy_stream stream;    /* bytes for later pages */
-    struct cell *cell;            /* a cursor */
-    uint64_t version;             /* of that cell: the next one; 0: the cell has not begun */
-    uint64_t first, chosen, last; /* of that cell when it began */
+    struct cell *cell;            /* the key at which the stream is; a cursor */
+    uint64_t version;             /* the next version of that key; 0 if the key has not begun */
+    uint64_t first, chosen, last; /* the versions of that key when the stream reached it */
 };
 
 void copy_source_on_pull(struct decree_registers *registers,

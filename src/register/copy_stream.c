@@ -9,8 +9,8 @@
 #include "registers_core.h"
 
 #define PREFIX_BYTES 4u
-#define OVERHEAD_BYTES_MAX \
-    (DECREE_REGISTER_KEY_BYTES_MAX + 128u) /* of a record, beside its value */
+/* A record takes at most this many bytes in addition to its value. */
+#define OVERHEAD_BYTES_MAX (DECREE_REGISTER_KEY_BYTES_MAX + 128u)
 
 void copy_stream_release(struct copy_stream *stream)
 {

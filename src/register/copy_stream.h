@@ -22,7 +22,8 @@
 #include "register_outbox.h"
 #include "register_record.h"
 
-#define COPY_VALUE_BYTES_MAX (64u << 20) /* of any member, whatever the limit of this one is */
+/* No member has larger values, whatever limit this member has itself. */
+#define COPY_VALUE_BYTES_MAX (64u << 20)
 
 struct copy_stream { /* all zero: empty */
     uint8_t *data;

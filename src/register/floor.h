@@ -18,11 +18,13 @@
 
 #define FLOOR_KEY "\0floor of promises"
 #define FLOOR_ROUNDS (UINT64_C(1) << 24)
-#define FLOOR_CELLS_MIN 1024u /* fewer promises are kept as they are */
+/* A sweep replaces promises by the floor only if it finds at least this many. */
+#define FLOOR_CELLS_MIN 1024u
 
 struct decree_registers;
 
-/* Before the acceptor takes in a message: raises the promise of its cell to the floor, if that can matter. */
+/* Raises the promise of a message's cell to the floor, if that can matter. Call it before the
+ * acceptor takes in the message. */
 void floor_apply(struct decree_registers *registers, struct cell *cell,
                  const struct decree_register_message *message);
 

@@ -38,7 +38,7 @@ void hash_table_remove(struct hash_table *table, struct hash_entry *entry);
 /* The first slot where an entry of this hash may be, for hash_table_next(). */
 size_t hash_table_begin(const struct hash_table *table, uint64_t hash);
 
-/* The next entry of this hash, or NULL; moves on place. */
+/* Returns the next entry with this hash, or NULL, and advances place. */
 struct hash_entry *hash_table_next(const struct hash_table *table, uint64_t hash, size_t *place);
 
 #endif

@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FREE_REFUSALS_MAX 2u /* after more, an operation goes on only as the contender */
+/* After more refusals than this, an operation continues only as the contender of its key. */
+#define FREE_REFUSALS_MAX 2u
 
 static bool operation_is_append(const struct operation *operation)
 {
@@ -111,7 +112,7 @@ static bool operation_contend(struct operation *operation)
     return !operation->waits;
 }
 
-/* Of the appends only the first one has rounds. It goes first, because the others wait behind it. */
+/* Only the first append has rounds. It is preferred, because the other appends wait behind it. */
 static struct operation *operation_next_contender(const struct operation *last)
 {
     struct operation *next = last->cell->appends.head;

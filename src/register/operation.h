@@ -35,13 +35,19 @@ struct asker { /* a request that waits for the operation's answer */
 };
 
 enum operation_step {
-    STEP_FIRST = 1, /* the first question; of an append: a promise for every version */
-    STEP_PEEK,      /* append: does the key exist? */
-    STEP_LOOK,      /* append: was the tried value chosen? history: one version after the other;
-                     * set of a version: which is the latest? */
-    STEP_SEAL, /* append: a prepare and a blank for the tried version; set of a version: a blank */
-    STEP_PROPOSE, /* its own value */
-    STEP_LAST     /* forget: acceptors drop the old versions; resolution: the latest one */
+    /* This is the first question. An append asks for a promise for every version. */
+    STEP_FIRST = 1,
+    STEP_PEEK, /* An append asks whether the key exists. */
+    /* An append asks whether its tried value was chosen. A history asks for one version after the
+     * other. A set of a given version asks which version is the latest. */
+    STEP_LOOK,
+    /* An append prepares the tried version, and proposes a blank there. A set of a given version
+     * proposes a blank. */
+    STEP_SEAL,
+    STEP_PROPOSE, /* The operation proposes its own value. */
+    /* A forget has the acceptors drop the old versions. A resolution asks for the latest
+     * version. */
+    STEP_LAST
 };
 
 /* The functions of one kind of operation. */
@@ -51,18 +57,21 @@ struct operation_rules {
     /* Decides what follows from the outcome of its round. */
     void (*on_outcome)(struct decree_registers *registers, struct operation *operation,
                        enum round_outcome outcome);
-    /* The deadline of its last asker has passed. NULL: it is dropped. */
+    /* This is called when the deadline of the last asker has passed. If it is NULL, the operation
+     * is dropped. */
     void (*give_up)(struct decree_registers *registers, struct operation *operation);
 };
 
 struct operation {
-    struct round round; /* first */
+    struct round round; /* This must be the first field. */
     const struct operation_rules *rules;
     struct cell *cell;
     struct operation_list *list;
     struct operation *next, *previous;
     struct asker *askers;
-    struct copy *copy; /* of a resolution, which has no askers; otherwise NULL */
+    /* This is the copy to which a resolution belongs, and otherwise NULL. A resolution has no
+     * askers. */
+    struct copy *copy;
     enum decree_register_operation kind;
     enum operation_step step;
     uint64_t version, expected;
@@ -70,9 +79,12 @@ struct operation {
     struct decree_value *value;
     struct decree_register_mark mark;
     uint64_t tried; /* append: the version where value was proposed; 0: none */
-    struct decree_ballot
-        held; /* append: it was tried in this ballot, which is older than the request; or bottom */
-    bool in_run;            /* append: it was tried with others; resolution: a vote follows */
+    /* An append was tried in this ballot, which is older than the request. Otherwise this is
+     * bottom. */
+    struct decree_ballot held;
+    /* An append was tried together with others; or a resolution has met a vote that follows
+     * (run.h). */
+    bool in_run;
     bool peeked;            /* append: the key was found to exist */
     bool waits;             /* its pause is over, but another operation is the contender */
     bool fresh;             /* append: the key's promise is from this operation's own round */
@@ -88,7 +100,8 @@ int operation_add(struct decree_registers *registers, struct cell *cell,
                   const struct decree_register_request *request,
                   const struct operation_rules *rules);
 
-/* Adds a get without askers: a resolution for a copy or, without a copy, a fetch. It counts as open, and has not begun. NULL if memory runs out. */
+/* Adds a get without askers. With a copy it is a resolution, and without one it is a fetch. It
+ * counts as open, but has not begun. Returns NULL if memory runs out. */
 struct operation *operation_add_resolution(struct decree_registers *registers, struct cell *cell,
                                            uint64_t version, struct copy *copy,
                                            const struct operation_rules *rules);
@@ -108,8 +121,8 @@ struct cell *operation_cell_of_timer(struct timer_node *timer);
 /* The timer has expired. */
 void operation_on_timer(struct decree_registers *registers, struct timer_node *timer);
 
-/* Answers all askers and frees the operation. vote: the version to return, or NULL; it may be a
- * part of the operation. */
+/* Answers all askers and frees the operation. vote is the version to return, or NULL. It may point
+ * into the operation. */
 void operation_finish(struct decree_registers *registers, struct operation *operation, int error,
                       const struct round_vote *vote);
 
@@ -131,7 +144,7 @@ void operation_free(struct decree_registers *registers, struct operation *operat
 
 enum { REGISTER_TIMER_ROUND = 1, REGISTER_TIMER_DEADLINE, REGISTER_TIMER_ANNOUNCE };
 
-/* Of append.c, set_version.c, forget.c, and twice of lookup.c. */
+/* The rules are in append.c, set_version.c and forget.c; the last two are in lookup.c. */
 extern const struct operation_rules append_rules, set_rules, forget_rules, get_rules, history_rules;
 
 /* lookup.c: */

@@ -37,8 +37,8 @@
 struct register_acceptor {
     struct register_outbox *outbox;
     struct changes *changes;
-    uint64_t *losses;       /* counts the versions that this run has learned to be lost */
-    uint64_t keep_versions; /* of each key; 0: all */
+    uint64_t *losses; /* counts the versions that this node has found to be lost since its start */
+    uint64_t keep_versions; /* how many versions of each key are kept; 0 keeps all */
     /* The journal was cut, so its first records may refer to deleted ones. They have no effect: what they
      * changed comes again in a later record. */
     bool was_cut;

@@ -123,6 +123,6 @@ void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns)
     registers->acceptor.in_doubt = false;
     copy_stop(registers, &registers->repair);
     registers->move.due_ns = 0;   /* this node may be the source that it lacks */
-    round_restart_all(registers); /* so that its acceptor is asked at once */
+    round_restart_all(registers); /* The rounds then ask this node's acceptor at once. */
     registers_end_step(registers);
 }

@@ -14,53 +14,56 @@
 #include "membership.h"
 
 struct register_members {
-    struct membership
-        now;      /* this node may be missing: then it answers nothing, and requests wait */
+    /* If this node is not among these members, it answers nothing, and requests wait. */
+    struct membership now;
     uint64_t era; /* rises when a move begins; 0 before the first */
-    /* While the registers move: the voters before, as a set of now; some may have left. 0: settled. */
+    /* During a move, this set has the previous voters, by their indexes in `now`. Some of them may
+     * have left. It is 0 when the registers are settled. */
     uint32_t voters_before;
     uint32_t prepare_quorum_before, vote_quorum_before;
 };
 
-/* Like a step, at any time: also before RESTORE. Configurations may be skipped or repeated, and after a
- * restart they begin with an earlier one. config.self stays this node's id. */
+/* Sets the members. This counts as a step, and may be called at any time, even before RESTORE.
+ * Configurations may be skipped or repeated, and after a restart they begin with an earlier one.
+ * config.self stays this node's id. */
 void registers_set_members(struct decree_registers *registers,
                            const struct register_members *members, uint64_t now_ns);
 
-/* At any time: whether all members know runs (run.h), so that this node may propose new ones. At first it
- * may not. It votes for runs and completes them either way. */
+/* Sets whether all members support runs (run.h), so that this node may propose new ones. At first
+ * it may not. It votes for runs and completes them either way. May be called at any time. */
 void registers_allow_runs(struct decree_registers *registers, bool allowed);
 
-/* At any time: whether all members know the kinds of marks (mark.h), so that this node may propose blanks
- * and mark losses. At first it may not. */
+/* Sets whether all members support the kinds of marks (mark.h), so that this node may propose
+ * blanks and mark losses. At first it may not. May be called at any time. */
 void registers_set_upgraded(struct decree_registers *registers, bool upgraded);
 
-/* Returns about the memory of all keys and versions. The records of a REWRITE would be no larger. */
+/* Estimates the memory of all keys and versions. The records of a REWRITE would be no larger. */
 uint64_t registers_kept_bytes(const struct decree_registers *registers);
 
 /* Returns true if the registers move, and this voter's copy is complete and durable. */
 bool registers_have_moved(const struct decree_registers *registers);
 
-/* Before any record: this node has lost records, so it is in doubt, and counts in no ordinary quorum. Its
- * next incarnation is at least the given one. */
+/* Puts this node in doubt because it has lost records, so that it counts in no ordinary quorum. Its
+ * next incarnation is at least the given one. Call it before any record is passed in. */
 void registers_doubt(struct decree_registers *registers, uint64_t incarnation);
 
-/* After that, before RESTORE: a whole record of the damaged journal, oldest first. Any others may be
- * missing. Errors: NOMEM. */
+/* Takes in an intact record of the damaged journal, oldest first. Any other records may be missing.
+ * Call it after registers_doubt() and before RESTORE. Errors: NOMEM. */
 int registers_salvage(struct decree_registers *registers, struct decree_value *record);
 
-/* Like a step, in doubt: this node has the latest configuration, and begins to copy from all other
- * members. Does nothing if it has begun. */
+/* Makes a node in doubt begin to copy from all other members. The node must have the latest
+ * configuration. This counts as a step, and does nothing if the copy has begun. */
 void registers_begin_repair(struct decree_registers *registers, uint64_t now_ns);
 
 /* Returns true if the salvaged records are durable in the new journal. */
 bool registers_are_salvaged(const struct decree_registers *registers);
 
-/* Returns true if they are, and the copy from all other members is complete and durable. */
+/* Returns true if the salvaged records are durable, and the copy from all other members is complete
+ * and durable. */
 bool registers_are_repaired(const struct decree_registers *registers);
 
-/* Like a step: this node counts again. They are repaired; or they are salvaged, and a whole move has
- * begun and settled since the doubt began. */
+/* Makes this node count in quorums again. This counts as a step. The registers must be repaired; or
+ * they must be salvaged, and a whole move must have begun and settled since the doubt began. */
 void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns);
 
 #endif

@@ -6,7 +6,9 @@
 
 #include "registers_core.h"
 
-#define NUMBERS_AHEAD (UINT64_C(1) << 36) /* days under full load */
+/* The next incarnation is recorded this many numbers before the range ends. They last for days
+ * under full load. */
+#define NUMBERS_AHEAD (UINT64_C(1) << 36)
 #define LATE_ROUNDS (UINT64_C(1) << 62)
 #define LATE_BITS 16u
 #define MASKED_INCARNATION_BITS 7u

@@ -27,15 +27,16 @@ uint64_t registers_next_round(const struct decree_registers *registers, uint64_t
 
 /* ---- for the engine ---- */
 
-/* Before START: this start leaves out so many sequences of marks, and so many numbers of requests; less than
- * 2^40 of these. */
+/* Makes this start leave out this many sequences of marks, and this many numbers of requests. Call
+ * it before START. requests must be less than 2^40. */
 void registers_skip_numbers(struct decree_registers *registers, uint64_t sequences,
                             uint64_t requests);
 
-/* At any time: new ballots have these 16 random bits; 0: they have the incarnation again. */
+/* Makes new ballots carry these 16 random bits. With 0, they carry the incarnation again. May be
+ * called at any time. */
 void registers_mask_ballots(struct decree_registers *registers, uint64_t mask);
 
-/* The highest one that has a record. */
+/* Returns the highest incarnation that has a record. */
 uint64_t registers_incarnation(const struct decree_registers *registers);
 
 #endif

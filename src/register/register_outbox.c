@@ -8,8 +8,9 @@
 
 #include "array.h"
 
-/* The most that one unit of work adds: an outcome sent to all members, and two new rounds. */
 #define ROOM_MIN 16u
+/* One unit of work adds at most this much: an outcome that is sent to all members, and two new
+ * rounds. */
 #define UNIT_MESSAGES (4u * DECREE_MEMBERS_MAX)
 #define UNIT_QUEUED 8u
 #define UNIT_RECORDS 4u

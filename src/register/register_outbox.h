@@ -21,9 +21,10 @@
 
 #include "membership.h"
 
-#define REGISTER_OUTBOX_MESSAGES_MAX 65536u /* in one turn, and held */
-#define REGISTER_OUTBOX_WAITING_BYTES_MAX \
-    (UINT64_C(64) * 1024 * 1024) /* of records that are not durable yet */
+/* The outbox counts as full when one turn has this many messages, or this many replies are held. */
+#define REGISTER_OUTBOX_MESSAGES_MAX 65536u
+/* It also counts as full when the records that are not durable yet have this size. */
+#define REGISTER_OUTBOX_WAITING_BYTES_MAX (UINT64_C(64) * 1024 * 1024)
 
 struct queued_message { /* holds references on its key and value */
     struct decree_register_message message;
@@ -39,17 +40,18 @@ struct message_queue { /* first in, first out */
 
 struct register_outbox_answer {
     struct decree_register_version one;
-    struct decree_register_version *many; /* from malloc(), replaces one; or NULL */
+    /* If this is not NULL, it replaces `one`. It comes from malloc(). */
+    struct decree_register_version *many;
 };
 
 struct register_outbox {
     struct membership members;
-    decree_node_id self;                           /* may be missing from members */
-    struct message_queue to_acceptor, to_proposer; /* of this node */
+    decree_node_id self;                           /* This node need not be among the members. */
+    struct message_queue to_acceptor, to_proposer; /* messages between the roles of this node */
     struct message_queue held;
     struct decree_register_record *records;
     struct decree_register_message *messages;
-    struct decree_value **names; /* of the messages' keys */
+    struct decree_value **names; /* the keys of the messages */
     struct decree_register_answer *answers;
     struct register_outbox_answer *answer_values;
     uint32_t record_count, message_count, answer_count;

@@ -7,7 +7,8 @@
 #include "bytes.h"
 #include "value.h"
 
-/* kind, size of the key, version, ballot, mark */
+/* This is the most that the kind, the size of the key, the version, the ballot and the mark
+ * take. */
 #define FIELDS_BYTES_MAX (1u + 8u * VARINT_BYTES_MAX)
 
 bool register_record_has_key(enum register_record_kind kind)

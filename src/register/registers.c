@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* registers.c -- the border of the register core: step takes in an event, take hands out the
+/* registers.c -- the entry points of the register core: step takes in an event, take hands out the
  * effects.
  *
  *     message from a peer --> this node's acceptor (register_acceptor.c), or a round (round.c)
@@ -17,6 +17,7 @@
 #include "floor.h"
 #include "operation.h"
 
+/* These three are the defaults of the configuration. */
 #define REQUESTS_MAX 4096u
 #define VALUE_BYTES_MAX (1024u * 1024)
 #define RETRY_AFTER_NS UINT64_C(100000000)
@@ -270,7 +271,8 @@ int registers_restore_record(struct decree_registers *registers,
                (record->incarnation < registers->incarnation && !registers->acceptor.in_doubt)) {
         return DECREE_CORRUPT;
     } else if (record->incarnation >= registers->incarnation) {
-        registers->incarnation = record->incarnation; /* the same one comes again after a cut */
+        /* A cut of the journal repeats the same incarnation. */
+        registers->incarnation = record->incarnation;
     }
     return 0;
 }

@@ -46,18 +46,19 @@
 #include "timer_heap.h"
 
 #define NUMBER_SERIAL_BITS 40u
-#define REGISTER_FOR_REPAIR 1u /* in the field next of a request */
+#define REGISTER_FOR_REPAIR 1u /* This flag is set in the field `next` of a request. */
 
-/* Larger numbers in a message are never true. */
+/* A message with a larger version or round is invalid. */
 #define REGISTER_VERSION_SANE_MAX (UINT64_MAX / 2)
 #define REGISTER_ROUND_SANE_MAX (UINT64_MAX / 2)
 
-struct rewrite {       /* see rewrite.c; all zero: none is under way */
-    struct cell *cell; /* the next to append; NULL: none */
-    bool begun;        /* of this cell, all but the versions is appended, and ... */
-    uint64_t chosen;   /* ... this version, which was the latest chosen one; 0: none; and ... */
-    uint64_t first;    /* ... that the versions below this one are compacted */
-    uint64_t version;  /* of this cell: the next version to append */
+/* The progress of a rewrite (rewrite.c). It is all zeros if none is under way. */
+struct rewrite {
+    struct cell *cell; /* the next cell to append, or NULL */
+    bool begun;        /* Everything of this cell but its versions has been appended. */
+    uint64_t chosen;   /* the latest chosen version that was appended then, or 0 */
+    uint64_t first;    /* The versions below this one were recorded as compacted then. */
+    uint64_t version;  /* the next version of this cell to append */
 };
 
 struct decree_registers {
@@ -66,7 +67,7 @@ struct decree_registers {
     struct hash_table cells;  /* by key */
     struct cell *newest_cell; /* the list of all cells; NULL: none */
     uint64_t kept_bytes;      /* see cell.h */
-    struct hash_table rounds; /* under way, by number */
+    struct hash_table rounds; /* the rounds under way, by number */
     struct timer_heap timers;
     struct prng prng;
     uint64_t hash_seed;
@@ -75,30 +76,32 @@ struct decree_registers {
     uint32_t requests_max, value_bytes_max;
 
     struct rewrite rewrite;
-    uint64_t rewritten; /* the last record of the last slice */
+    uint64_t rewritten; /* the last record of the last slice of a rewrite */
     uint64_t now_ns;
     bool started;
-    uint64_t incarnation, boot;    /* boot: the record of the incarnation */
-    bool speaks;                   /* that record is durable, so rounds may begin */
-    uint64_t round_serial;         /* of the last round */
-    uint64_t incarnations_added;   /* for further rounds; see register_numbers.h */
-    uint64_t ballot_mask;          /* likewise */
-    uint64_t sequence;             /* of the last mark */
+    uint64_t incarnation, boot; /* boot is the number of the incarnation's record. */
+    bool speaks;                /* that record is durable, so rounds may begin */
+    uint64_t round_serial;      /* the serial number of the last round */
+    /* incarnations that were recorded to get more numbers; see register_numbers.h */
+    uint64_t incarnations_added;
+    uint64_t ballot_mask;          /* see registers_mask_ballots() */
+    uint64_t sequence;             /* the sequence of the last mark */
     uint32_t open;                 /* requests without an answer, and resolutions */
-    uint32_t announce_timers;      /* that are set */
+    uint32_t announce_timers;      /* the number of announce timers that are set */
     bool runs_allowed;             /* all members know runs */
     bool upgraded;                 /* all members know the kinds of marks */
-    struct decree_value *no_value; /* empty, for votes of such kinds */
+    struct decree_value *no_value; /* an empty value, for votes of the kinds without one */
     uint64_t losses;               /* see register_acceptor.h */
-    uint64_t floor_counted;        /* cells, since the last sweep; see floor.h */
+    uint64_t floor_counted;        /* cells that floor_count() has counted since the last sweep */
     struct changes changes;
     struct catch_up catch_up;
 
     uint64_t era;
-    struct membership
-        before; /* only voters and quorums; all zero, so any set is a quorum: settled */
+    /* These are the voters and quorums before a move; the other fields are unused. When the
+     * registers are settled, it is all zeros, so that any set is a quorum. */
+    struct membership before;
     uint64_t fence, fence_recorded; /* members' requests of lower eras are ignored */
-    uint64_t incarnation_min;       /* of this run */
+    uint64_t incarnation_min;       /* the lowest incarnation that this start may take */
     uint64_t salvaged;              /* the last record of the salvaged state; 0: not appended yet */
     struct copy move, repair;
     struct copy_source move_sources[DECREE_MEMBERS_MAX]; /* by the index of the asker */
@@ -142,9 +145,9 @@ bool registers_raise_fence(struct decree_registers *registers, uint64_t era);
 bool registers_may_answer(const struct decree_registers *registers,
                           const struct decree_register_message *request);
 
-/* The beginning of a step that is no event. */
+/* Begins a step that has no event. */
 void registers_begin_step(struct decree_registers *registers, uint64_t now_ns);
-/* The end of a step: delivers this node's messages to itself, and goes on with copies. */
+/* Ends a step: delivers this node's messages to itself, and continues the copies. */
 void registers_end_step(struct decree_registers *registers);
 /* At a take: asks for a sync of the salvaged records that were appended. */
 void registers_sync_salvaged(struct decree_registers *registers);
@@ -152,7 +155,8 @@ void registers_sync_salvaged(struct decree_registers *registers);
 /* The core's own incarnation as a record. Returns its number, or 0 if memory runs out. */
 uint64_t registers_append_boot(struct decree_registers *registers);
 
-/* rewrite.c: begins; appends a slice of records. */
+/* These are in rewrite.c. The first begins a rewrite, and the second appends a slice of its
+ * records. */
 int rewrite_begin(struct decree_registers *registers);
 void rewrite_some(struct decree_registers *registers);
 

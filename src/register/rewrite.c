@@ -28,6 +28,7 @@
 #include "register_members.h"
 #include "registers_core.h"
 
+/* A slice ends after this many bytes or records, which limits how long a vote waits behind it. */
 #define SLICE_BYTES (UINT64_C(256) << 10)
 #define SLICE_RECORDS 512u
 

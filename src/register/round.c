@@ -7,15 +7,23 @@
 #include "ballot.h"
 #include "run.h"
 
-#define INTERVAL_DOUBLINGS 3u /* of the time between two sendings of a question */
-#define PAUSE_PARTS 16u       /* the first pause lasts up to retry_after_ns / PAUSE_PARTS, ... */
-#define PAUSE_TRIPS 3u        /* ... or up to the time of a rival's rounds, if that is longer */
-#define PAUSE_RETRIES_MAX 4u  /* further refusals double that, up to this many retry_after_ns */
-#define TRIP_WEIGHT 4u        /* a new measurement is this part of the mean time of a round */
-#define ANNOUNCE_PARTS 16u    /* an announcement waits for retry_after_ns / ANNOUNCE_PARTS */
-#define UNSUPPORTED_PARTS \
-    16u /* a helper without support waits for retry_after_ns / UNSUPPORTED_PARTS */
-#define REFUSED_READS_MAX 2u /* then a read takes a ballot of its own */
+/* The time between two sendings of a question doubles at most this many times. */
+#define INTERVAL_DOUBLINGS 3u
+/* After a first refusal, a round pauses for up to retry_after_ns / PAUSE_PARTS. */
+#define PAUSE_PARTS 16u
+/* The pause may last for this many round trips, if that is longer. A rival needs as many: for its
+ * prepare, for the completion of an open vote, and for its own accept. */
+#define PAUSE_TRIPS 3u
+/* Each further refusal doubles the longest pause, up to this many times retry_after_ns. */
+#define PAUSE_RETRIES_MAX 4u
+/* A new measurement has the weight 1 / TRIP_WEIGHT in the mean time of a round. */
+#define TRIP_WEIGHT 4u
+/* An announcement waits for retry_after_ns / ANNOUNCE_PARTS, in case an accept can carry it. */
+#define ANNOUNCE_PARTS 16u
+/* A reader whose help was refused for lack of support (run.h) waits for retry_after_ns /
+ * UNSUPPORTED_PARTS. */
+#define UNSUPPORTED_PARTS 16u
+#define REFUSED_READS_MAX 2u /* After more refusals than this, a read takes a ballot of its own. */
 
 /* --- votes --- */
 

@@ -86,28 +86,29 @@ static inline void round_vote_set(struct round_vote *vote, const struct round_vo
 struct run;
 
 struct round {
-    struct hash_entry entry; /* first; by number */
+    /* This must be the first field. The table finds a round by its number. */
+    struct hash_entry entry;
     struct timer_node timer;
     enum round_phase phase;
     uint64_t number, version;
-    struct decree_ballot ballot; /* of prepare and accept */
+    struct decree_ballot ballot; /* the ballot of a prepare or an accept */
     struct round_vote best;      /* the best vote found so far; in accept: the proposal */
     struct run *run;             /* the versions below best that belong to the round; or NULL */
     uint32_t answered;           /* members that have answered, as a set */
     uint32_t agreed; /* members that have voted for best, or have dropped old versions */
     uint64_t first;  /* the highest first version that was reported */
     uint64_t next;   /* the lowest next version that was reported; 0: none */
-    uint64_t
-        named; /* of a question for the latest version: the highest named one that was reported */
-    struct decree_ballot
-        below; /* accept: the ballot that the version below was chosen in, or bottom */
+    /* In a question for the latest version, this is the highest named version that was reported. */
+    uint64_t named;
+    /* In an accept, this is the ballot in which the version below was chosen, or bottom. */
+    struct decree_ballot below;
     uint64_t began_ns;
     uint32_t sendings, refusals;
     uint32_t trips;   /* round trips begun, in all rounds of the operation */
     bool stale;       /* no answer counts: the round begins again when its timer expires */
     bool unsupported; /* a member has refused the accept for lack of support */
     bool deletes;     /* compact: best is a deletion, and the outcome will be CHOSEN */
-    bool repairs;     /* it needs all voters, and those in doubt answer too */
+    bool repairs;     /* The round needs all voters, and those in doubt answer too. */
 };
 
 void round_init(struct round *round);

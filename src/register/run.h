@@ -41,7 +41,8 @@
 
 #include "round.h"
 
-#define RUN_BYTES_MAX (256u * 1024) /* of the keys and values of a run of new values */
+/* This limits the size of the keys and values in a run of new values. */
+#define RUN_BYTES_MAX (256u * 1024)
 
 struct run_version {
     struct round_vote vote; /* prepare: the best one so far; accept: the proposal */
@@ -58,7 +59,8 @@ struct run {
 
 /* Returns count versions without votes, or NULL if memory runs out. */
 struct run *run_new(uint64_t first, uint32_t count);
-/* The same from the base of a vote that follows, up to that vote's version. */
+/* Returns such a run that reaches from the base of a vote that follows up to that vote's
+ * version. */
 struct run *run_new_below(const struct round_vote *vote);
 void run_free(struct run *run); /* NULL is fine */
 
@@ -71,10 +73,12 @@ void run_merge_vote(struct run_version *version, const struct round_vote *vote);
 /* After a prepare: drops the votes of orphans. */
 void run_drop_orphans(struct run *run);
 
-/* Then, if the last version is empty: returns the lowest one from which on all are. The base is not. */
+/* Returns the lowest version from which on all versions are empty, but never the base. Call it
+ * after run_drop_orphans(), if the last version is empty. */
 uint64_t run_empty_from(const struct run *run);
 
-/* Or: selects the undecided vote at this index, and those that it follows, for a ballot. */
+/* Selects the undecided vote at the index `last`, and the votes that it follows, to be proposed in
+ * this ballot. Call it after run_drop_orphans(). */
 void run_select(struct run *run, uint32_t last, struct decree_ballot ballot);
 
 #endif

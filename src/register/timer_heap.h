@@ -14,8 +14,8 @@
 struct timer_node { /* all zero: not set */
     uint64_t at_ns;
     uint64_t order;
-    uint32_t place; /* in the heap, from 1; 0: not in it */
-    int kind;       /* for the owner */
+    uint32_t place; /* its place in the heap, from 1; 0 if it is not in the heap */
+    int kind;       /* Only the owner uses this. */
 };
 
 struct timer_heap { /* all zero: empty */
