@@ -12,7 +12,9 @@
 
 #include "fs_util.h"
 
-#define AHEAD_PART 8u /* a write of up to this part of FS_AHEAD_BYTES is worth the zeros */
+/* A write is extended with zeros only if it has at most FS_AHEAD_BYTES / AHEAD_PART bytes. For a
+ * larger one the zeros do not pay. */
+#define AHEAD_PART 8u
 
 _Static_assert(FS_BEGIN_BYTES_MAX + 2 * FS_BLOCK_BYTES <= FS_AHEAD_BYTES,
                "a begun write fits into each buffer");

@@ -8,24 +8,25 @@
 struct appender_device {
     /* Opens the file so that each write is durable when it ends. Sets file, unit and filled_end. */
     int (*open)(struct fs_appender *appender, const char *path);
-    /* Begins to write so many bytes of the buffer, behind the skipped ones. */
+    /* Begins to write this many bytes of the buffer, from `skipped` on. */
     int (*submit)(struct fs_appender *appender, size_t bytes, int event);
     /* Returns how many of them were written, an error, or -EINPROGRESS. */
     ssize_t (*collect)(struct fs_appender *appender, bool wait);
 };
 
-struct fs_appender { /* the device's create() sets the fields up to buffer_bytes */
+/* The device's create() sets the fields up to buffer_bytes. */
+struct fs_appender {
     const struct appender_device *device;
     struct fs *fs;
     int file; /* -1: none */
     uint8_t *buffer;
     size_t buffer_bytes;    /* whole blocks, and at least FS_AHEAD_BYTES */
     uint64_t buffer_offset; /* of its first byte in the file */
-    size_t unit;            /* the smallest aligned write: a block, or a part of one */
+    size_t unit;            /* the offset of the buffer's first byte in the file */
     size_t skipped;         /* bytes of the buffer that the last write has left out */
-    uint64_t end;           /* no write goes beyond it */
-    uint64_t filled_end;    /* behind it the file is only reserved */
-    uint64_t write_end;     /* of the last write, with its zeros */
+    uint64_t end;           /* no write passes this offset */
+    uint64_t filled_end;    /* From this offset on, the file is only reserved. */
+    uint64_t write_end;     /* the end of the last write, including its zeros */
     size_t begun_bytes;     /* used bytes of the buffer while a write is under way; else 0 */
 };
 

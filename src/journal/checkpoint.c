@@ -202,7 +202,8 @@ void checkpoint_reader_close(struct checkpoint_reader *reader)
  * would queue behind much data. */
 
 #define CACHED_BYTES_MAX (UINT64_C(1) << 20)
-#define FREED_BYTES_MAX (UINT64_C(16) << 20) /* in one step */
+/* One step frees at most this much of the previous checkpoint. */
+#define FREED_BYTES_MAX (UINT64_C(16) << 20)
 
 static int writer_fail(const struct checkpoint_writer *writer, int result, const char *what,
                        struct store_error *error)
@@ -230,7 +231,7 @@ static int writer_sync(struct checkpoint_writer *writer, struct store_error *err
     return 0;
 }
 
-/* The page cache is for what clients read. */
+/* Drops the file from the page cache, which is needed for the data that clients read. */
 static void writer_uncache(const struct checkpoint_writer *writer, int file)
 {
     struct fs *fs = writer->place.fs;

@@ -53,16 +53,17 @@ struct checkpoint_header {
     bool is_local;
 };
 
-struct checkpoint_place { /* where checkpoints are; fs and directory are borrowed */
+/* The place where checkpoints are stored. fs and directory are borrowed. */
+struct checkpoint_place {
     struct fs *fs;
     const char *directory;
     uint64_t incarnation;
 };
 
-/* The name of a file, into name[FS_NAME_MAX]. */
+/* Writes the name of a checkpoint's file into name[FS_NAME_MAX]. */
 void checkpoint_name(char *name, uint64_t number);
 
-/* The number of the latest checkpoint; 0: there is none. Errors: IO. */
+/* Finds the number of the latest checkpoint, which is 0 if there is none. Errors: IO. */
 int checkpoint_find(struct fs *fs, const char *directory, uint64_t *ret_number,
                     struct store_error *ret_error);
 
@@ -77,7 +78,7 @@ struct checkpoint_reader { /* all zero: nothing is open */
     int file;
     char path[4096]; /* for errors */
     struct checkpoint_header header;
-    uint8_t *piece; /* with the checksums before and behind it */
+    uint8_t *piece; /* a buffer for one piece, with the checksums before and behind it */
 };
 
 /* Opens a checkpoint and checks its header. It stays readable if it is deleted meanwhile. Errors: IO,
@@ -95,39 +96,42 @@ void checkpoint_reader_close(struct checkpoint_reader *reader);
 
 /* ---- writing ---- */
 
-enum checkpoint_stage { /* of a writer: what its next step does */
-                        CHECKPOINT_NONE = 0,
-                        CHECKPOINT_COMPLETE, /* writes the header, and syncs; until then contents can be added */
-                        CHECKPOINT_CHECK, /* reads a part back */
-                        CHECKPOINT_NAME,
-                        CHECKPOINT_REMOVE, /* the file counts now; deletes the names of older ones */
-                        CHECKPOINT_FREE    /* frees a part of the space of the one before */
+/* The stage says what a writer's next step does. */
+enum checkpoint_stage {
+    CHECKPOINT_NONE = 0,
+    CHECKPOINT_COMPLETE, /* writes the header, and syncs; until then contents can be added */
+    CHECKPOINT_CHECK,    /* reads a part back */
+    CHECKPOINT_NAME,
+    /* The file counts now. The step deletes the names of older ones. */
+    CHECKPOINT_REMOVE,
+    CHECKPOINT_FREE /* frees a part of the space of the previous checkpoint */
 };
 
 struct checkpoint_writer { /* all zero: nothing is being written */
     struct checkpoint_place place;
     enum checkpoint_stage stage;
-    int file;       /* the new one; from CHECKPOINT_FREE on, the one before */
+    int file;       /* the new file; from CHECKPOINT_FREE on, the previous one */
     uint8_t *piece; /* the next piece, and room for its checksum */
     size_t filled;
     uint64_t at;     /* where the next piece is written */
     uint64_t cached; /* bytes that have not reached the disk */
     struct checkpoint_header header;
     struct checkpoint_reader check;
-    uint64_t checked; /* pieces */
+    uint64_t checked; /* the number of pieces that were read back */
 };
 
-/* Begins a file. Errors: IO, NOMEM. After an error of these functions, abandon it. */
+/* Begins a file. After an error of this function or the following ones, call
+ * checkpoint_writer_abandon(). Errors: IO, NOMEM. */
 int checkpoint_writer_open(struct checkpoint_writer *writer, const struct checkpoint_place *place,
                            struct store_error *ret_error);
 
-/* Adds contents, in portions of any size; most quickly in whole pieces. */
+/* Adds contents in portions of any size. Whole pieces are the fastest. */
 int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data, size_t size,
                           struct store_error *ret_error);
 
 /* Does the next step of finishing the file. After the last one the stage is NONE, and the caller may delete the
  * records before first_lsn. read_number names an older checkpoint that a reader has open, which must keep its
- * bytes; UINT64_MAX: any. */
+ * bytes; UINT64_MAX means that a reader may have any of them open. */
 int checkpoint_writer_step(struct checkpoint_writer *writer, decree_lsn first_lsn,
                            uint64_t read_number, struct store_error *ret_error);
 

@@ -14,14 +14,18 @@
 
 #include "burst.h"
 
-#define CHECKPOINT_DUE_BYTES (UINT64_C(64) << 20) /* of a journal beside a small state */
+/* With a small state, a checkpoint is due when the journal has grown by this much. */
+#define CHECKPOINT_DUE_BYTES (UINT64_C(64) << 20)
+/* A burst delays a checkpoint only until the journal has grown by this much, which bounds the time
+ * of a restart. */
 #define BURST_GROWN_BYTES_MAX (8 * CHECKPOINT_DUE_BYTES)
 
 struct journal_sizes {
-    uint64_t bytes;        /* of all segments in use */
-    uint64_t replay_bytes; /* of the records that a restart would read */
-    uint64_t grown_bytes;  /* the same without those that were appended again for the last cut */
-    bool replays_damage;   /* a restart would read a segment in which a fetch has found damage */
+    uint64_t bytes;        /* the size of all segments in use */
+    uint64_t replay_bytes; /* the size of the records that a restart would read */
+    /* That size without the records that were appended again for the last cut. */
+    uint64_t grown_bytes;
+    bool replays_damage; /* a restart would read a segment in which a fetch has found damage */
 };
 
 struct journal_state {
@@ -32,37 +36,41 @@ struct journal_state {
 };
 
 struct checkpoint_policy {
-    uint64_t chosen_bytes;      /* see checkpoint_bytes in journal_thread.h */
-    uint64_t weight;            /* each byte counts as so many; more than 1 in a simulation */
-    struct journal_state state; /* as the owner has last heard */
-    uint64_t checkpoint_bytes;  /* of the last checkpoint */
-    uint64_t rewritten_bytes;   /* of the records that were appended again for it */
-    uint64_t state_bytes;       /* of a checkpoint that began now; 0: unknown */
-    uint64_t after_bytes; /* after a failure: the next one waits until a restart reads more, */
-    uint64_t after_ns;    /* or, if it is urgent, until this time */
+    uint64_t chosen_bytes; /* see checkpoint_bytes in journal_thread.h */
+    uint64_t weight; /* Each byte counts this many times. It is more than 1 in a simulation. */
+    struct journal_state state; /* the state that the owner has last heard of */
+    uint64_t checkpoint_bytes;  /* the size of the last checkpoint */
+    uint64_t rewritten_bytes;   /* the size of the records that were appended again for it */
+    uint64_t state_bytes;       /* the size of a checkpoint that began now; 0 if unknown */
+    /* After a failure, the next checkpoint waits until a restart would read more than this. */
+    uint64_t after_bytes;
+    uint64_t after_ns; /* An urgent checkpoint waits at most until this time. */
     struct burst burst;
     uint64_t unpermitted_ns; /* since when a checkpoint is due and not permitted */
     bool has_warned;
 };
 
-/* Returns false if no checkpoint is due, whatever the time is. is_smaller: see wants_checkpoint() in journal.h. */
+/* Returns true if the sizes call for a checkpoint, or if one is urgent. The time plays no part
+ * here. For is_smaller, see wants_checkpoint() in journal.h. */
 bool checkpoint_policy_is_ripe(const struct checkpoint_policy *policy, bool is_smaller);
 
 /* For a ripe checkpoint: returns true unless it waits after a failure, or for the end of a burst. */
 bool checkpoint_policy_is_due(struct checkpoint_policy *policy, bool is_smaller, uint64_t now_ns);
 
-/* For one that is due and not permitted: returns true once, when the operator should know why the journal grows. */
+/* Call this while a checkpoint is due but not permitted. It returns true once, when the operator
+ * should learn why the journal grows. */
 bool checkpoint_policy_warns(struct checkpoint_policy *policy, uint64_t now_ns);
 
-/* A checkpoint of this size is complete; or one has failed, and an urgent one may follow at again_ns. */
+/* The first function notes that a checkpoint of this size is complete. The second notes that one
+ * has failed, and that an urgent one may follow at again_ns. */
 void checkpoint_policy_on_complete(struct checkpoint_policy *policy, uint64_t bytes);
 void checkpoint_policy_on_failure(struct checkpoint_policy *policy, uint64_t again_ns);
 
 struct burst_sizes {
-    uint64_t checkpoint; /* the last one */
-    uint64_t grown;      /* of the journal since then */
-    uint64_t state;      /* what a checkpoint would have now; 0: unknown */
-    uint64_t due;        /* so many freed bytes are worth a checkpoint */
+    uint64_t checkpoint; /* the size of the last checkpoint */
+    uint64_t grown;      /* the growth of the journal since then */
+    uint64_t state;      /* the size of a checkpoint that began now; 0 if unknown */
+    uint64_t due;        /* A checkpoint is worth writing if it frees this many bytes. */
 };
 
 /* Returns true if the checkpoint waits. burst is all zero after each checkpoint. */

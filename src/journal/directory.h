@@ -31,7 +31,8 @@ int directory_list(const struct directory *directory, int (*entry)(void *context
 /* Finds the lowest number of a segment; 0 if there is no segment. */
 int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
 
-/* Returns true for the names of files that only a member with data makes, beside its identity, members and segments. */
+/* Returns true for the name of a file that only a member with data makes, other than its identity,
+ * its file "members" and its segments. */
 bool directory_name_is_remains(const char *name);
 
 /* Both read at most bytes_max bytes into memory that the caller frees, and return NOT_FOUND if the file does not exist. The

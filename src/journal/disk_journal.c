@@ -23,9 +23,11 @@
 
 #include "disk_journal_inside.h"
 
+/* A frame has at most this size, unless a single record is larger. */
 #define FRAME_BYTES_MAX (UINT64_C(4) << 20)
-#define GROWTH 4u      /* a segment has up to this many times the size of the one before */
-#define ORDER_PART 16u /* the next one is ordered when a 16th of the current one is used */
+#define GROWTH 4u /* A segment has up to this many times the size of the one before. */
+/* The next segment is ordered when 1 / ORDER_PART of the current one is used. */
+#define ORDER_PART 16u
 
 static int journal_fail(struct disk_journal *journal, int result, const char *what,
                         struct store_error *error)
@@ -87,7 +89,7 @@ int disk_journal_sync(struct disk_journal *journal, struct store_error *ret_erro
     return 0;
 }
 
-/* What a new segment has room for. */
+/* Returns the size of the largest frame that a new segment has room for. */
 static uint64_t frame_bytes_max(const struct disk_journal *journal)
 {
     uint64_t room = journal->segment_bytes - SEGMENT_FRAMES_AT;

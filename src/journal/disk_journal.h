@@ -31,14 +31,17 @@ struct disk_journal_options {  /* strings are copied; 0 and NULL take the defaul
     const char *cluster_token; /* default "decree" */
     const char *member_name;   /* required; no control characters */
     decree_node_id member_id;  /* required */
-    uint64_t segment_bytes; /* of a segment; default 64 MiB, at most 1 GiB; the first are smaller */
-    /* Of the very first, so that a new directory opens fast; default 8 MiB, or segment_bytes if
-     * that is smaller. */
+    /* This is the size of a segment: 64 MiB by default, and at most 1 GiB. The first segments are
+     * smaller. */
+    uint64_t segment_bytes;
+    /* This is the size of the very first segment, which is small so that a new directory opens
+     * fast. The default is 8 MiB, or segment_bytes if that is smaller. */
     uint64_t first_segment_bytes;
-    /* Of a usual record; default 2 MiB; a segment must hold it. A larger one gets a larger segment. */
+    /* This is the largest value of a usual record, 2 MiB by default. A segment must hold it. A
+     * larger record gets a larger segment. */
     uint32_t value_bytes_max;
-    /* For one of many journals. An open and a close then leave seal and end mark to the page cache, as a journal
-     * in use does. */
+    /* Set this for one of many journals. Opening and closing then do not sync the seal and the end
+     * mark, but leave them to the page cache, as a journal in use does. */
     bool spares_syncs;
     /* disk_journal_recover() calls this after the last record, before it changes any file, and fails with its error. May be NULL. */
     int (*check)(void *context);
@@ -62,13 +65,14 @@ bool disk_journal_is_new(const struct disk_journal *journal);
  * Errors: IO; INVALID if the directory has a checkpoint. */
 int disk_journal_erase(struct fs *fs, const char *directory, struct store_error *ret_error);
 
-/* Takes in the next bytes of a checkpoint of bytes bytes. Not 0 ends the loading with that code. */
+/* Takes in the next bytes of a checkpoint whose whole size is `bytes`. A result other than 0 ends
+ * the loading with that code. */
 typedef int disk_journal_load(void *context, const uint8_t *data, size_t size, uint64_t bytes);
 
 /* Hands out the contents of the latest checkpoint, in portions, and checks them. Call it before
- * disk_journal_recover(), which then hands out only the records that follow. *ret_bytes: how many
- * there were; 0: there is no checkpoint. Errors: CORRUPT, VERSION, IDENTITY, IO, NOMEM, or what load
- * returned. */
+ * disk_journal_recover(), which then hands out only the records that follow. *ret_bytes is the size
+ * of the contents, or 0 without a checkpoint. Errors: CORRUPT, VERSION, IDENTITY, IO, NOMEM, or what
+ * load returned. */
 int disk_journal_load_checkpoint(struct disk_journal *journal, disk_journal_load *load,
                                  void *context, uint64_t *ret_bytes, struct store_error *ret_error);
 
@@ -83,10 +87,10 @@ typedef int disk_journal_restore(void *context, const struct decree_record *reco
 int disk_journal_recover(struct disk_journal *journal, disk_journal_restore *restore, void *context,
                          struct store_error *ret_error);
 
-/* Writes records as one batch, in one go, without syncing; as many as fit into one: *ret_count, at
- * least 1. Lsns go on where the last write ended; asserted. Values are only read during the call.
- * Error IO: nothing of it counts as written; call again with the same records, when space is back.
- * If ret_error->fatal, do not. */
+/* Writes as many records as fit into one batch, in one write and without a sync. *ret_count is
+ * their number, at least 1. The lsns must continue those of the last write, which is asserted.
+ * Values are read only during the call. After the error IO, nothing counts as written: call again
+ * with the same records when the disk has space, unless ret_error->fatal is set. */
 int disk_journal_write(struct disk_journal *journal, const struct decree_record *records,
                        uint32_t count, uint32_t *ret_count, struct store_error *ret_error);
 
@@ -101,25 +105,28 @@ bool disk_journal_is_direct(const struct disk_journal *journal);
 /* The kind of file system that write_directly() has found, such as "ext4"; else an empty text. */
 const char *disk_journal_file_system(const struct disk_journal *journal);
 
-/* Begins to write and sync all records, without waiting; the end adds 1 to the eventfd. Until end() has
- * reported it, no other function may be called. After an error, use write() for the same records.
- * Errors: FULL (the batch is large, or the journal has other work first), IO (the kernel refuses). */
+/* Begins to write and sync all records, without waiting; when the write ends, the kernel adds 1 to the
+ * eventfd. Until end() has reported it, no other function may be called. After an error, use write()
+ * for the same records. Errors: FULL (the batch is large, or the journal has other work first), IO (the
+ * kernel refuses). */
 int disk_journal_begin(struct disk_journal *journal, const struct decree_record *records,
                        uint32_t count, int event);
 
-/* records: the same as for begin(). *ret_count: so many are durable; 0, only without wait: the write has
- * not ended. Error IO: use write() for the same records, which reports a lasting fault. */
+/* Checks for the end of the write that disk_journal_begin() has begun with the same records.
+ * *ret_count is the number of records that are durable. It is 0 if the write has not ended, which
+ * happens only without `wait`. After the error IO, use write() for the same records, which reports
+ * a lasting fault. */
 int disk_journal_end(struct disk_journal *journal, const struct decree_record *records, bool wait,
                      uint32_t *ret_count);
 
-/* write() until all are written, then sync(): for who has no thread to feed. On IO without fatal,
- * disk_journal_written_lsn() says where to go on. */
+/* Calls write() until all records are written, and then sync(). It is for callers without a journal
+ * thread. After an IO error that is not fatal, continue behind disk_journal_written_lsn(). */
 int disk_journal_append(struct disk_journal *journal, const struct decree_record *records,
                         uint32_t count, struct store_error *ret_error);
 
-/* Notes on disk, without waiting for it, that everything synced was synced, so that later damage
- * there is known from a torn write. Worth doing when idle; close() does it too. Failure is harmless
- * and unsaid. */
+/* Writes the seal, which records on disk how far the journal is synced, and does not wait for it.
+ * Recovery can then tell later damage there from a torn write. Call it when the journal is idle;
+ * close() does so too. A failure is harmless and is not reported. */
 void disk_journal_seal(struct disk_journal *journal);
 
 decree_lsn disk_journal_written_lsn(const struct disk_journal *journal);
@@ -131,11 +138,15 @@ uint64_t disk_journal_frame_bytes(const struct disk_journal *journal);
 /* Bytes of a torn tail that recover() dropped, for the log; 0: the journal ended cleanly. */
 uint64_t disk_journal_dropped_bytes(const struct disk_journal *journal);
 
-/* Reads back what slots first, first + 1, ... last accepted last, without gaps, until there is
- * none, there are pvalues_max (at least 1), or their values exceed about 1 MiB; at least one if
- * first is there. Each pvalue comes with a value of its own, one reference, for the caller to drop.
- * Sees what write() has taken so far: what a slot accepted last may still wait to be given to it.
- * 0, also for none; errors: IO, CORRUPT, NOMEM; then none are given. */
+/* Reads back the last accepted pvalue of each slot from first to last. It stops at the first slot
+ * without one, after pvalues_max of them (at least 1), or when their values exceed about 1 MiB. If
+ * the slot `first` is stored, the result has at least that one. Each pvalue has its own value with
+ * one reference, which the caller drops.
+ *
+ * The function sees only what write() has taken so far, and a slot's latest accept may not be among
+ * that. Returns 0, even if it finds no slot. After an error it returns no pvalues. Errors: IO,
+ * CORRUPT, NOMEM.
+ */
 int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_slot last,
                        struct decree_pvalue *pvalues, uint32_t pvalues_max, uint32_t *ret_count,
                        struct store_error *ret_error);
@@ -144,16 +155,17 @@ int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_s
  * deletes it as soon as a checkpoint replaces it. */
 uint64_t disk_journal_damaged_segment(const struct disk_journal *journal);
 
-/* The next segment, made ahead of its need: order_segment() says whether one is wanted by now and
- * fills in the order; segment.h carries it out, on any thread; order_done()
- * reports whether it was made. Between the two, no write() may need a new segment: asserted, see
- * needs_segment(). Who never orders lets write() make segments when they are needed. */
+/* These functions make the next segment before it is needed. order_segment() says whether one is
+ * wanted by now, and fills in the order. segment.h carries the order out, on any thread, and
+ * order_done() reports whether the segment was made. Between these two calls, no write() may need a
+ * new segment; that is asserted, see needs_segment(). If the caller never orders a segment, write()
+ * makes each one when it is needed. */
 bool disk_journal_wants_segment(const struct disk_journal *journal);
 bool disk_journal_order_segment(struct disk_journal *journal, struct segment_order *ret_order);
 void disk_journal_order_done(struct disk_journal *journal, bool made);
 
-/* Gives that order the file of the oldest segment, if a cut with this tail and without spares would
- * delete it, and if it has the right size. */
+/* Lets that order reuse the file of the oldest segment, if the file has the right size, and a cut
+ * with this tail and without spares would delete it. */
 void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_bytes,
                                 struct segment_order *order);
 
@@ -177,15 +189,19 @@ void disk_journal_checkpoint_place(const struct disk_journal *journal,
  * deleted. A call takes a bounded time, so call it again, with needed_lsn 0, until it returns 0. */
 uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, uint64_t tail_bytes);
 
-/* From now on a cut leaves so many bytes more than its tail, if they are of segments that can be reused. */
+/* Makes later cuts keep this many bytes in addition to their tail, in segments that can be
+ * reused. */
 void disk_journal_keep_spares(struct disk_journal *journal, uint64_t bytes);
 
 /* Returns whether there is a checkpoint, so that old slots may be missing. */
 bool disk_journal_has_checkpoint(const struct disk_journal *journal);
-uint64_t disk_journal_checkpoint_bytes(const struct disk_journal *journal); /* of the loaded one */
-decree_lsn disk_journal_needed_lsn(const struct disk_journal *journal);     /* 1 without a cut */
+/* Returns the size of the loaded checkpoint. */
+uint64_t disk_journal_checkpoint_bytes(const struct disk_journal *journal);
+/* Returns the first lsn that no checkpoint replaces, which is 1 before any cut. */
+decree_lsn disk_journal_needed_lsn(const struct disk_journal *journal);
 
-/* Of the records that outlive the next cut, about so many bytes were appended again for it. */
+/* Notes that about this many bytes of the records that outlive the next cut were appended again for
+ * it. */
 void disk_journal_appended_again(struct disk_journal *journal, uint64_t bytes);
 
 void disk_journal_measure(const struct disk_journal *journal, struct journal_sizes *ret_sizes);

@@ -15,8 +15,11 @@
 #include "checkpoint_policy.h"
 #include "disk_journal_inside.h"
 
+/* While a checkpoint is loaded, the page cache gets the hint read_once() after this many pieces. */
 #define PIECES_PER_HINT 32u
-#define CUT_SEGMENTS_MAX 2u /* in one call, because to delete much at once delays the next sync */
+/* One call deletes at most this many segments, because deleting much at once delays the next
+ * sync. */
+#define CUT_SEGMENTS_MAX 2u
 
 void disk_journal_checkpoint_place(const struct disk_journal *journal,
                                    struct checkpoint_place *ret_place)
@@ -104,8 +107,9 @@ static bool first_is_reusable(const struct disk_journal *journal)
 
 static void forget_dropped(struct disk_journal *journal)
 {
+    /* An open window would keep the space of a deleted segment. */
     if (journal->window.segment != 0 && journal->window.segment < journal->segments.first)
-        fetch_window_release(&journal->window, journal->fs); /* or the file keeps its space */
+        fetch_window_release(&journal->window, journal->fs);
     slot_index_cut(&journal->index, position_make(journal->segments.first, 0));
 }
 

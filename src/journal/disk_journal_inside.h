@@ -39,41 +39,45 @@ struct disk_journal {
     uint32_t value_bytes_max;
     int lock_file;
     bool recovered;
-    bool dead;                /* a sync failed ... */
-    struct store_error death; /* ... with this error */
-    uint64_t dropped_bytes;   /* of a torn tail */
+    bool dead;                /* A sync has failed. */
+    struct store_error death; /* the error of that sync */
+    uint64_t dropped_bytes;   /* the size of the torn tail that recovery has dropped */
 
     int file;              /* the segment that is written to */
     uint64_t segment;      /* its number */
     uint64_t segment_size; /* its length in bytes, without edges */
     uint64_t offset;       /* where its next frame begins */
-    uint64_t dirty_end; /* a write failed: bytes from offset to here may not be zero; 0: all are */
-    uint64_t chain;     /* the checksum that ends the last frame */
-    uint64_t synced;    /* position up to which all is durable */
-    uint64_t sealed;    /* position in the last seal */
+    /* After a failed write, the bytes from `offset` up to here may not be zero. Otherwise this is
+     * 0. */
+    uint64_t dirty_end;
+    uint64_t chain;  /* the checksum that ends the last frame */
+    uint64_t synced; /* position up to which all is durable */
+    uint64_t sealed; /* position in the last seal */
     decree_lsn written_lsn, synced_lsn;
     uint64_t segment_last;         /* highest number of a segment that is made */
-    struct segment_table segments; /* up to the one that is written to */
+    struct segment_table segments; /* all segments up to the one that is written to */
     uint64_t checkpoint;           /* number of the latest checkpoint; 0: none */
-    uint64_t checkpoint_bytes;     /* of the one that was loaded */
+    uint64_t checkpoint_bytes;     /* the size of the checkpoint that was loaded */
     bool checkpoint_loaded, checkpoint_is_damaged;
-    decree_lsn needed_lsn;   /* records before it are replaced by the checkpoint; 1 without one */
-    uint64_t again_bytes;    /* see disk_journal_appended_again() */
-    uint64_t outlived_bytes; /* of the last cut: these, and the rest of the first segment */
-    uint64_t spare_bytes;    /* see disk_journal_keep_spares() */
-    bool ordered;            /* somebody makes segment_last + 1 just now */
+    decree_lsn needed_lsn; /* records before it are replaced by the checkpoint; 1 without one */
+    uint64_t again_bytes;  /* see disk_journal_appended_again() */
+    /* This estimates the bytes that outlived the last cut: its again_bytes, and the rest of the
+     * first segment. */
+    uint64_t outlived_bytes;
+    uint64_t spare_bytes; /* see disk_journal_keep_spares() */
+    bool ordered;         /* The segment segment_last + 1 is being made. */
 
-    decree_slot last_slot;    /* the highest one of an accept record that was written */
+    decree_slot last_slot;    /* the highest slot of an accept record that was written */
     uint64_t damaged_segment; /* see disk_journal_damaged_segment() */
 
     struct end_mark_file end_mark;
     struct frame frame;
-    uint64_t frame_chain;            /* the checksum that ends it */
-    bool frame_is_refused;           /* it was begun, and the kernel has not written all of it */
-    bool has_cached_frames;          /* the page cache has frames that are not synced */
-    struct fs_appender *appender;    /* NULL: frames go through the page cache */
-    uint64_t appender_segment;       /* the one that it is attached to; 0: none */
-    bool has_written_directly;       /* so the file system takes such writes */
+    uint64_t frame_chain;   /* the checksum that ends that frame */
+    bool frame_is_refused;  /* The frame was begun, but the kernel has not written all of it. */
+    bool has_cached_frames; /* the page cache has frames that are not synced */
+    struct fs_appender *appender; /* NULL: frames go through the page cache */
+    uint64_t appender_segment;    /* the segment to which the appender is attached, or 0 */
+    bool has_written_directly; /* A direct write has succeeded, so the file system supports them. */
     char file_system[FS_KIND_BYTES]; /* empty unless direct writes were asked for */
     struct slot_index index;
     struct fetch_window window;
@@ -99,7 +103,7 @@ static inline struct directory disk_journal_directory(const struct disk_journal 
     return (struct directory){journal->fs, journal->directory, error};
 }
 
-/* Of a segment in the table. */
+/* Returns the salt of a segment that is in the table. */
 static inline uint64_t disk_journal_salt(const struct disk_journal *journal, uint64_t segment)
 {
     const struct segment_table *segments = &journal->segments;

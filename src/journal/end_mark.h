@@ -30,7 +30,7 @@ struct end_mark_file { /* all zero: not open; writes then do nothing */
     struct fs *fs;
     int file;
     uint64_t incarnation;
-    uint64_t durable_segment; /* of the last mark that was written twice */
+    uint64_t durable_segment; /* the segment of the last mark that was written to both places */
 };
 
 /* Returns the later of the whole marks in a file, or zeros. Errors: IO, NOMEM. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* fetch.c -- reading decided slots back from the journal.
  *
- * Slots that follow each other mostly stand next to each other, so a window of the file is kept in
- * memory. Every record is checked again, from the checksum that stands before it.
+ * Slots that follow each other are mostly adjacent in the file, so a window of the file is kept in
+ * memory. Every record is checked again, starting from the checksum before it.
  */
 #include <assert.h>
 #include <errno.h>

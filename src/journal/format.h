@@ -38,7 +38,7 @@
  *                  16  8  checksum of bytes 0 to 15; seed incarnation ^ its own position
  *     byte 8192   frames, one after the other, each at the next multiple of 8; zeros after the last
  *
- * FRAME. What one write brings: a header, then its records without gaps. The header:
+ * FRAME. One write adds one frame: a header, then its records without gaps. The header:
  *
  *      0  4  0x4d726643
  *      4  4  bytes of all its records
@@ -68,8 +68,9 @@
  * bytes earlier. The journal ends where the chain does.
  *
  * TORN OR ROTTEN. When the chain ends at a position P and not all is zero behind it, the question
- * is whether the last write was cut off (drop it: nobody was told that it is kept) or bytes that
- * were kept have changed (the node may have voted there: refuse to run). Told apart by:
+ * is what has happened. If the last write was cut off, it is dropped, because it was never reported as
+ * durable. If durable bytes have changed, the node may have voted there, and must refuse to run. Three
+ * rules tell these cases apart:
  *
  *  1. The marks. If a seal, or the header of a frame anywhere, says that a position after P was
  *     synced, then what stood at P was synced: rot. Every frame thereby vouches for all frames
@@ -84,15 +85,15 @@
  *  3. A header that checks but contradicts the chain is rot; so are holes in the numbers and wrong
  *     lengths.
  *
- * What cannot be told: the loss of an end that no remaining mark vouches for. After the end of a
- * process the end mark is exact, so this needs a second fault. Either the end mark is lost too, or
- * is put back together with the segments, as from a backup; or the power has failed before the kernel
+ * Recovery cannot notice the loss of an end that no remaining mark vouches for. After the end of a
+ * process the end mark is exact, so this needs a second fault. Either the end mark is lost too, or is
+ * put back together with the segments, as from a backup; or the power has failed before the kernel
  * wrote it. In the last case it still vouches for the first sync in the newest segment.
  *
  * Dropping a torn tail writes zeros over everything behind P and syncs that before anything else is
- * written, so bytes of a dropped frame are never there to follow a new one. What no mark vouches
- * for but is whole is written once more, as it is, and synced: the process before may have died of
- * a sync that failed, with pages that look clean but are not on the disk.
+ * written, so bytes of a dropped frame are never there to follow a new one. Whole frames that no mark
+ * vouches for are written once more, unchanged, and synced: the process before may have died of a sync
+ * that failed, with pages that look clean but are not on the disk.
  *
  * CUT. A checkpoint replaces all records before a certain lsn. Segments with only such records are
  * deleted. The first frame of any segment has the number of its first record and the checksum before
@@ -213,7 +214,7 @@ static inline uint64_t frame_align(uint64_t offset)
     return (offset + FRAME_ALIGNMENT - 1) & ~(uint64_t)(FRAME_ALIGNMENT - 1);
 }
 
-/* The readers return false if the bytes are not such a thing; outputs are then not written. */
+/* The decoders return false if the bytes are invalid, and then write no output. */
 void segment_header_encode(const struct segment_header *header, uint8_t *data);
 bool segment_header_decode(const uint8_t *data, struct segment_header *ret_header);
 

@@ -12,7 +12,9 @@
 
 #include "record.h"
 
+/* Values up to this size are copied. */
 #define COPIED_VALUE_MAX 1024u
+/* The plan prefetches the value of the record that is this far ahead. */
 #define AHEAD_RECORDS 16u
 
 void frame_release(struct frame *frame)
@@ -33,7 +35,8 @@ void frame_plan(struct frame *frame, const struct decree_record *records, uint32
     for (; planned < count; planned++) {
         uint64_t size = record_size(&records[planned]);
 
-        if (count - planned > AHEAD_RECORDS) /* another thread has made the values */
+        /* Another thread has made the values, so they are not in this cache. */
+        if (count - planned > AHEAD_RECORDS)
             __builtin_prefetch(records[planned + AHEAD_RECORDS].pvalue.command.value);
         if (planned > 0 && bytes + size > bytes_max)
             break;
@@ -103,7 +106,7 @@ static void frame_add_piece(struct frame *frame, const uint8_t *data, size_t siz
                                                          .iov_len = size};
 }
 
-/* One record; piece is where the bytes not yet in a piece begin. */
+/* Adds one record. *piece is where the bytes begin that are not in a piece yet. */
 static uint64_t frame_add_record(struct frame *frame, struct writer *writer, const uint8_t **piece,
                                  const struct decree_record *record, uint64_t chain)
 {

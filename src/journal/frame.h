@@ -17,12 +17,12 @@
 
 struct frame { /* zeroed: empty */
     uint32_t record_count;
-    uint64_t bytes; /* with header */
-    uint64_t salt;  /* of the segment; the caller sets it */
+    uint64_t bytes; /* the size of the frame, including its header */
+    uint64_t salt;  /* the salt of the segment, which the caller sets */
 
     uint8_t *buffer;
     struct iovec *pieces;
-    uint32_t *offsets; /* of each record, from the start of the frame */
+    uint32_t *offsets; /* the offset of each record from the start of the frame */
     size_t buffer_capacity, pieces_capacity, offsets_capacity;
     size_t piece_count;
 };

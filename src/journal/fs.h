@@ -58,7 +58,7 @@ struct fs_ops {
      * syncs of others. May be NULL. */
     int (*write_back)(struct fs *fs, int file);
 
-    /* What is cached of the file will not be wanted soon. A hint; may be NULL. */
+    /* Hints that the cached pages of the file will not be needed soon. May be NULL. */
     void (*uncache)(struct fs *fs, int file);
 
     /* A reader that needs each byte once, in order, has come to offset. So the cache can drop the pages
@@ -69,8 +69,8 @@ struct fs_ops {
     int (*shrink)(struct fs *fs, int file, uint64_t bytes);
 
     int (*sync_directory)(struct fs *fs, const char *path);
-    int (*make_directory)(struct fs *fs, const char *path);         /* -EEXIST if it is there */
-    int (*rename)(struct fs *fs, const char *from, const char *to); /* replaces to */
+    int (*make_directory)(struct fs *fs, const char *path); /* returns -EEXIST if it exists */
+    int (*rename)(struct fs *fs, const char *from, const char *to); /* replaces the file `to` */
     int (*unlink)(struct fs *fs, const char *path);
 
     /* Calls entry for every name in the directory, in any order; stops when entry returns not 0 and
@@ -79,7 +79,7 @@ struct fs_ops {
                 void *context);
 
     /* Makes the file if missing and locks it for this open file until close() or the end of the
-     * process. -EWOULDBLOCK: somebody else has it. */
+     * process. Returns -EWOULDBLOCK if another holds the lock. */
     int (*lock)(struct fs *fs, const char *path, int *ret_file);
 
     uint64_t (*random)(struct fs *fs); /* for the name of a new data directory */
@@ -87,7 +87,8 @@ struct fs_ops {
     const struct fs_direct_ops *direct; /* see fs_direct.h; may be NULL */
 };
 
-/* The operating system's. Static, no state, any thread. */
+/* Returns the operating system's file system. It is static and has no state, so any thread may use
+ * it. */
 struct fs *fs_system(void);
 
 #endif

@@ -45,8 +45,9 @@ struct fs_direct_ops {
     /* No write may be under way. */
     void (*destroy)(struct fs_appender *appender);
 
-    /* Leaves the present file, and appends to this one from offset on, up to end, which is whole
-     * blocks. An error means that the file has to be written through the page cache. */
+    /* Closes the present file, and prepares to append to this one from offset up to end, which is a
+     * multiple of the block size. After an error, the file has to be written through the page
+     * cache. */
     int (*attach)(struct fs_appender *appender, const char *path, uint64_t offset, uint64_t end);
 
     /* offset is at the end of the last write, or a few zeros later. After a failure, the appender
@@ -59,8 +60,9 @@ struct fs_direct_ops {
     int (*begin)(struct fs_appender *appender, const struct iovec *pieces, size_t count,
                  uint64_t offset, int event);
 
-    /* Returns the result of that write. -EINPROGRESS, only without wait: it has not ended. -EAGAIN:
-     * the kernel would have had to wait; any part may be written, and the same write may follow. */
+    /* Returns the result of that write. Without `wait`, -EINPROGRESS means that it has not ended.
+     * -EAGAIN means that the kernel would have had to wait: any part may be written, and the caller
+     * may repeat the write. */
     int (*end)(struct fs_appender *appender, bool wait);
 
     /* Writes zeros into whole blocks of a file that fs_ops has opened; not durably. */

@@ -9,7 +9,7 @@
 #include "store_error.h"
 
 #define FS_PATH_MAX 4096u
-#define FS_NAME_MAX 64u /* of a file in the data directory */
+#define FS_NAME_MAX 64u /* the longest name of a file in the data directory */
 
 /* Reads up to size bytes, fewer only at the end of the file. Bytes read or a negative errno. */
 ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
@@ -17,7 +17,8 @@ ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t o
 /* A sector counts as lost if its read fails twice with EIO, while the first or the last byte of its file can be read. If no part
  * of the file can be read, the disk or its link is more likely down, and nothing is given up.
  *
- * This function is like fs_read_all(), but reads lost sectors as zeros. It is for those who save what a checksum shows whole. */
+ * This function is like fs_read_all(), but reads lost sectors as zeros. It is for callers that keep only the data whose checksum
+ * is right. */
 ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
 
 /* Writes all pieces, in as few calls as possible; a file that takes no bytes counts as ENOSPC. 0 or
@@ -27,7 +28,8 @@ int fs_write_pieces(struct fs *fs, int file, struct iovec *pieces, size_t count,
 int fs_write_all(struct fs *fs, int file, const void *data, size_t size, uint64_t offset);
 int fs_write_zeros(struct fs *fs, int file, uint64_t size, uint64_t offset);
 
-/* directory/name, into path[FS_PATH_MAX]. directory must have been checked to be short enough. */
+/* Writes "directory/name" into path[FS_PATH_MAX]. The caller has checked that directory is short
+ * enough. */
 void fs_path(char *path, const char *directory, const char *name);
 
 /* Describes a negative errno as "cannot WHAT PATH: ...". Returns DECREE_IO. */
@@ -38,8 +40,8 @@ int fs_fail(struct store_error *error, int result, const char *what, const char 
 int fs_fail_read(struct store_error *error, ssize_t result, struct fs *fs, int file,
                  const char *path, void *data, size_t size, uint64_t offset);
 
-/* Numbered files have names of ten digits and an ending. The name, into name[FS_NAME_MAX], and back; 0: the name is
- * not of this kind. */
+/* The name of a numbered file has ten digits and an ending. The first function writes it into
+ * name[FS_NAME_MAX]. The second returns the number, or 0 for another kind of name. */
 void fs_numbered_name(char *name, uint64_t number, const char *ending);
 uint64_t fs_name_number(const char *name, const char *ending);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* identity.h -- whose data directory this is. */
+/* identity.h -- records to which cluster and member a data directory belongs. */
 #ifndef DECREE_STORE_IDENTITY_H
 #define DECREE_STORE_IDENTITY_H
 
@@ -26,7 +26,7 @@ struct identity {
     char cluster_token[IDENTITY_TEXT_MAX + 1];
     char member_name[IDENTITY_TEXT_MAX + 1];
     decree_node_id member_id;
-    uint64_t incarnation; /* random, of this directory */
+    uint64_t incarnation; /* a random number that names this directory */
 };
 
 /* Fills in all but the incarnation. INVALID: too long, empty, or with control characters. */
@@ -47,7 +47,8 @@ bool identity_has(const struct identity *identity, enum identity_feature feature
 int identity_add(struct fs *fs, const char *directory, struct identity *identity,
                  enum identity_feature feature, struct store_error *ret_error);
 
-/* 0, or IDENTITY if found is somebody else's directory; incarnations are not compared. */
+/* Returns IDENTITY if `found` belongs to another member or cluster, and otherwise 0. Incarnations
+ * are not compared. */
 int identity_compare(const struct identity *wanted, const struct identity *found,
                      const char *directory, struct store_error *ret_error);
 

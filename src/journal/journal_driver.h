@@ -20,34 +20,37 @@ struct journal_executor {
     void (*lock)(struct journal_driver *driver);
     void (*unlock)(struct journal_driver *driver);
     uint64_t (*now_ns)(struct journal_driver *driver);
-    /* Without the lock. The owner then calls driver_poll(), and any other worker schedule_next(). */
+    /* The driver calls this without the lock. A woken owner calls driver_poll(), and any other
+     * worker calls schedule_next(). */
     void (*wake)(struct journal_driver *driver, enum worker worker);
 };
 
-struct held_value { /* released when its lsn is durable */
+/* A value that the driver releases when its lsn is durable. */
+struct held_value {
     decree_lsn lsn;
     struct decree_value *value;
 };
 
 struct journal_driver {
-    struct journal port;    /* first */
+    struct journal port;    /* This must be the first field. */
     struct journal_ops ops; /* the executor adds close() */
     struct journal_executor executor;
     struct journal_jobs jobs;
-    atomic_bool has_news; /* so a poll without news takes no lock */
+    atomic_bool has_news; /* This flag lets a poll without news skip the lock. */
 
-    /* Under the lock. */
+    /* The lock protects these fields. */
     struct journal_schedule schedule;
     struct journal_answer *answers, **answers_end;
     struct journal_metrics metrics; /* without the sizes */
 
-    /* The owner's. */
+    /* Only the owner uses these fields. */
     struct held_value *held;
     size_t held_count, held_capacity;
     uint64_t held_bytes;
-    struct decree_value *piece; /* of a checkpoint, until it is written */
+    struct decree_value *piece; /* a piece of a checkpoint, until it is written */
     decree_lsn delivered;
-    struct store_error failure; /* that a poll has found; code 0: none */
+    /* the failure that a poll has found; its code is 0 if there was none */
+    struct store_error failure;
 };
 
 /* disk is open and recovered. The executor then starts the writer. */
@@ -55,7 +58,8 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
                  struct disk_journal *disk, const struct journal_thread_options *options,
                  const struct schedule_limits *limits);
 
-/* Carries out the job that schedule_next() has given to the worker, without the lock meanwhile. Returns the time. */
+/* Carries out the job that schedule_next() has given to the worker, and releases the lock
+ * meanwhile. Returns the present time. */
 uint64_t driver_work(struct journal_driver *driver, enum worker worker);
 
 /* For the owner: delivers what has happened to the sink. Returns true if the owner has to take a turn for it. */

@@ -9,10 +9,11 @@
 #include "journal_thread.h"
 #include "segment.h"
 
-struct journal_answer { /* for a peer; it holds the only reference to each value */
+/* An answer for a peer. It holds the only reference to each of its values. */
+struct journal_answer {
     struct journal_answer *next;
     decree_node_id to;
-    struct journal_piece piece; /* value NULL: the answer is that of a fetch */
+    struct journal_piece piece; /* If its value is NULL, this is the answer to a fetch. */
     uint32_t count;
     struct decree_pvalue pvalues[];
 };
@@ -23,12 +24,12 @@ struct journal_jobs {
     struct segment_maker segment;
     struct checkpoint_writer checkpoint;
 
-    /* The writer's; the owner has the disk during a JOB_DIRECT. */
+    /* These fields belong to the writer. During a JOB_DIRECT, the owner uses the disk instead. */
     struct disk_journal *disk;
     struct checkpoint_reader sending;
-    struct journal_answer *answer; /* of the last job, for the caller to take; NULL: none */
-    uint64_t cut_bytes;            /* of the segments that a cut has deleted so far */
-    bool is_direct, members_fail;  /* as the log says */
+    struct journal_answer *answer; /* the answer of the last job, which the caller takes, or NULL */
+    uint64_t cut_bytes;            /* the size of the segments that a cut has deleted so far */
+    bool is_direct, members_fail;  /* the state that was last logged */
 };
 
 /* Takes over the disk, which is open and recovered. */

@@ -8,17 +8,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RETRY_FIRST_NS (10 * MS_NS) /* after a failed write; it doubles up to a second */
+/* A failed write is retried after this time. The pause then doubles, up to a second. */
+#define RETRY_FIRST_NS (10 * MS_NS)
+/* The file "members" is tried again at most this often in a second. */
 #define MEMBERS_PER_SECOND 4u
 
-#define REFUSALS_MAX \
-    16u /* of direct writes in a row; then the file system is taken to refuse always */
+/* After this many refused direct writes in a row, the file system is assumed to refuse them all. */
+#define REFUSALS_MAX 16u
+/* If a direct write blocks the owner for this long, the writer takes over for
+ * DIRECT_AGAIN_SECONDS. */
 #define HELD_UP_NS (100 * MS_NS)
 #define DIRECT_AGAIN_SECONDS 10u
 
-#define REST_MIN_NS MS_NS     /* of the maker of segments */
-#define COMPARED_STEPS_MIN 2u /* of zeros; a single large batch proves nothing */
-#define BUSY_PART 4u          /* a busy journal writes more than this part of what the maker does */
+/* The maker of segments rests for at least this long between two steps. */
+#define REST_MIN_NS MS_NS
+/* The maker writes this many steps of zeros before it is compared with the writer, because a single
+ * large batch proves nothing. */
+#define COMPARED_STEPS_MIN 2u
+/* The journal counts as busy if it writes more than 1 / BUSY_PART of what the maker writes. */
+#define BUSY_PART 4u
 
 static bool is_lent(const struct journal_schedule *schedule)
 {

@@ -42,26 +42,31 @@
 #define SCHEDULE_FETCHES_MAX 64u
 #define SCHEDULE_SENDS_MAX 128u
 
-struct schedule_limits {       /* a simulation is short and small, so it has smaller ones */
-    uint64_t idle_ns;          /* records that nobody waits for are written after this time */
-    uint64_t second_ns;        /* the unit of the pauses after failures */
-    uint64_t hold_ns;          /* a checkpoint stays open for a peer that is silent for so long */
+/* A simulation is short and small, so it uses smaller limits. */
+struct schedule_limits {
+    uint64_t idle_ns;   /* records that nobody waits for are written after this time */
+    uint64_t second_ns; /* the unit of the pauses after failures */
+    uint64_t hold_ns;   /* A checkpoint stays open until its peer has been silent for this long. */
     uint64_t checkpoint_bytes; /* see journal_thread.h */
     uint64_t weight;           /* see checkpoint_policy.h */
-    uint64_t tail_bytes;       /* of replaced segments stay, for members that are a little behind */
-    uint64_t spare_bytes;      /* more of them stay until they are reused; 0: none is reused */
-    uint64_t fill_bytes;       /* of zeros in one step */
-    uint32_t hasty_records;    /* in idle_ns; then segments get no zeros; 0: no number is so high */
-    uint32_t fetch_slots;      /* in one answer, at most */
-    bool may_go_back;          /* see journal_thread.h */
+    /* This many bytes of replaced segments are kept for members that are a little behind. */
+    uint64_t tail_bytes;
+    /* This many more bytes of them are kept until they are reused. With 0, no segment is reused. */
+    uint64_t spare_bytes;
+    uint64_t fill_bytes; /* One step writes this many zeros into a new segment. */
+    /* If this many records arrive within idle_ns, new segments get no zeros. 0 turns this rule
+     * off. */
+    uint32_t hasty_records;
+    uint32_t fetch_slots; /* One answer to a fetch has at most this many slots. */
+    bool may_go_back;     /* see journal_thread.h */
 };
 
 enum worker { WORKER_OWNER = 1, WORKER_WRITER, WORKER_SEGMENTS, WORKER_CHECKPOINTS, WORKERS_END };
 
 enum job_type {
     JOB_NONE = 0,
-    JOB_DIRECT, /* the owner's: writes and syncs a small batch without waiting */
-    /* The writer's, in the order of its round. */
+    JOB_DIRECT, /* The owner writes and syncs a small batch without waiting. */
+    /* These are the writer's jobs, in the order of its round. */
     JOB_FAIL,         /* closes the journal to all writes, and logs why */
     JOB_MAKE_ROOM,    /* deletes all segments that a checkpoint has replaced */
     JOB_TAKE_SEGMENT, /* the maker of segments is done with its order */
@@ -75,10 +80,10 @@ enum job_type {
     JOB_CUT,         /* deletes a few of the replaced segments */
     JOB_SEAL,
     JOB_ORDER_SEGMENT,
-    /* Those of the maker of segments. */
+    /* These are the jobs of the maker of segments. */
     JOB_DROP_SEGMENT,
     JOB_FILL, /* one step of segment.h */
-    /* Those of the maker of checkpoints. */
+    /* These are the jobs of the maker of checkpoints. */
     JOB_DROP_CHECKPOINT,
     JOB_PIECE,
     JOB_FINISH /* one step of checkpoint.h */
@@ -92,38 +97,43 @@ struct fetch_order {
 struct send_order {
     decree_node_id to;
     uint64_t digest, offset;
-    bool reopens; /* the latest checkpoint takes the place of the open one */
+    bool reopens; /* The latest checkpoint replaces the open one. */
 };
 
 struct members_order {
-    struct journal_members members; /* contents NULL: none */
+    struct journal_members members; /* If its contents are NULL, there is no order. */
     decree_lsn after;               /* records up to this one must be durable first */
 };
 
 struct cut_order {
-    decree_lsn first_lsn; /* 0: as for the cut before */
+    decree_lsn first_lsn; /* 0 keeps the value of the previous cut */
     uint64_t again_bytes, tail_bytes, spare_bytes;
 };
 
 struct checkpoint_order {
-    const struct decree_value *piece; /* borrowed until the news has its report; NULL: finish */
-    bool first;                       /* the piece begins a file */
-    struct cut_order cut;             /* follows when it is finished */
-    uint64_t read_number;             /* see checkpoint_writer_step() */
+    /* The piece is borrowed until the news reports this order. NULL means that the checkpoint is to
+     * be finished. */
+    const struct decree_value *piece;
+    bool first;           /* the piece begins a file */
+    struct cut_order cut; /* the cut that follows the finished checkpoint */
+    uint64_t read_number; /* see checkpoint_writer_step() */
 };
 
 struct job_outcome {
     int result;
-    uint32_t count; /* of the records that were written */
-    uint64_t bytes; /* of the frame, the deleted segments, the zeros so far, or the checkpoint */
-    bool is_direct, wants_segment; /* the journal, after a write */
+    uint32_t count; /* the number of records that were written */
+    /* Depending on the job, this is the size of the frame, the deleted segments, the zeros so far,
+     * or the checkpoint. */
+    uint64_t bytes;
+    bool is_direct, wants_segment; /* the state of the journal after a write */
     bool lacks_segment;            /* the frame needs the segment that is being made */
-    bool is_complete;              /* the segment or the checkpoint, or the order of a segment */
-    bool is_named;                 /* the checkpoint counts */
-    bool has_flushed;              /* the step has kept the disk busy */
-    bool is_damaged;               /* the checkpoint that is sent */
-    uint64_t number, digest;       /* of that checkpoint; 0: none is open */
-    struct journal_sizes sizes;    /* after a sync, a fetch or a cut */
+    /* The segment or the checkpoint is complete, or the order for a segment was made. */
+    bool is_complete;
+    bool is_named;              /* The checkpoint has its name, so it counts. */
+    bool has_flushed;           /* the step has kept the disk busy */
+    bool is_damaged;            /* The checkpoint that is being sent is damaged. */
+    uint64_t number, digest;    /* These name that checkpoint. They are 0 if none is open. */
+    struct journal_sizes sizes; /* after a sync, a fetch or a cut */
 };
 
 struct job {
@@ -145,12 +155,13 @@ struct job {
         struct members_order members;
         struct fetch_order fetch;
         struct send_order send;
-        struct cut_order cut; /* for the order of a segment too */
+        struct cut_order cut; /* JOB_ORDER_SEGMENT uses this too. */
         struct checkpoint_order checkpoint;
         const struct store_error *failure;
-        bool is_made; /* the segment to take */
+        bool is_made; /* For JOB_TAKE_SEGMENT: the segment was made. */
     } u;
-    struct job_outcome outcome; /* the worker fills it in, and the error if the result is not 0 */
+    /* The worker fills this in, and also `error` if the result is not 0. */
+    struct job_outcome outcome;
     struct store_error error;
 };
 
@@ -171,62 +182,66 @@ struct journal_schedule {
     struct schedule_limits limits;
     struct {
         struct job job;
-        enum job_type turn;       /* its round continues here */
-        uint64_t asleep_until_ns; /* 0: it is awake, or was asked to wake */
+        enum job_type turn;       /* the job at which the worker's round continues */
+        uint64_t asleep_until_ns; /* 0 if the worker is awake, or was asked to wake */
     } workers[WORKERS_END];
     unsigned wakes; /* a bit for each worker that has to be woken; the caller clears them */
     struct journal_state state;
     bool is_direct, is_stopping, is_dead;
-    struct store_error failure; /* code 0: none; written once */
+    struct store_error failure; /* This is written once. Its code is 0 until the journal fails. */
 
     struct record_list queued, batch;
-    uint32_t batch_written; /* so many of its records */
+    uint32_t batch_written; /* the number of the batch's records that are written */
     decree_lsn appended, written, synced, sync_wanted;
-    decree_lsn write_wanted;         /* without a sync; see schedule_write() */
+    /* Records up to this one must be written, but need no sync; see schedule_write(). */
+    decree_lsn write_wanted;
     uint64_t queued_ns, unsynced_ns; /* the arrival of the oldest queued and unsynced record */
     uint64_t batch_ns, synced_ns;
-    uint64_t written_bytes; /* of all frames since the start */
+    uint64_t written_bytes; /* the size of all frames since the start */
     bool is_unsealed;
     struct {
-        decree_lsn lsn; /* was synced ... */
-        uint64_t ns;    /* ... at this time */
-        bool is_hasty;  /* before that */
+        decree_lsn lsn; /* the last synced record at the last measurement */
+        uint64_t ns;    /* the time of that measurement */
+        bool is_hasty;  /* Records arrived at the rate of hasty_records, or faster, until then. */
     } pace;
 
     struct {
-        struct store_error error; /* of the last write; code 0: it has succeeded */
+        struct store_error error; /* the error of the last write; its code is 0 after a success */
         uint64_t again_ns, pause_ns;
         bool needs_room, is_stuck, is_news;
     } trouble;
     struct {
         enum segment_state state;
         bool is_awaited;
-        bool is_missed;  /* the start has found none */
-        uint64_t due_ns; /* of the next step; after a failure, of the next order */
-        uint64_t filled,
-            journal_bytes; /* written since the order, by the maker and by the writer */
+        bool is_missed;  /* The start has found no prepared segment. */
+        uint64_t due_ns; /* when the next step is due; after a failure, the next order */
+        /* These are the bytes that the maker and the writer have written since the order. */
+        uint64_t filled, journal_bytes;
     } segment;
     struct {
         struct checkpoint_order order;
-        enum job_type type; /* of the order; JOB_NONE: there is none, or it is carried out */
+        /* This is the job for the order. It is JOB_NONE if there is no order, or it is carried
+         * out. */
+        enum job_type type;
         bool is_named, is_cancelled, is_news;
         uint64_t due_ns, bytes;
-        struct store_error error; /* for the news; code 0: none */
+        struct store_error error; /* the error for the news; its code is 0 if there was none */
     } checkpoint;
     struct {
         uint64_t number, bytes, asked_ns; /* number 0: no checkpoint is open */
-        decree_node_id to;                /* the last peer that has asked for more of it */
+        decree_node_id to; /* the last peer that has asked for more of that checkpoint */
     } sending;
     struct fetch_order fetches[SCHEDULE_FETCHES_MAX];
     struct send_order sends[SCHEDULE_SENDS_MAX];
     uint32_t fetch_count, send_count;
     struct members_order members;
     struct cut_order cut;
-    decree_lsn needed_lsn; /* with the last checkpoint */
-    uint64_t kept_bytes;   /* of replaced segments, for peers that get a stream */
+    decree_lsn needed_lsn; /* the first_lsn of the last checkpoint */
+    /* This many bytes of replaced segments are kept for peers that are receiving a stream. */
+    uint64_t kept_bytes;
     bool wants_permit;
     bool may_have_spares;
-    bool is_upgraded; /* the last checkpoint that was begun is none for earlier releases */
+    bool is_upgraded; /* Earlier releases cannot read the last checkpoint that was begun. */
     uint64_t members_ns, permit_ns, cut_ns; /* the earliest times of these jobs */
 
     /* Only the owner changes these fields and its job, so it reads them without a lock. */
@@ -237,7 +252,8 @@ struct journal_schedule {
     struct checkpoint_policy policy;
 };
 
-struct schedule_start { /* a journal that is open, with all records durable */
+/* Describes a journal that is open, and whose records are all durable. */
+struct schedule_start {
     decree_lsn lsn, needed_lsn;
     uint64_t checkpoint_bytes;
     struct journal_state state;
@@ -248,8 +264,10 @@ struct schedule_news {
     decree_lsn synced, released; /* the values up to `released` have been returned */
     bool has_trouble, has_report;
     struct store_error trouble; /* code 0: the journal writes again; fatal: it has failed */
-    struct store_error report;  /* of the last order for a checkpoint; code 0: it is carried out */
-    uint64_t checkpoint_bytes;  /* with it, if the checkpoint is finished */
+    /* This is the result of the last order for a checkpoint. The code 0 means that it was carried
+     * out. */
+    struct store_error report;
+    uint64_t checkpoint_bytes; /* the size of the checkpoint, if that order has finished it */
 };
 
 /* The writer counts as awake. */
@@ -285,10 +303,12 @@ void schedule_lack_memory(struct journal_schedule *schedule);
 /* The workers write what is queued if the disk lets them, drop what is unfinished, and end. */
 void schedule_stop(struct journal_schedule *schedule);
 
-/* For an owner with flush_is_due and no job: returns a JOB_DIRECT, or else leaves the records to the writer. */
+/* The owner calls this if flush_is_due is set and it has no job. Returns a JOB_DIRECT, or else
+ * leaves the records to the writer. */
 struct job *schedule_flush(struct journal_schedule *schedule, uint64_t now_ns);
 
-/* A call for that job has taken this time. Returns true if it was so long that the writer takes over for a while. */
+/* Notes how long a call for that job has taken. Returns true if it took so long that the writer
+ * takes over for a while. */
 bool schedule_note_wait(struct journal_schedule *schedule, uint64_t began_ns, uint64_t now_ns);
 
 /* For the owner, after it was woken. */

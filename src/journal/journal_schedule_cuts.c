@@ -6,12 +6,18 @@
 #include <assert.h>
 #include <string.h>
 
+/* A failed JOB_PERMIT and a failed urgent checkpoint are tried again after these times. */
 #define PERMIT_AGAIN_SECONDS 60u
 #define CHECKPOINT_AGAIN_SECONDS 30u
+/* Spare segments are deleted when the journal has not synced for this long. */
 #define SPARE_SECONDS 10u
+/* A cut pauses for this long between its steps. */
 #define CUT_AGAIN_NS (20 * MS_NS)
-#define HOLD_NS_PER_BYTE 50u /* the peer checks its copy before it asks for the slots that follow */
-#define QUIET_NS (100 * MS_NS) /* without a sync; then the maker of checkpoints does not rest */
+/* A checkpoint that is being sent stays open this much longer for each of its bytes, because the
+ * peer checks its copy before it asks for the slots that follow. */
+#define HOLD_NS_PER_BYTE 50u
+/* The maker of checkpoints does not rest if the journal has not synced for this long. */
+#define QUIET_NS (100 * MS_NS)
 
 /* ---- reading for peers ----
  *

@@ -8,10 +8,12 @@
 #include "journal_driver.h"
 #include "thread_util.h"
 
-#define SPARE_BYTES (4 * CHECKPOINT_DUE_BYTES) /* a lasting load writes less between two cuts */
+/* This many bytes of segments are kept for reuse. A sustained load writes less between two cuts. */
+#define SPARE_BYTES (4 * CHECKPOINT_DUE_BYTES)
 #define SECOND_NS UINT64_C(1000000000)
-#define WRITER_JOBS_MAX \
-    8u /* at a time, without threads; the other workers have longer jobs, and do one */
+/* Without threads, the writer does at most this many jobs at a time. The other workers have longer
+ * jobs, and do only one. */
+#define WRITER_JOBS_MAX 8u
 
 struct worker_thread {
     struct journal_thread *journal;
@@ -21,7 +23,7 @@ struct worker_thread {
 };
 
 struct journal_thread {
-    struct journal_driver driver; /* first */
+    struct journal_driver driver; /* This must be the first field. */
     pthread_mutex_t mutex;
     struct worker_thread workers[WORKERS_END];
 };
@@ -134,7 +136,7 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
         .tail_bytes = chosen != 0 && chosen < CHECKPOINT_DUE_BYTES ? chosen : CHECKPOINT_DUE_BYTES,
         .spare_bytes = chosen != 0 && chosen < SPARE_BYTES / 2 ? 2 * chosen : SPARE_BYTES,
         .fill_bytes = SEGMENT_STEP_BYTES,
-        .hasty_records = 1500, /* 75,000 in a second */
+        .hasty_records = 1500, /* that is 75,000 records in a second */
         .fetch_slots = 4096,
         .may_go_back = options->may_go_back};
     struct journal_thread *thread = calloc(1, sizeof(*thread));

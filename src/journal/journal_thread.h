@@ -39,7 +39,7 @@ struct journal_thread_options {
     /* How much journal a restart may read before a checkpoint is due. 0: it depends on the size of the
      * last one. */
     uint64_t checkpoint_bytes;
-    bool has_no_threads; /* the owner does their work, with journal_thread_work() */
+    bool has_no_threads; /* The owner does the work of the threads, with journal_thread_work(). */
     /* Until all members are upgraded, an earlier release must be able to open the directory. So no segment is reused
      * until the owner writes a checkpoint that those releases cannot read either. */
     bool may_go_back;
@@ -54,19 +54,20 @@ int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal
  * it, joins the threads, drops all references and frees; no callback comes from it or after it. */
 struct journal *journal_thread_port(struct journal_thread *thread);
 
-/* How the disk does: each batch that was made durable. */
+/* Measurements of the disk. Each batch that was made durable adds to them. */
 struct journal_metrics {
-    struct histogram sync_ns;       /* of the sync alone */
-    struct histogram batch_ns;      /* writing and sync */
+    struct histogram sync_ns;       /* the time of the sync alone */
+    struct histogram batch_ns;      /* the time of the write and the sync */
     struct histogram batch_records; /* how many records a sync made durable */
-    uint64_t direct_batches;        /* those that did not need the thread */
-    uint64_t written_bytes;         /* of all frames since the start */
-    uint64_t journal_bytes;         /* of all segments in use */
-    uint64_t replay_bytes;          /* of these, what a restart reads */
-    uint64_t checkpoint_bytes; /* of the latest checkpoint that this run has written or loaded */
+    uint64_t direct_batches;        /* batches that did not need the writer's thread */
+    uint64_t written_bytes;         /* the size of all frames since the start */
+    uint64_t journal_bytes;         /* the size of all segments in use */
+    uint64_t replay_bytes;          /* the part of these that a restart reads */
+    /* the size of the latest checkpoint that was written or loaded since the start */
+    uint64_t checkpoint_bytes;
 };
 
-/* A copy; on the owner's thread. */
+/* Copies the metrics. Call it on the owner's thread. */
 void journal_thread_metrics(struct journal_thread *thread, struct journal_metrics *ret_metrics);
 
 /* The sizes of the journal and of the latest checkpoint; on the owner's thread. */
@@ -75,8 +76,9 @@ void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_jou
 
 struct journal_growth {
     uint64_t grown_bytes; /* A checkpoint would shorten the journal by so much. */
-    uint64_t
-        unsynced_bytes; /* of values that are appended, and may not have their space on the disk yet */
+    /* This is the size of the values that are appended, but may not have their space on the disk
+     * yet. */
+    uint64_t unsynced_bytes;
 };
 
 /* On the owner's thread. */

@@ -8,7 +8,8 @@
 #include "bytes.h"
 #include "format.h"
 
-/* A record as it stands in a buffer: lsn and value are not set, the value's bytes are borrowed. */
+/* A record that was read from a buffer. Its lsn and value are not set, and the value's bytes are
+ * borrowed. */
 struct record_image {
     struct decree_record record;
     bool has_value;
@@ -16,10 +17,11 @@ struct record_image {
     const uint8_t *value;
 };
 
-/* Bytes that the record takes, all in all. */
+/* Returns the whole size of the encoded record. */
 uint64_t record_size(const struct decree_record *record);
 
-/* Writes what stands before the value; at most RECORD_HEADER_BYTES_MAX. */
+/* Writes the part of the record before the value, which has at most RECORD_HEADER_BYTES_MAX
+ * bytes. */
 void record_write_header(struct writer *writer, const struct decree_record *record);
 
 /* The checksum that follows the record. header is what record_write_header() wrote; value may be
@@ -31,12 +33,12 @@ uint64_t record_checksum(const uint8_t *header, size_t header_size,
 uint64_t record_checksum_bytes(const uint8_t *header, size_t header_size, const uint8_t *value,
                                size_t value_size, uint64_t chain);
 
-/* Reads only what stands before the value; the value's bytes are not set and nothing is checked.
- * False: the bytes do not even look like a record, or end too early. */
+/* Reads only the part before the value. It does not set the value's bytes, and checks no checksum.
+ * Returns false if the bytes do not have the form of a record, or end too early. */
 bool record_read_header(struct reader *reader, struct record_image *ret_image);
 
-/* Reads a whole record and checks it. chain goes in as the checksum before the record and comes out
- * as the one of the record. False: damaged or cut off. */
+/* Reads a whole record and checks it. On entry, chain is the checksum before the record; on return,
+ * it is the record's own. Returns false if the record is damaged or cut off. */
 bool record_read(struct reader *reader, uint64_t *chain, struct record_image *ret_image);
 
 /* True if this version knows the type and all fields. Only for a record that record_read() has

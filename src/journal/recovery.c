@@ -22,7 +22,8 @@
 #include "record.h"
 #include "segment_scan.h"
 
-/* Of the segment of a folder that this open has made. Behind them are the zeros that it has just written. */
+/* Recovery reads only this much of the segment of a folder that this open has made. The rest has
+ * the zeros that were just written. */
 #define NEW_READ_BYTES (UINT64_C(128) << 10)
 
 struct recovery {
@@ -33,11 +34,11 @@ struct recovery {
     struct segment_scan scan; /* the segment at hand; number 0: none */
     uint8_t *data;            /* its bytes */
     uint64_t file_bytes, capacity;
-    uint64_t first; /* number of the segment where it begins */
+    uint64_t first; /* the number of the segment at which recovery begins */
     uint64_t end;   /* position where the chain ends */
     uint64_t chain; /* the checksum that ends it */
     decree_lsn next_lsn;
-    uint64_t mark; /* the highest position that is said to be synced */
+    uint64_t mark; /* the highest position that any mark reports as synced */
     enum frame_state end_state;
     uint64_t junk_end; /* position past the last byte behind the end that is not zero; 0: none */
 };
@@ -284,7 +285,7 @@ static int look_at_segment(struct recovery *recovery, uint64_t number)
     return 0;
 }
 
-/* Is the end of the chain the end of the journal? */
+/* Returns an error unless the end of the chain is the end of the journal. */
 static int judge_end(struct recovery *recovery)
 {
     char path[FS_PATH_MAX];
@@ -407,7 +408,8 @@ static int mend_unused(struct recovery *recovery, uint64_t number)
     return result;
 }
 
-/* What no mark vouches for is written once more, and what is behind the end becomes zeros again. */
+/* Writes the frames that no mark vouches for once more, and turns the bytes behind the end into
+ * zeros again. */
 static int mend_last(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
@@ -513,7 +515,8 @@ static int read_first_frame(const struct recovery *recovery, uint64_t number,
     return result;
 }
 
-#define FIND_TRIES 1024u /* of numbers, before the directory is asked for the next one */
+/* After this many numbers, the search asks the directory for the next one that exists. */
+#define FIND_TRIES 1024u
 
 /* Finds the segment with the first record that is needed. Its first frame says how the chain and the numbers continue
  * from the one before, which may be gone. */

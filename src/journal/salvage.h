@@ -24,7 +24,7 @@ int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_erro
 int salvage_set_all_aside(struct disk_journal *journal, struct store_error *ret_error);
 
 struct salvage_summary {
-    uint64_t records;      /* whole ones */
+    uint64_t records;      /* the number of intact records */
     decree_slot last_slot; /* the highest slot known to have had a durable vote, whole or not */
 };
 

@@ -27,8 +27,11 @@
 #include "salvage.h"
 #include "segment_scan.h"
 
-#define UNPROVEN_MAX 16u /* records in a row with a wrong checksum, before a chain is given up */
-#define PASSES_MAX 64u   /* a backward search sums at most so many times the bytes of its range */
+/* A chain is given up after this many records in a row with a wrong checksum. */
+#define UNPROVEN_MAX 16u
+/* A backward search computes checksums over at most this many times the bytes of its range, so that
+ * its time stays linear. */
+#define PASSES_MAX 64u
 
 struct salvage_scan { /* the caller sets the first three fields, and zeros the others */
     int (*found)(void *context, const struct record_image *image);         /* not 0 ends the scan */

@@ -9,7 +9,7 @@
 #include "store_error.h"
 
 #define SEGMENT_ENDING ".journal"
-#define SEGMENT_NEW_NAME "segment.new" /* while it is prepared */
+#define SEGMENT_NEW_NAME "segment.new" /* the name of a segment while it is prepared */
 #define SEGMENT_STEP_BYTES (UINT64_C(1) << 20)
 
 struct segment_order {
@@ -17,15 +17,17 @@ struct segment_order {
     const char *directory; /* borrowed from the journal */
     uint64_t incarnation;
     uint64_t number;
-    uint64_t bytes; /* wanted */
-    uint64_t
-        bytes_min;  /* if the disk is too full for more, halves of what is wanted down to this */
+    uint64_t bytes; /* the wanted size */
+    /* If the disk is too full, the wanted size is halved, down to this size. */
+    uint64_t bytes_min;
     bool is_direct; /* the zeros go past the page cache; the fs has such writes */
-    bool
-        reuses; /* SEGMENT_NEW_NAME is the file of an old segment of this size; only for segment_step() */
+    /* SEGMENT_NEW_NAME is the file of an old segment of this size. Only segment_step() supports
+     * this. */
+    bool reuses;
 };
 
-struct segment_maker { /* all zero but the order: nothing is done yet */
+/* A maker starts as all zeros, except for its order. */
+struct segment_maker {
     struct segment_order order;
     bool is_open, is_reserved, is_complete;
     int file;
@@ -33,7 +35,8 @@ struct segment_maker { /* all zero but the order: nothing is done yet */
     uint8_t *edges;         /* while a reused file is open; followed by room for reading */
 };
 
-/* The name of a segment's file, into name[FS_NAME_MAX], and back; 0: not the name of a segment. */
+/* The first function writes the name of a segment's file into name[FS_NAME_MAX]. The second returns
+ * the number, or 0 if the name is not that of a segment. */
 void segment_name(char *name, uint64_t number);
 uint64_t segment_number(const char *name);
 
@@ -44,9 +47,10 @@ void segment_remove_unfinished(struct fs *fs, const char *directory);
  * nothing counts as made, and it can be tried again. Errors: IO. */
 int segment_prepare(const struct segment_order *order, struct store_error *ret_error);
 
-/* The same in steps, between which others can use the disk; call it until is_complete or an error. A step writes
- * and syncs so many zeros. hurries: the rest is only reserved, if the file system can do that. In a reused file
- * a step reads so many bytes for their edges, and with hurries the others stay unknown. */
+/* Makes the segment in steps, so that others can use the disk in between. Call it until is_complete
+ * is set or it fails. A step writes and syncs `bytes` zeros. With `hurries`, the rest is only
+ * reserved, if the file system can do that. In a reused file, a step instead reads that many bytes
+ * to learn their edges (format.h), and with `hurries` the remaining edges stay unknown. */
 int segment_step(struct segment_maker *maker, uint64_t bytes, bool hurries,
                  struct store_error *ret_error);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* segment_scan.c -- what recovery wants to know of a segment's bytes. */
+/* segment_scan.c -- see segment_scan.h. */
 #include "segment_scan.h"
 
 #include <assert.h>
@@ -32,8 +32,8 @@ static bool sector_is_old(const struct segment_scan *scan, uint64_t offset)
            scan->data[(sector + 1) * FS_SECTOR_BYTES - 1] == scan->edges[sector];
 }
 
-/* Could a write of [offset, end) over zeros or old sectors that was cut off, or zeros over such a one,
- * have left these bytes? */
+/* Returns true if these bytes can be the result of a torn write of [offset, end) over zeros or old
+ * sectors, or of a torn write of zeros over such a write. */
 static bool torn_possible(const struct segment_scan *scan, uint64_t offset, uint64_t end)
 {
     assert(offset < end);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* segment_scan.h -- what recovery wants to know of a segment's bytes; pure, over a buffer.
+/* segment_scan.h -- examines the bytes of a segment for recovery. It is pure, and works on a
+ * buffer.
  *
- * The rules by which a torn tail is told from rot are in format.h.
+ * format.h has the rules that tell a torn tail from rot.
  */
 #ifndef DECREE_STORE_SEGMENT_SCAN_H
 #define DECREE_STORE_SEGMENT_SCAN_H
@@ -16,7 +17,7 @@ struct segment_scan {
     uint64_t incarnation;
     uint64_t number;
     uint64_t salt;        /* see segment_salt() */
-    const uint8_t *edges; /* of a reused segment; else NULL */
+    const uint8_t *edges; /* the edges of a reused segment; otherwise NULL */
 };
 
 enum frame_state {
@@ -39,13 +40,13 @@ enum frame_state segment_scan_frame(const struct segment_scan *scan, uint64_t of
                                     uint64_t chain, decree_lsn first_lsn,
                                     struct frame_found *ret_found);
 
-/* True if a frame's header stands here that continues the chain, whatever its records are. */
+/* Returns true if a frame header at this offset continues the chain, whatever its records are. */
 bool segment_scan_continues(const struct segment_scan *scan, uint64_t offset, uint64_t chain,
                             decree_lsn first_lsn);
 
-/* Goes over all that is at offset and behind it. ret_used_end: past the last byte that is neither
- * zero nor old; offset if there is none. ret_mark: the highest synced position that a frame there tells of; 0:
- * none. */
+/* Scans everything from offset on. ret_used_end is the offset past the last byte that is neither
+ * zero nor old, or `offset` if no such byte exists. ret_mark is the highest synced position that a
+ * frame there reports, or 0. */
 void segment_scan_rest(const struct segment_scan *scan, uint64_t offset, uint64_t *ret_used_end,
                        uint64_t *ret_mark);
 

@@ -6,8 +6,8 @@
 #include <decree/paxos.h>
 
 struct segment_entry {
-    decree_lsn first_lsn; /* of its first record, written or not */
-    uint64_t bytes;       /* of the file, without edges */
+    decree_lsn first_lsn; /* the lsn of its first record, even if that is not written yet */
+    uint64_t bytes;       /* the size of the file, without edges */
     bool is_reused;
 };
 

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* slot_index.c -- where in the journal each slot's last accept record stands. */
+/* slot_index.c -- see slot_index.h. */
 #include "slot_index.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define CHUNKS_AHEAD_MAX \
-    16384u /* a jump by more slots than these hold (67 million) is not followed */
-/* Before the first slot of an empty index: slots come nearly in order, but not quite. */
+/* The index does not follow a jump over more than this many chunks, which hold 67 million slots. */
+#define CHUNKS_AHEAD_MAX 16384u
+/* An empty index leaves room for this many chunks before its first slot, because slots arrive
+ * nearly in order, but not quite. */
 #define CHUNKS_BEFORE 16u
 
 void slot_index_release(struct slot_index *index)
@@ -38,7 +39,7 @@ static bool slot_index_grow(struct slot_index *index, uint64_t place)
     return true;
 }
 
-/* A process may have thousands of short logs. */
+/* The first chunk grows in steps, because a process may have thousands of short logs. */
 static bool slot_index_grow_low(struct slot_index *index, decree_slot slot)
 {
     uint32_t count = 64;

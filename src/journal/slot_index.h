@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* slot_index.h -- where in the journal each slot's last accept record stands.
+/* slot_index.h -- maps each slot to the position of its last accept record in the journal.
  *
- * Slots come dense, so it is an array in chunks: 8 bytes a slot. What the array cannot hold, for
- * want of memory or because a slot lies absurdly far from the others, is simply not found; it is
- * never found wrongly. Chunks are given back when the journal is cut, so the array is as long as the
- * journal.
+ * Slots are dense, so the index is an array in chunks, with 8 bytes for each slot. If memory runs
+ * out, or a slot is absurdly far from the others, the index does not find that slot. It never
+ * returns a wrong position. Chunks are freed when the journal is cut, so the array is only as long
+ * as the journal.
  */
 #ifndef DECREE_STORE_SLOT_INDEX_H
 #define DECREE_STORE_SLOT_INDEX_H

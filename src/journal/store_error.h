@@ -8,9 +8,11 @@
 
 struct store_error {
     int code;         /* decree_error: IO, CORRUPT, LOCKED, IDENTITY, VERSION, INVALID, NOMEM */
-    int system_errno; /* of the file operation that failed, positive; else 0 */
-    bool fatal;       /* a sync failed: what was written since the last one is in doubt; stop */
-    char text[512];   /* a sentence that names the file; no full stop, no newline */
+    int system_errno; /* the positive errno of the file operation that failed, or 0 */
+    /* A sync has failed, so all writes since the last good one are in doubt. The caller must
+     * stop. */
+    bool fatal;
+    char text[512]; /* a sentence that names the file; no full stop, no newline */
 };
 
 /* Fills in a code and a sentence and returns code, so that it can end a function. */
@@ -21,8 +23,9 @@ __attribute__((format(printf, 4, 5))) int store_error_set(struct store_error *er
 /* Returns true for the errno of a full disk or an exhausted quota. */
 bool store_errno_is_full(int system_errno);
 
-/* For an error that is filled in, of a sync or a direct write: makes it fatal, unless the disk is full. A bad medium
- * has many errnos besides EIO, such as ENODATA, EREMOTEIO, ENOLINK and ETIMEDOUT. Returns its code. */
+/* Takes the filled-in error of a sync or a direct write, and makes it fatal unless the disk is
+ * full. A bad medium reports many errnos besides EIO, such as ENODATA, EREMOTEIO, ENOLINK and
+ * ETIMEDOUT. Returns the error's code. */
 int store_error_of_sync(struct store_error *error);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* thread_util.c -- a clock, waits with a deadline, quiet threads. */
+/* thread_util.c -- see thread_util.h. */
 #include "thread_util.h"
 
 #include <assert.h>
