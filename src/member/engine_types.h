@@ -14,7 +14,7 @@
 
 struct roster_outcome;
 
-/* Between this node and a peer; see abilities.h. */
+/* A difference between this node and a peer; see abilities.h. */
 enum engine_difference {
     ENGINE_PEER_CANNOT_LOAD = 1,
     ENGINE_PEER_WITHOUT_REGISTERS,
@@ -31,10 +31,12 @@ enum engine_fate {
     ENGINE_FATE_FOREIGN, /* the folder has data that are not this member's in this cluster */
     ENGINE_FATE_SUPERSEDED, /* a new cluster was recovered from this one */
     ENGINE_FATE_OUTDATED,   /* a peer knows of later records; the next start repairs the node */
-    ENGINE_FATE_DIVERGED,   /* it differs from a majority (engine_compare.h); likewise */
-    ENGINE_FATE_ROTTEN,     /* its state in memory has changed by itself; likewise */
-    ENGINE_FATE_FAILED,     /* a sync or a machine on disk has failed, or memory has run out */
-    ENGINE_FATE_UNFIT       /* its program cannot run a version of the machine (versions.h) */
+    /* The node differs from a majority (engine_compare.h). The next start repairs it. */
+    ENGINE_FATE_DIVERGED,
+    /* The node's state in memory has changed by itself. The next start builds it again. */
+    ENGINE_FATE_ROTTEN,
+    ENGINE_FATE_FAILED, /* a sync or a machine on disk has failed, or memory has run out */
+    ENGINE_FATE_UNFIT   /* its program cannot run a version of the machine (versions.h) */
 };
 
 /* A higher rank should lead rather than a lower one; see preference.h. */
@@ -46,17 +48,21 @@ enum engine_event_type {
     ENGINE_EVENT_PEER_FOREIGN,     /* peer belongs to another cluster, and is ignored */
     ENGINE_EVENT_PEER_EMPTIED,     /* peer has another folder than before, and is ignored */
     ENGINE_EVENT_PEER_OLD_RELEASE, /* peer is ignored until it is upgraded */
-    ENGINE_EVENT_REPAIR_WAITS,     /* for peer, or for a leader; repeated from time to time */
-    ENGINE_EVENT_REPAIR_FAILS,     /* no member has a copy of slot; likewise */
-    ENGINE_EVENT_VERSIONS_LOST,    /* of registers, at all members; slot: their number */
-    ENGINE_EVENT_REPAIRED,         /* from the records of all members; applied up to slot */
-    ENGINE_EVENT_RENEWED,          /* the node was a learner until the others had moved on */
-    ENGINE_EVENT_RECOVERED,        /* the new cluster is durable; see engine_recovery() */
-    ENGINE_EVENT_LEAD_RETURNS,     /* this leader hands over to peer, which has a higher rank */
-    ENGINE_EVENT_PEER_DIFFERS,     /* from this node and a majority, at slot */
-    ENGINE_EVENT_DISPUTE,          /* peer differs at slot, and no side has a majority */
+    /* A repair waits for `peer`, or for a leader. This is repeated from time to time. */
+    ENGINE_EVENT_REPAIR_WAITS,
+    /* No member has a copy of `slot`. This is repeated from time to time. */
+    ENGINE_EVENT_REPAIR_FAILS,
+    /* Versions of registers are lost at all members. `slot` has their number. */
+    ENGINE_EVENT_VERSIONS_LOST,
+    /* The node is repaired from the records of all members, and has applied up to `slot`. */
+    ENGINE_EVENT_REPAIRED,
+    ENGINE_EVENT_RENEWED,      /* the node was a learner until the others had moved on */
+    ENGINE_EVENT_RECOVERED,    /* the new cluster is durable; see engine_recovery() */
+    ENGINE_EVENT_LEAD_RETURNS, /* this leader hands over to peer, which has a higher rank */
+    ENGINE_EVENT_PEER_DIFFERS, /* `peer` differs at `slot` from this node and a majority. */
+    ENGINE_EVENT_DISPUTE,      /* peer differs at slot, and no side has a majority */
     ENGINE_EVENT_DISPUTE_ENDS,
-    ENGINE_EVENT_SWITCHED, /* to engine_version(), at slot */
+    ENGINE_EVENT_SWITCHED, /* The machine has switched to engine_version() at `slot`. */
     ENGINE_EVENT_MACHINE,  /* see engine_machine_trouble(); repeated from time to time */
     ENGINE_EVENT_FATE      /* see engine_fate(); peer has shown it, if it is not 0 */
 };
@@ -71,19 +77,19 @@ struct engine_event {
     enum engine_event_type type;
     decree_node_id peer;
     decree_slot slot;
-    enum sample_part part; /* of PEER_DIFFERS */
+    enum sample_part part; /* the part that differs, for ENGINE_EVENT_PEER_DIFFERS */
 };
 
 struct engine_disk {                           /* see engine_machine.h */
     const struct decree_disk_machine *machine; /* copied; NULL: the machine is in memory */
     struct machine_runner runner;
-    uint32_t queue_max, batch_max; /* commands; 0: the default */
+    uint32_t queue_max, batch_max; /* These count commands. 0 selects the default. */
 };
 
 enum machine_trouble_kind {
     MACHINE_LACKS_STATE = 1, /* it is behind the journal's beginning, or has diverged */
     MACHINE_CANNOT_SAVE,
-    MACHINE_FAILS,   /* this one and the rest end the node */
+    MACHINE_FAILS,   /* This kind and the following ones end the node. */
     MACHINE_FOREIGN, /* its position is from another data directory */
     MACHINE_FORKED,  /* it has other commands than the log */
     MACHINE_UNFIT    /* it cannot run the version of a command or of a state */
@@ -106,20 +112,22 @@ struct engine_versions { /* see versions.h; all zero: the machine has only versi
 
 struct engine_switch { /* how far a switch to some version has come */
     bool is_done, is_under_way;
-    decree_node_id obstacle;    /* a member that delays it; 0: none */
-    struct version_range range; /* of that member; all zero: it is silent */
+    decree_node_id obstacle; /* a member that delays it; 0: none */
+    /* the versions that this member can run; all zero if it is silent */
+    struct version_range range;
 };
 
 struct machine_trouble {
     enum machine_trouble_kind kind;
     int error;
-    decree_slot slot, log;         /* of the machine's last command, and of the log's */
+    decree_slot slot, log;         /* the slots of the machine's last command, and of the log's */
     char text[MACHINE_TEXT_BYTES]; /* the call that has failed, and why */
-    uint32_t version;              /* UNFIT: the one that is needed, */
-    struct version_range range;    /* and those of the program */
+    uint32_t version;              /* for MACHINE_UNFIT: the version that is needed */
+    struct version_range range;    /* for MACHINE_UNFIT: the versions that the program has */
 };
 
-/* A start leaves these out, against old copies of its folder. They may all be 0. */
+/* A start skips these amounts of numbers, in case its folder is an old copy (marks.h). They may all
+ * be 0. */
 struct engine_numbers {
     uint64_t sequences; /* of commands, and of the proposals of registers; below 2^60 */
     uint64_t rounds;    /* of heartbeats and reads; below 2^32 */
@@ -127,17 +135,20 @@ struct engine_numbers {
     uint64_t ballots;   /* below 2^16 */
 };
 
-struct engine_progress { /* of a member, as this node sees it */
-    bool heard;          /* within an election timeout */
+/* The progress of a member, as this node sees it. */
+struct engine_progress {
+    bool heard; /* The member was heard within an election timeout. */
     bool caught_up;
-    bool in_doubt;         /* it has lost records, and is a learner until it is repaired */
-    bool emptied;          /* it has come with another folder, and must be replaced */
-    bool is_stalled;       /* of this node: commands cannot be decided; see stall.h */
-    enum engine_rank rank; /* as it has last named it */
+    bool in_doubt;   /* it has lost records, and is a learner until it is repaired */
+    bool emptied;    /* it has come with another folder, and must be replaced */
+    bool is_stalled; /* Commands cannot be decided (stall.h). This is set only for this node. */
+    enum engine_rank rank; /* the rank that it has last reported */
     decree_slot applied;
     uint64_t registers_behind; /* versions that it has not confirmed; see register/catch_up.h */
-    uint64_t registers_lost;   /* of this node: versions that this run has learned to be lost */
-    bool registers_are_late;   /* these are more than the writes of the last moments */
+    /* For this node only, this counts the versions that it has found to be lost since its start. */
+    uint64_t registers_lost;
+    /* The member has been behind for too long to blame only recent writes. */
+    bool registers_are_late;
 };
 
 struct engine_recovery {
@@ -149,8 +160,9 @@ struct engine_recovery {
     bool complete;             /* the new cluster is durable */
 };
 
-/* Called once, like a completion. error 0: see outcome; unless it is a refusal, the change is in effect at
- * this node. LOST: the time is up or the node closes, and the change may still happen; outcome is NULL. */
+/* This is called once, like a completion. With error 0, outcome has the result; unless that is a
+ * refusal, the change is in effect at this node. LOST means that the time is up or the node closes.
+ * The change may then still happen, and outcome is NULL. */
 typedef void engine_changed(void *argument, int error, const struct roster_outcome *outcome);
 
 /* Called once; reply is borrowed for the call. error: 0, or LOST, and then reply is NULL. */

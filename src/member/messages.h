@@ -50,9 +50,11 @@
 #include "journal.h"
 #include "roster.h"
 
-#define GREETING_INCARNATION_MAX (UINT64_C(1) << 24) /* the limit of the registers */
+/* The registers allow no higher incarnation. */
+#define GREETING_INCARNATION_MAX (UINT64_C(1) << 24)
 #define SAMPLES_IN_NOTE 16u
-#define PIECE_BYTES (128u << 10) /* of a checkpoint; as in its file, so nothing is copied */
+/* A piece of a checkpoint has the same size as in its file, so nothing is copied. */
+#define PIECE_BYTES (128u << 10)
 #define STAMP_RUN_MASK ((UINT64_C(1) << 28) - 1)
 
 struct packed { /* a message for a peer; it can be copied until it is sealed */
@@ -60,16 +62,17 @@ struct packed { /* a message for a peer; it can be copied until it is sealed */
     struct decree_pvalue carrier; /* has a reference on the bytes, if the message has any */
 };
 
-/* Completes the message for the transport; and drops its bytes afterwards. */
+/* The first function completes the message for the transport. The second drops its bytes
+ * afterwards. */
 const struct decree_message *packed_seal(struct packed *packed, decree_node_id from);
 void packed_release(struct packed *packed);
 
 /* ---- notes ---- */
 
 struct greeting_mark {    /* how far a node's journal has come */
-    uint64_t run;         /* random, of each start; never 0 in a sender's own mark */
+    uint64_t run;         /* a random name of the start; never 0 in a sender's own mark */
     uint64_t incarnation; /* 0: the sender gives no marks yet */
-    decree_lsn lsn;       /* durable */
+    decree_lsn lsn;       /* the last durable record */
 };
 
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
@@ -82,14 +85,15 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     bool leads_first, leads_last;  /* its rank, see preference.h */
     bool is_stalled;               /* it leads, and decides nothing; see stall.h */
     struct version_range versions; /* of its machine */
-    bool agrees;                   /* to the next_version of its roster, durably; see switcher.h */
-    bool is_before_oldest;         /* it cannot run the version of its applied slot */
-    bool asks;                     /* for a greeting in return */
-    bool recognises; /* the sender has found the receiver's mark of it in its lineage */
-    uint64_t identity, former, epoch; /* of the sender's latest roster */
+    /* The sender has durably agreed to the next_version of its roster; see switcher.h. */
+    bool agrees;
+    bool is_before_oldest; /* it cannot run the version of its applied slot */
+    bool asks;             /* The sender asks for a greeting in return. */
+    bool recognises;       /* the sender has found the receiver's mark of it in its lineage */
+    uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
     uint64_t applied_epoch;
     decree_slot applied;
-    uint64_t moved_era; /* the sender has done its part of this move; 0: of none */
+    uint64_t moved_era; /* the era of the move in which the sender has done its part, or 0 */
     uint64_t folder, doubt;
     struct greeting_mark mark;
     /* What the sender knows of the receiver; 0: nothing. */
@@ -105,9 +109,9 @@ struct sample {
 };
 
 struct samples_note {
-    uint64_t run, epoch; /* of the sender, and of its latest roster */
+    uint64_t run, epoch; /* the sender's run, and the epoch of its latest roster */
     decree_slot base;    /* only sums with equal bases can be compared */
-    uint64_t kind;       /* only digests of states with equal kinds can */
+    uint64_t kind;       /* Only digests of equal kinds can be compared. */
     uint32_t count;
     struct sample samples[SAMPLES_IN_NOTE];
 };
@@ -131,7 +135,7 @@ const struct decree_value *note_unpack(const struct decree_message *message);
 
 struct heartbeat_extra {
     bool greets;                   /* the sender knows greetings */
-    bool can_load, has_checkpoint; /* earlier releases take the second for the first */
+    bool can_load, has_checkpoint; /* Earlier releases read has_checkpoint as can_load. */
 };
 
 void heartbeat_extra_pack(struct heartbeat_extra extra, struct decree_message *heartbeat);
@@ -175,15 +179,16 @@ struct stamp stamp_unpack_accepted(const struct decree_register_message *vote);
 
 /* ---- slots and checkpoints ---- */
 
-struct slots_ask { /* for the decided slots from first on */
+/* Asks for the decided slots from `first` on. */
+struct slots_ask {
     decree_slot first;
     bool is_repeated;
 };
 
 struct piece_ask {
-    uint64_t digest; /* of the checkpoint */
+    uint64_t digest; /* the digest of the checkpoint */
     uint64_t offset;
-    uint32_t count; /* of pieces */
+    uint32_t count; /* the number of pieces */
 };
 
 struct packed slots_ask_pack(decree_node_id to, struct slots_ask ask);
@@ -198,28 +203,31 @@ bool piece_unpack(const struct decree_message *message, struct journal_piece *pi
 /* ---- streams; see taker.h ---- */
 
 #define STREAM_HEAD_BYTES 42u
-#define STREAM_BODY_BYTES (PIECE_BYTES - STREAM_HEAD_BYTES) /* at most */
-#define STREAM_PIECES_FIRST 2u                              /* are sent without an ask */
-#define STREAM_PIECES_MAX 32u /* under way, or waiting for the machine */
+/* A message of a stream has at most this many bytes in its body. */
+#define STREAM_BODY_BYTES (PIECE_BYTES - STREAM_HEAD_BYTES)
+#define STREAM_PIECES_FIRST 2u /* The sender sends this many pieces before the first ask. */
+#define STREAM_PIECES_MAX 32u /* At most this many pieces are under way, or wait for the machine. */
 
 enum stream_kind {
     /* To the sender: */
-    STREAM_REQUEST =
-        1,      /* index: the least slot of use; number: the machine has this one; body: the hint */
-    STREAM_ASK, /* index: all pieces before it have come; number: all before it may be sent */
+    /* In a request, index is the lowest slot that is of use, number is the slot that the machine
+     * has, and the body is the hint. */
+    STREAM_REQUEST = 1,
+    /* All pieces before `index` have come, and all pieces before `number` may be sent. */
+    STREAM_ASK,
     STREAM_STOP,
     /* To the receiver: */
     STREAM_OFFER, /* number: the applied slot */
-    STREAM_PIECE, /* index; number: about the bytes of the whole stream; body */
+    STREAM_PIECE, /* This is piece `index`. number is about the size of the whole stream. */
     STREAM_ALIVE, /* answers a repeated ask */
     STREAM_GONE   /* the stream has failed, or is unknown */
 };
 
 struct stream_message {
     enum stream_kind kind;
-    bool is_part;             /* a request or an ask: for a part of the machine, without the core */
-    bool is_repeated;         /* an ask after a silence */
-    bool is_last;             /* a piece */
+    bool is_part;     /* A request or an ask concerns a part of the machine, without the core. */
+    bool is_repeated; /* This ask is repeated after a silence. */
+    bool is_last;     /* This piece is the last one. */
     uint64_t request, making; /* the receiver's and the sender's name of the stream; 0: not known */
     uint64_t index, number;
     const uint8_t *body; /* borrowed */
@@ -235,16 +243,17 @@ struct decree_value *stream_encode(const struct stream_message *message);
 /* Takes over the reference on bytes. is_again: as in struct decree_message. */
 struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again);
 
-/* Returns the bytes, which are borrowed from the message; NULL: it is none of a stream, or is damaged. */
+/* Returns the bytes, which are borrowed from the message. Returns NULL if the message belongs to no
+ * stream, or is damaged. */
 struct decree_value *stream_unpack(const struct decree_message *message,
                                    struct stream_message *ret_stream);
 
 /* ---- the survey of a repair; see member_repair.h ---- */
 
 struct survey_ask {
-    uint64_t question; /* its number */
-    uint64_t epoch;    /* of the sender's roster */
-    decree_slot first; /* of a page of votes; 0: the question is about the bounds */
+    uint64_t question; /* the number of the question */
+    uint64_t epoch;    /* the epoch of the sender's roster */
+    decree_slot first; /* the first slot of a page of votes; 0 asks for the bounds */
     bool is_repeated;
 };
 
@@ -253,7 +262,7 @@ struct survey_answer {
     decree_slot decided;
     /* The bounds: */
     struct decree_ballot promised;
-    decree_slot last; /* with a vote */
+    decree_slot last; /* the last slot with a vote */
     bool is_damaged;
     /* A page: */
     uint32_t slot_count, vote_count;

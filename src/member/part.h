@@ -17,34 +17,38 @@
 #include "messages.h"
 #include "standing.h"
 
-#define EFFECTS_MAX (4 * DECREE_MEMBERS_MAX) /* of one call, which may greet all peers */
+/* One call has at most this many effects. It may greet all peers. */
+#define EFFECTS_MAX (4 * DECREE_MEMBERS_MAX)
 
-struct view { /* of the whole member; only the engine writes it */
+/* The state of the whole member, as its parts see it. Only the engine writes it. */
+struct view {
     decree_node_id self;
     uint64_t now_ns;
     uint64_t incarnation;
     bool is_started;
     bool is_busy;      /* the effects of the cores are borrowed, so no core may be stepped */
     bool is_writing;   /* the journal has an order for a checkpoint */
-    bool can_load;     /* a peer's checkpoint */
+    bool can_load;     /* The member can load a peer's checkpoint. */
     bool can_exchange; /* see machine_exchange.h */
     decree_slot applied;
     decree_slot machine_slot; /* the machine was loaded with a state that has all slots up to it */
-    decree_slot
-        held_slot; /* the machine lacks the commands from it on (holder.h); 0: it lacks none */
-    decree_lsn persisted;          /* by the journal's numbers */
-    decree_lsn awaited;            /* likewise: the last record that a sync was asked for */
-    uint32_t seats;                /* of the members that get messages, and of this one */
-    enum feature_level level;      /* of all members */
-    struct version_range versions; /* of this program's machine */
-    uint32_t
-        version; /* of the machine: in force at the applied slot, or at machine_slot if that is later */
+    /* The machine lacks the commands from this slot on (holder.h). It is 0 if the machine lacks
+     * none. */
+    decree_slot held_slot;
+    decree_lsn persisted; /* the last durable record, in the journal's numbers */
+    decree_lsn awaited;   /* the last record that a sync was asked for, in the same numbers */
+    uint32_t seats;       /* the seats of this member and of those that get messages, as a set */
+    enum feature_level level;      /* the level that all members have */
+    struct version_range versions; /* the versions that this program's machine can run */
+    /* This version of the machine is in force at the applied slot, or at machine_slot if that is
+     * later. */
+    uint32_t version;
 
     /* The rest is all zero if the members cannot change. */
     bool has_roster;
     bool is_volatile, lacks_base; /* see engine_members.h */
     bool is_repairing;            /* the node is in doubt, or recovering */
-    bool took_effect;             /* the configuration that was decided last */
+    bool took_effect;             /* The configuration that was decided last has taken effect. */
     enum engine_fate fate;
     uint64_t run, folder;
     uint64_t started_ns, heartbeat_ns, election_ns;
@@ -66,7 +70,8 @@ static inline bool view_is_in_step(const struct view *view)
     return view->applied >= view->machine_slot && view->held_slot == 0;
 }
 
-/* Returns true if a node must begin with a checkpoint instead of this slot. lacks_base: as it says of itself. */
+/* Returns true if a node must begin with a checkpoint instead of this slot. lacks_base is what that node
+ * reports of itself. */
 static inline bool view_needs_base(const struct view *view, decree_node_id id, bool lacks_base,
                                    decree_slot slot)
 {
@@ -76,8 +81,8 @@ static inline bool view_needs_base(const struct view *view, decree_node_id id, b
 
 enum effect_type {
     EFFECT_SEND = 1,
-    EFFECT_EVENT,      /* for the owner */
-    EFFECT_DIFFERENCE, /* likewise */
+    EFFECT_EVENT,      /* reports an event to the owner */
+    EFFECT_DIFFERENCE, /* reports a difference to the owner */
     EFFECT_END,        /* the node takes no further part */
     EFFECT_WRITE,      /* the next piece of a checkpoint goes to the journal */
     EFFECT_FINISH,     /* the journal completes the checkpoint */
@@ -88,7 +93,7 @@ enum effect_type {
 
 struct ending {
     enum engine_fate fate;
-    decree_node_id peer; /* that has shown it; 0: none */
+    decree_node_id peer; /* the peer that has revealed the fate, or 0 */
     uint64_t twin;       /* OUTDATED: the highest incarnation that a twin is known to have */
 };
 
@@ -121,7 +126,8 @@ struct effect { /* it has a reference on its value */
 
 /* Effects without data or order. Several parts may want the same, and the engine then does it once. */
 enum want {
-    WANT_TURN = 1 << 0,      /* of the parts that depend on the roster, before the next heartbeat */
+    /* The parts that depend on the roster get a turn before the next heartbeat. */
+    WANT_TURN = 1 << 0,
     WANT_GREETINGS = 1 << 1, /* that turn greets all peers */
     WANT_PEERS = 1 << 2,     /* it tells the owner that the peers have changed */
     WANT_SAVE = 1 << 3       /* it stores the standing */
@@ -154,7 +160,8 @@ static inline void effects_send_stream(struct effects *out, decree_node_id to,
         effects_send(out, stream_pack(to, bytes, false));
 }
 
-/* The time of the call that follows this step of a machine: in the owner's next turn, or in a millisecond. */
+/* Returns when to call a machine again after this step: in the owner's next turn, or in a
+ * millisecond. */
 static inline uint64_t stream_next_ns(const struct view *view, int step)
 {
     return view->now_ns + (step == EXCHANGE_WAIT ? UINT64_C(1000000) : UINT64_C(1000));

@@ -12,8 +12,8 @@
 
 #define QUEUE_MAX_DEFAULT 16384u
 #define QUEUE_BYTES_MAX (UINT64_C(32) << 20)
-#define BATCH_MAX_DEFAULT 1024u             /* as decree/disk.h promises */
-#define BATCH_BYTES_MAX (UINT64_C(4) << 20) /* and one command more */
+#define BATCH_MAX_DEFAULT 1024u             /* decree/disk.h promises this default. */
+#define BATCH_BYTES_MAX (UINT64_C(4) << 20) /* A batch exceeds this size by at most one command. */
 #define ITEMS_FIRST 16u
 #define HISTORY_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 #define WARN_NS UINT64_C(10000000000)
@@ -180,7 +180,8 @@ static void applier_end_apply(struct applier *applier)
             applier_complete_read(applier, item);
             continue;
         }
-        if (applier->log->proposals_open > 0) /* else the table of waiters may not exist */
+        /* Without open proposals, the table of waiters may not exist. */
+        if (applier->log->proposals_open > 0)
             log_core_complete(applier->log, &decision, 0, entry->result);
         entry++;
         decree_value_unref(item.command.value);

@@ -43,36 +43,41 @@
 #define APPLIER_HEAD_BYTES 20u
 
 struct apply_item {
-    enum job_kind kind; /* 0: a read */
-    decree_slot slot;   /* of a position; else the last one that the core had delivered */
-    uint64_t number;    /* a position's history; the read's name; the digest's version */
+    enum job_kind kind; /* 0 stands for a read */
+    /* For an item with a position, this is its slot. Otherwise it is the last slot that the core
+     * had delivered. */
+    decree_slot slot;
+    /* Depending on the kind, this is a position's history, a read's name, or a digest's version. */
+    uint64_t number;
     struct decree_command command; /* with a reference */
     uint32_t from, version;        /* as in struct machine_job */
 };
 
-struct pending_votes { /* records of one append */
+/* The records of one append, which are not durable yet. */
+struct pending_votes {
     decree_lsn lsn;
     decree_slot first;
 };
 
 enum stream_state {
     STREAM_NONE = 0,
-    STREAM_GIVE_WAITS, /* for the job that begins the save */
+    STREAM_GIVE_WAITS, /* The stream waits for the job that begins the save. */
     STREAM_GIVES,
     STREAM_GIVEN, /* the buffer has the last bytes, or the save has failed */
     STREAM_TAKES,
     STREAM_TAKEN /* the job that ends the load is in the queue */
 };
 
-struct applier_stream { /* of a state, to a peer or from one */
+/* The stream of a state to a peer (a give) or from a peer (a take). */
+struct applier_stream {
     enum stream_state state;
-    bool is_ended; /* a give: the engine has left it */
-    bool is_begun; /* a take: the job that begins the load is in the queue, or done */
+    bool is_ended; /* The engine has ended this give. */
+    bool is_begun; /* The job that begins the load of this take is in the queue, or done. */
     bool is_lent;  /* a job has the buffer, or will have it */
     int error;
     uint8_t *buffer;
     size_t at, size; /* the bytes that the engine has not read, or has written */
-    uint64_t bytes;  /* as save_begin has said */
+    uint64_t bytes;  /* the size that save_begin has reported */
     uint8_t head[APPLIER_HEAD_BYTES];
     size_t head_at;
 };
@@ -85,9 +90,11 @@ struct applier {
     const struct versions *versions;
 
     struct engine_disk config;
-    struct decree_position last;  /* after the last decided command */
-    struct decree_position found; /* by open; all zero once the log has reached it */
-    decree_slot machine_slot;     /* of the machine's last command */
+    struct decree_position last; /* the position after the last decided command */
+    /* This is the position at which open has found the machine. It becomes all zeros once the log
+     * has reached it. */
+    struct decree_position found;
+    decree_slot machine_slot; /* the slot of the machine's last command */
     bool lacks_state;
     uint64_t warn_ns;
     bool has_failed;
@@ -102,22 +109,23 @@ struct applier {
 
     struct machine_job job;
     bool is_running;
-    uint64_t moved_ns;  /* the last job has ended */
-    uint32_t job_items; /* at the head of the queue */
+    uint64_t moved_ns;  /* when the last job ended */
+    uint32_t job_items; /* The running job covers this many items at the head of the queue. */
     uint32_t entries_room;
 
-    uint32_t syncs;                /* in the queue */
-    struct decree_position synced; /* the state has it, or a later one, after these */
+    uint32_t syncs; /* the number of syncs in the queue */
+    /* After these syncs, the machine's durable state is at this position or a later one. */
+    struct decree_position synced;
     struct engine_checks checks;
     uint64_t digest, digest_version; /* the digest is that of the state after digest_slot */
     decree_slot digest_slot, digest_asked;
     struct applier_stream stream;
-    uint8_t head[APPLIER_HEAD_BYTES]; /* of the checkpoint that is being loaded */
+    uint8_t head[APPLIER_HEAD_BYTES]; /* the head of the checkpoint that is being loaded */
     size_t head_at;
 };
 
-/* The five pointers are set, and the view has its standing. Opens the machine. After a failure of this or a later call,
- * has_failed is set, and a started node ends. */
+/* Opens the machine. The caller has set the first five pointers, and the view has its standing. If
+ * this call or a later one fails, has_failed is set, and a started node ends. */
 void applier_open(struct applier *applier, const struct engine_disk *config,
                   const struct decree_machine_versions *versions);
 
@@ -131,7 +139,8 @@ void applier_drain(struct applier *applier);
 bool applier_on_records(struct applier *applier, const struct decree_record *records,
                         uint32_t count, decree_lsn lsn);
 
-/* A command for the machine is decided; a read may be answered after the commands so far. */
+/* The first function queues a decided command for the machine. The second queues a read, which is
+ * answered after all earlier commands. */
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision);
 void applier_on_read(struct applier *applier, uint64_t name);
 
@@ -141,7 +150,8 @@ void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t versi
 /* The checkpoint of a start ends at this position. */
 void applier_on_checkpoint(struct applier *applier, struct decree_position position);
 
-/* Returns false if the member must take no further command. is_own: from its own program. */
+/* Returns false if the member must take no further command. is_own means that the command comes
+ * from the member's own program. */
 bool applier_has_room(const struct applier *applier, bool is_own);
 
 /* Returns false while the machine's files have no state that a restart could use. */
@@ -155,7 +165,8 @@ struct engine_checks applier_wrap_checks(struct applier *applier,
 void applier_turn(struct applier *applier);
 bool applier_is_due(const struct applier *applier);
 
-/* For applier_state.c. The first returns false if the applier has failed, also for lack of memory now. */
+/* These are for applier_state.c. applier_push() returns false if the applier has failed, or fails
+ * now for lack of memory. */
 bool applier_push(struct applier *applier, struct apply_item item);
 void applier_end_stream(struct applier *applier);
 

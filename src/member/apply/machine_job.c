@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#define SAVE_ROOM_MIN (128u << 10) /* as decree/disk.h promises */
+#define SAVE_ROOM_MIN (128u << 10) /* decree/disk.h promises save_next this much room. */
 
 /* A machine may write a few bytes in each call, and a job for each would be slow. */
 static int job_save_next(struct machine_job *job)

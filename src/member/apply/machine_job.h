@@ -33,19 +33,26 @@ struct machine_job {
     struct runner_job base;
     struct decree_disk_machine machine;
     struct decree_machine_versions versions; /* its functions may be NULL */
-    bool has_open, has_save, has_load;       /* the machine has begun these, and not ended them */
+    /* The machine has begun these operations, and has not ended them. */
+    bool has_open, has_save, has_load;
 
     enum job_kind kind;
-    struct decree_position position; /* from OPEN, and for LOAD_END and CONVERT */
-    uint32_t from, version;          /* CONVERT; the second also for ENTER and a load */
-    struct decree_entry *entries;    /* APPLY */
+    /* JOB_OPEN returns this position. JOB_LOAD_END and JOB_CONVERT take it. */
+    struct decree_position position;
+    /* JOB_CONVERT uses both versions. JOB_ENTER and a load use only `version`. */
+    uint32_t from, version;
+    struct decree_entry *entries; /* the commands of JOB_APPLY */
     uint32_t count;
-    uint8_t *buffer; /* JOB_BUFFER_BYTES, of which SAVE_NEXT fills size, and LOAD_NEXT reads size */
+    /* The buffer has JOB_BUFFER_BYTES. JOB_SAVE_NEXT fills `size` bytes of it, and JOB_LOAD_NEXT
+     * reads as many. */
+    uint8_t *buffer;
     size_t size;
     decree_digest *digest;
     void *digest_context;
 
-    uint64_t number; /* the digest; the bytes of a save; 1 if SAVE_NEXT has more */
+    /* Depending on the job, this result is the digest, the size of a save, or 1 if JOB_SAVE_NEXT
+     * has more bytes. */
+    uint64_t number;
     int error;
     char text[MACHINE_TEXT_BYTES]; /* after an error: the call and its reason */
 };

@@ -5,12 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FOUNDERS_ELECTIONS 3u /* so long a new cluster waits for a founder that has not started */
+/* A new cluster waits this many election timeouts for a founder that has not started. */
+#define FOUNDERS_ELECTIONS 3u
 #define REQUESTS_MAX 64u
-#define HEALTH_HEARTBEATS 3u /* a member that has just started is heard within so many */
-/* So long the answer to a removal waits for the end of its move; less than the timeouts of clients. */
+/* A member that has just started is heard within this many heartbeats. */
+#define HEALTH_HEARTBEATS 3u
+/* The answer to a removal waits at most this long for the end of its move. That is less than the
+ * timeouts of clients. */
 #define HANDOVER_NS UINT64_C(1500000000)
-/* So long a request waits behind others; longer than the handover of the one before it. */
+/* A request waits at most this long behind others. That is longer than the handover of the request
+ * before it. */
 #define QUEUE_NS UINT64_C(2000000000)
 
 struct change_request {
@@ -19,8 +23,9 @@ struct change_request {
     void *argument;
     uint64_t asked_ns, deadline_ns;
     bool is_proposed, is_reading, has_read;
-    bool was_first;  /* until then, nothing was done for it */
-    bool hands_over; /* it has removed a voter, from which the others still copy */
+    /* The request has reached the head of the queue. Before that, nothing is done for it. */
+    bool was_first;
+    bool hands_over; /* The request has removed a voter, from which the others still copy. */
     struct roster_outcome outcome;
     struct roster_change change;
 };

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* steward.h -- proposes rosters: for the changes that operators ask for, one after the other, and for the leader's
- * own steps. The leader gives the cluster its identity, records the folders of members, promotes learners, and begins
- * and ends moves, and switches the version of the machine (switcher.h). All that it needs is in the roster and in the greetings. So the next leader continues where this one
- * stops.
+ * own steps. The leader gives the cluster its identity, records the folders of members, promotes learners, begins and ends moves, and switches the version of the machine
+ * (switcher.h). All that it needs is in the roster and in the greetings. So the next leader continues where this one stops.
  *
  * A roster has no effect if another one was decided first. Then the change is checked and proposed again. A
  * refusal is final only after a linearizable read, because this node may not know the latest roster.
@@ -26,8 +25,8 @@ struct steward {
 
     struct change_request *requests; /* in order; the first is under way */
     bool proposing, reading;
-    bool begins_switch;         /* the proposed roster does */
-    const struct greeting *own; /* during a turn */
+    bool begins_switch;         /* The proposed roster begins a switch of the version. */
+    const struct greeting *own; /* this node's own greeting; valid only during a turn */
     struct roster next;
 };
 
@@ -35,7 +34,7 @@ struct steward {
 int steward_request(struct steward *steward, const struct roster_change *change,
                     uint64_t timeout_ns, engine_changed *done, void *argument);
 
-/* own: what this node reports of itself. */
+/* own is what this node reports of itself in its greetings. */
 void steward_turn(struct steward *steward, const struct greeting *own);
 
 /* Completes all requests with LOST. */

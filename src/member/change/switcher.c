@@ -2,15 +2,16 @@
 /* switcher.c -- see switcher.h. */
 #include "switcher.h"
 
-/* The members have so many election timeouts to agree. Other members wait twice as long for the leader, which may be
- * of a release that knows no switches. */
+/* The members have this many election timeouts to agree. Other members wait twice as long for the leader, which may
+ * be of a release that knows no switches. */
 #define AGREEMENT_ELECTIONS 5u
 
-struct member_poll {             /* of all members, about one version */
-    struct version_range common; /* all that are heard can run these */
+/* What all members have reported about one version. */
+struct member_poll {
+    struct version_range common; /* All members that are heard can run these versions. */
     uint32_t lowest;             /* no member that is heard can run an earlier version */
     decree_node_id silent, unable;
-    struct version_range range; /* of the unable one */
+    struct version_range range; /* the versions of the member `unable` */
     bool peers_agree;
 };
 

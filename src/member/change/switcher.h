@@ -26,9 +26,9 @@ struct switcher {
     const struct peers *peers;
     bool is_automatic, is_stand_in; /* see struct engine_versions */
 
-    uint32_t wanted;   /* by this member's program; 0: none */
-    uint32_t pending;  /* the roster's next_version, as last seen ... */
-    uint64_t since_ns; /* ... and since when */
+    uint32_t wanted;   /* the version that this member's program asks for, or 0 */
+    uint32_t pending;  /* the roster's next_version, as last seen */
+    uint64_t since_ns; /* when that value was first seen */
 };
 
 struct switch_step { /* the two fields of the next roster */
@@ -38,7 +38,8 @@ struct switch_step { /* the two fields of the next roster */
 /* Returns the version that the standing should have as agreed_version. */
 uint32_t switcher_agreement(const struct switcher *switcher);
 
-/* Returns true if this member should propose a roster. agrees: its own agreement is durable. */
+/* Returns true if this member should propose a roster. agrees means that its own agreement is
+ * durable. */
 bool switcher_next_step(struct switcher *switcher, bool leads, bool agrees,
                         struct switch_step *ret_step);
 

@@ -19,8 +19,9 @@ struct versions {
     void *context;
     bool is_on_disk;
 
-    uint32_t loading;               /* the version of the state that is being loaded */
-    struct machine_trouble trouble; /* kind 0: none. After it, the machine gets no further call */
+    uint32_t loading; /* the version of the state that is being loaded */
+    /* Its kind is 0 while all is well. After trouble, the machine gets no further call. */
+    struct machine_trouble trouble;
 };
 
 struct version_range versions_range(const struct engine_versions *config);

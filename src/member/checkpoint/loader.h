@@ -29,19 +29,23 @@
 
 #define LOADER_SUM_BYTES 24u
 
-struct command_sum { /* of the decisions after a slot */
+/* The sum over the decisions after the slot `base`. */
+struct command_sum {
     decree_slot base;
     uint64_t sum;
 };
 
-struct loader { /* all zero after the first field: nothing is being loaded */
+/* While nothing is being loaded, all fields but the first are zero. */
+struct loader {
     struct versions *versions;
-    uint32_t version;               /* of the machine's state; 0 until it is known */
-    uint8_t *saved;                 /* of the core: so far, or all of it */
-    size_t saved_bytes, saved_size; /* size: 0 until it is known */
-    void *load;                     /* of the machine */
-    decree_slot slot;               /* known when saved is complete; else 0 */
-    decree_slot machine_slot;       /* likewise; that of the mark, or else the same */
+    uint32_t version;               /* the version of the machine's state; 0 until it is known */
+    uint8_t *saved;                 /* the core's part of the checkpoint, as far as it has come */
+    size_t saved_bytes, saved_size; /* saved_size is 0 until it is known */
+    void *load;                     /* the result of the machine's load_begin */
+    decree_slot slot;               /* 0 until `saved` is complete */
+    /* This is the slot in the mark, or `slot` if the checkpoint has no mark. It is known when
+     * `slot` is. */
+    decree_slot machine_slot;
     bool has_sum, is_local;
     struct command_sum commands;
 };

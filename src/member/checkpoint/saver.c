@@ -6,11 +6,15 @@
 
 #include "value.h"
 
+/* The saver pauses for this long between two slices. */
 #define PAUSE_NS UINT64_C(200000)
 #define RETRY_NS UINT64_C(1000000000)
-#define RECORD_BYTES 64u /* of a record in the journal, beside its value; at most */
-#define REFUSALS_MAX 60u /* one each second */
-#define SMALLER_BYTES (UINT64_C(32) << 20) /* less is not worth a checkpoint */
+/* A record in the journal takes at most this many bytes in addition to its value. */
+#define RECORD_BYTES 64u
+/* The owner is notified after this many refusals in a row. One attempt is made each second. */
+#define REFUSALS_MAX 60u
+/* A state that has shrunk by less than this is not worth a checkpoint. */
+#define SMALLER_BYTES (UINT64_C(32) << 20)
 
 /* It has room for two pieces, so that the machine always finds room for one. */
 static bool saving_new_piece(struct saving *saving)
@@ -226,7 +230,7 @@ bool saver_on_written(struct saver *saver, int error)
     saver->is_needed = false;
     if (saving->asked > saver->answered) {
         saver->answered = saving->asked;
-        saver->out->wants |= WANT_TURN; /* the owner looks after each turn */
+        saver->out->wants |= WANT_TURN; /* The owner checks for the answer after each turn. */
     }
     return true;
 }

@@ -16,8 +16,11 @@
 #include "loader.h"
 #include "part.h"
 
-#define SAVER_QUIET_NS UINT64_C(250000000) /* without a command: no writer is left to disturb */
-#define SAVER_SIZE_NS UINT64_C(100000000)  /* between two questions for the state's size */
+/* After this long without a command, a checkpoint disturbs no writer, so it need not wait for the
+ * end of a rest. */
+#define SAVER_QUIET_NS UINT64_C(250000000)
+/* The machine is asked for the size of its state at this interval. */
+#define SAVER_SIZE_NS UINT64_C(100000000)
 
 enum saving_state {
     SAVER_NONE = 0,
@@ -28,22 +31,23 @@ enum saving_state {
 
 struct saving { /* one checkpoint */
     enum saving_state state;
-    void *save;                 /* of the machine; NULL: complete */
-    struct decree_value *piece; /* being filled */
+    void *save;                 /* the machine's handle for the save; NULL once it is complete */
+    struct decree_value *piece; /* the piece that is being filled */
     uint8_t *room;              /* its bytes */
     uint32_t filled;
     bool first;    /* the next piece is the first */
     bool is_local; /* see machine_exchange.h */
     decree_slot slot;
-    uint64_t state_bytes;  /* save_size() at the beginning */
-    decree_lsn first_lsn;  /* of the records that the journal needs beside the checkpoint */
-    decree_lsn needed_lsn; /* must be durable before the end; 0: not yet known */
-    bool appends_again;    /* records that must outlive the cut are still being appended ... */
-    uint64_t again_bytes;  /* ... of about this size */
-    uint64_t next_ns;      /* time of the next slice */
-    uint64_t given_ns;     /* of the last piece */
+    uint64_t state_bytes; /* the result of save_size() when the checkpoint began */
+    decree_lsn first_lsn; /* the first record that the journal needs beside the checkpoint */
+    /* This record must be durable before the checkpoint is finished. It is 0 until it is known. */
+    decree_lsn needed_lsn;
+    bool appends_again;   /* Records that must outlive the cut are still being appended. */
+    uint64_t again_bytes; /* about the size of those records */
+    uint64_t next_ns;     /* time of the next slice */
+    uint64_t given_ns;    /* when the last piece was given to the journal */
     uint64_t began_ns;
-    uint64_t asked; /* it answers the requests up to this one */
+    uint64_t asked; /* The checkpoint answers the requests up to this number. */
 };
 
 struct saver {
@@ -54,14 +58,17 @@ struct saver {
 
     struct saving saving;
     bool has_checkpoint;
-    bool may_be_local;        /* the latest one; a checkpoint that has failed may have its name */
-    bool is_needed;           /* a peer waits for a checkpoint that it can load */
-    uint64_t saved_bytes;     /* save_size() of the state in the latest checkpoint; 0: not known */
-    uint64_t sized_ns;        /* when save_size() was last asked */
-    uint64_t rests_until_ns;  /* after a checkpoint */
-    uint64_t command_ns;      /* when a record with a value was last appended */
-    uint64_t asked, answered; /* requests for a checkpoint that begins after them */
-    uint32_t refusals;        /* of save_begin(), in a row */
+    /* The latest checkpoint may be local. A failed one counts too, because it may have its name. */
+    bool may_be_local;
+    bool is_needed;          /* a peer waits for a checkpoint that it can load */
+    uint64_t saved_bytes;    /* save_size() of the state in the latest checkpoint; 0: not known */
+    uint64_t sized_ns;       /* when save_size() was last asked */
+    uint64_t rests_until_ns; /* The rest after the last checkpoint ends at this time. */
+    uint64_t command_ns;     /* when a record with a value was last appended */
+    /* These count the requests for a checkpoint. Only a checkpoint that begins after a request
+     * answers it. */
+    uint64_t asked, answered;
+    uint32_t refusals; /* how often in a row save_begin() has refused */
 };
 
 /* Returns true if a checkpoint could begin. While the machine has a loaded state and the core has not followed, the
@@ -86,14 +93,15 @@ bool saver_begin(struct saver *saver, bool is_local);
 void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
                       const struct command_sum *sum, decree_lsn first_lsn);
 
-/* In place of that function, for a state from a peer. It replaces no records of this node. */
+/* Replaces saver_write_head() for a state from a peer. Such a state replaces no records of this
+ * node. */
 void saver_copy_head(struct saver *saver, const struct loader *loader);
 
 /* A record is appended. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register);
 
-/* While a checkpoint is under way: does the next slice. rewritten: the journal's last record; 0 while the cores may
- * still rewrite some. */
+/* Does the next slice of the checkpoint that is under way. rewritten is the journal's last record,
+ * or 0 while the cores may still rewrite records. */
 void saver_turn(struct saver *saver, decree_lsn rewritten);
 uint64_t saver_wake_at(const struct saver *saver);
 

@@ -6,24 +6,30 @@
 
 #include "quick_checksum.h"
 
-#define SAMPLES_AHEAD 6u    /* in a note, beyond the last slot that the peer has reported */
-#define STORE_COMMAND 0x4bu /* the first byte; see machines.h */
+/* A note has at most this many samples beyond the last slot that the peer has reported. */
+#define SAMPLES_AHEAD 6u
+#define STORE_COMMAND 0x4bu /* the first byte of the store's commands; see machines.h */
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-#define NOTE_ELECTIONS 3u     /* so long a note counts */
-#define DISPUTE_ELECTIONS 3u  /* so long a difference waits for a majority ... */
-#define PATIENT_ELECTIONS 15u /* ... or so long, if a voter runs that has not reported the slot */
-#define CHECK_ELECTIONS 5u    /* so long the first comparison waits for peers that run */
+#define NOTE_ELECTIONS 3u /* A peer's note counts for this many election timeouts. */
+/* A difference waits this many election timeouts for a majority, before it is a dispute. */
+#define DISPUTE_ELECTIONS 3u
+/* It waits this many instead if a running voter has not reported the slot yet. */
+#define PATIENT_ELECTIONS 15u
+/* The first comparison waits this many election timeouts for running peers. */
+#define CHECK_ELECTIONS 5u
 
 /* The voters at one slot. Sets have a bit for each index in the roster. */
 struct tally {
-    uint32_t equal; /* this node too */
+    uint32_t equal; /* the voters that agree with this node, and this node itself */
     uint32_t different;
-    decree_node_id winner; /* it differs, and a majority has its digest; 0: none */
+    decree_node_id winner; /* a member that differs, and whose digest a majority has; or 0 */
 };
 
-struct finding { /* about one part, from the newest sample back to the first with a majority */
+/* The result for one part of the samples, from the newest sample back to the first one with a
+ * majority. */
+struct finding {
     decree_slot agreed;
-    decree_slot slot; /* the oldest of these that differs; 0: none */
+    decree_slot slot; /* the oldest of these slots that differs, or 0 */
     struct tally tally;
 };
 
@@ -287,7 +293,7 @@ static void verdict_note_objections(struct compare *compare, struct tally tally,
     }
 }
 
-/* agreed: a majority has this node's digest there. */
+/* agreed is a slot at which a majority has this node's digest. */
 static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
                                     enum sample_part part)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* compare.h -- takes samples, sends them, and holds them against those of the peers; see engine_compare.h. */
+/* compare.h -- takes samples, sends them, and compares them with those of the peers; see engine_compare.h.
+ */
 #ifndef DECREE_MEMBER_COMPARE_H
 #define DECREE_MEMBER_COMPARE_H
 
@@ -11,9 +12,9 @@
 #define SLOT_BITS 64u
 
 struct compare_witness { /* the last note of a peer */
-    decree_node_id id;   /* 0: none */
+    decree_node_id id;   /* 0 if the entry is unused */
     uint64_t heard_ns;
-    uint64_t reported_run; /* its difference was reported in this run of it */
+    uint64_t reported_run; /* the run of the peer in which its difference was last reported */
     struct samples_note note;
 };
 
@@ -31,16 +32,17 @@ struct compare {
 
     struct engine_checks checks;
     struct command_sum commands;
-    uint64_t sample_ns;            /* the time of the next compare_turn() */
-    uint64_t passed_ns[SLOT_BITS]; /* when the last slot with so many zero bits was applied */
+    uint64_t sample_ns; /* the time of the next compare_turn() */
+    /* Entry k says when the last slot with k zero bits at its end was applied. */
+    uint64_t passed_ns[SLOT_BITS];
     uint32_t count;
     struct sample samples[SAMPLES_KEPT];                           /* in the order of slots */
     struct compare_witness witnesses[DECREE_MEMBERS_MAX];          /* by seat */
     struct objection objections[SAMPLE_PARTS][DECREE_MEMBERS_MAX]; /* by seat */
-    bool is_unbacked;     /* it differs from a voter, and no side has a majority ... */
-    uint64_t unbacked_ns; /* ... since this time */
-    struct engine_comparison
-        status; /* without base, is_repaired_next, and what the scrubber knows */
+    bool is_unbacked;     /* This node differs from a voter, and no side has a majority. */
+    uint64_t unbacked_ns; /* when that began */
+    /* This status lacks base, is_repaired_next, and the fields that the scrubber supplies. */
+    struct engine_comparison status;
 };
 
 void compare_set_checks(struct compare *compare, const struct engine_checks *checks);

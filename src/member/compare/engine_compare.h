@@ -33,32 +33,36 @@
 
 struct engine;
 
-struct engine_checks { /* of the state machine; each function may be NULL */
+/* The checks that the state machine offers. Each function may be NULL. */
+struct engine_checks {
     void *context;
     uint64_t kind; /* names the way in which digest is computed */
-    /* Of the state after the last command; 0: unknown at the moment. Called a few times in an election timeout,
-     * also between two commands of one turn. */
+    /* Returns the digest of the state after the last command, or 0 if it is unknown at present. It
+     * is called a few times in an election timeout, possibly between two commands of one turn. */
     uint64_t (*digest)(void *context);
     /* Called once in a heartbeat, to check a slice of the state. */
     struct scrub_slice (*scrub)(void *context, uint64_t work);
-    uint64_t pass_ns; /* a pass of the scrub takes at most so long; 0: it yields to commands */
+    /* A pass of the scrub takes at most this long. With 0, the scrub yields to commands. */
+    uint64_t pass_ns;
 };
 
 struct engine_comparison {
     decree_slot agreed;  /* the latest slot at which a majority had this node's digests; 0: none */
-    decree_slot differs; /* of the last difference that was reported ... */
-    enum sample_part part; /* ... and what differs there */
+    decree_slot differs; /* the slot of the last difference that was reported */
+    enum sample_part part; /* the part that differs there */
     decree_slot base;      /* commands up to this slot are not compared */
-    const char *rot;       /* from the scrub; NULL: none */
+    const char *rot;       /* the damage that the scrub has found, or NULL */
     bool is_disputed;
-    bool is_repaired_next; /* after ENGINE_FATE_DIVERGED; false with a quorum of 1 */
+    /* After ENGINE_FATE_DIVERGED, the next start repairs the node. This is false with a quorum of
+     * 1. */
+    bool is_repaired_next;
     /* The first comparison of this run has succeeded, or cannot be expected any more. */
     bool is_checked;
-    uint64_t differences; /* events and fates */
+    uint64_t differences; /* counts the events and fates that have reported a difference */
     uint64_t scrubs;      /* complete passes */
 };
 
-/* At any time outside of turns. checks is copied. */
+/* Copies the checks. May be called at any time outside of turns. */
 void engine_set_checks(struct engine *engine, const struct engine_checks *checks);
 
 /* The present pass of the scrub, or else the next, ends within this time. */

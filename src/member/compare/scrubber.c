@@ -3,14 +3,17 @@
 #include "scrubber.h"
 
 #define MS_NS UINT64_C(1000000)
+/* A quiet node scrubs this many bytes in a millisecond. Each command adds WORK_PER_COMMAND. */
 #define WORK_PER_MS 8192u
 #define WORK_PER_COMMAND 8u
 #define WORK_PER_SLICE_MAX (UINT64_C(8) << 20)
-#define QUIET_COMMANDS 25u /* in a second */
-#define REST_ELECTIONS 2u  /* from the beginning of a pass to that of the next, at least */
+#define QUIET_COMMANDS 25u /* A node counts as quiet up to this many commands in a second. */
+/* At least this many election timeouts lie between the beginnings of two passes. */
+#define REST_ELECTIONS 2u
 #define SLICE_MS_MAX 200u
-#define RATE_MS 2000u /* over which the rate is smoothed */
-#define RATE_MAX 400u /* so the full pace returns within seconds of a burst */
+#define RATE_MS 2000u /* The rate of commands is smoothed over this time. */
+/* The measured rate is capped here, so that the full pace returns within seconds after a burst. */
+#define RATE_MAX 400u
 #define RATE_UNIT 1000u
 
 void scrubber_hurry(struct scrubber *scrubber, uint64_t within_ns)

@@ -15,9 +15,9 @@ struct scrubber {
     struct effects *out;
     const struct engine_checks *checks;
 
-    uint64_t sliced_ns, decisions; /* at the last slice */
-    uint64_t rate;                 /* of commands in 1000 seconds, smoothed */
-    uint64_t debt, left;           /* work; left is 0 between two passes */
+    uint64_t sliced_ns, decisions; /* the time and the count of decisions at the last slice */
+    uint64_t rate;                 /* commands per 1000 seconds, smoothed */
+    uint64_t debt, left; /* These are amounts of work (scrub.h). `left` is 0 between two passes. */
     uint64_t rests_until_ns;
     uint64_t due_ns; /* 0: the pass has no deadline */
     uint64_t passes;

@@ -21,11 +21,12 @@ struct waiter {        /* an open proposal or read */
     decree_done *done; /* NULL: the place is free */
     void *argument;
     uint64_t sequence;  /* proposals only */
-    uint32_t size;      /* of the command; proposals only */
+    uint32_t size;      /* the size of the command; proposals only */
     uint32_t next_free; /* reads only */
 };
 
-struct log_core { /* lsns are the core's own; see lsn_map.h */
+/* The lsns in this struct are the core's own; see lsn_map.h. */
+struct log_core {
     const struct view *view;
     const struct pages *pages; /* may be NULL */
     struct decree_paxos *paxos;
@@ -33,13 +34,13 @@ struct log_core { /* lsns are the core's own; see lsn_map.h */
     uint64_t wake_at_ns;
     decree_lsn persisted;   /* reported to the core as durable */
     decree_lsn sync_asked;  /* the journal was asked to sync up to it */
-    decree_lsn sync_wanted; /* a part waits for it */
-    bool stepped;           /* since the last take */
+    decree_lsn sync_wanted; /* A part of the member waits for this record to be durable. */
+    bool stepped;           /* The core was stepped since the last take. */
     bool full_reported;     /* a request was refused, and none was accepted since */
 
     struct waiter *proposals; /* ring of proposals_max, a power of two */
     uint32_t proposals_max, proposals_open;
-    uint64_t proposal_bytes; /* of the open ones */
+    uint64_t proposal_bytes; /* the size of the open proposals */
     struct waiter *reads;    /* table of reads_max */
     uint32_t reads_max, reads_open, reads_free;
     uint32_t reads_used; /* the places from here on are free, and not in the list */
@@ -68,7 +69,8 @@ static inline int log_core_step(struct log_core *log, struct decree_event *event
     return error;
 }
 
-/* The same for events that cannot fail; and for a LEARN or an ADOPT, where false means that there is no room now. */
+/* The first function steps the core with an event that cannot fail. The second is for a LEARN or an
+ * ADOPT, and returns false if the core has no room now. */
 void log_core_step_surely(struct log_core *log, struct decree_event *event);
 bool log_core_take_over(struct log_core *log, enum decree_event_type type,
                         const struct decree_pvalue *pvalues, uint32_t count);
@@ -86,12 +88,14 @@ int log_core_propose(struct log_core *log, struct decree_event *event, decree_do
                      void *argument);
 int log_core_read(struct log_core *log, decree_done *done, void *argument);
 
-/* Completes the proposal, if the command was proposed at this node in this run; and the read with this name. */
+/* The first function completes the proposal, if the command was proposed at this node since its
+ * start. The second completes the read with this name. */
 void log_core_complete(struct log_core *log, const struct decree_pvalue *decision, int error,
                        void *result);
 void log_core_complete_read(struct log_core *log, uint64_t name, int error, decree_slot slot);
 
-/* Complete with LOST: the proposals that the core has dropped, because a loaded state contains them; all requests. */
+/* These complete requests with LOST. The first does so for the proposals that the core has dropped
+ * because a loaded state contains them, and the second for all requests. */
 void log_core_lose_dropped(struct log_core *log);
 void log_core_lose_all(struct log_core *log);
 

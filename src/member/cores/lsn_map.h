@@ -31,8 +31,8 @@ struct lsn_map { /* all zero: an empty journal */
     uint32_t run_first, run_count;
 };
 
-/* The journal begins after this lsn, because what was before it is deleted. Own numbers go on from there;
- * those of the registers begin anew. */
+/* The journal begins after this lsn, because what was before it is deleted. The core's numbers continue
+ * from there, and those of the registers begin anew. */
 void lsn_map_begin(struct lsn_map *map, uint64_t lsn);
 
 /* A record was restored, so it is durable. */
@@ -47,8 +47,8 @@ static inline bool lsn_map_has_room(const struct lsn_map *map)
     return map->run_count < LSN_RUNS_MAX;
 }
 
-/* The journal is durable up to lsn. Returns up to where the core is, by its own numbers. The
- * registers' number is then in foreign_persisted. */
+/* Notes that the journal is durable up to lsn. Returns the core's last durable record, in the
+ * core's own numbers. The registers' last one is then in foreign_persisted. */
 uint64_t lsn_map_persisted(struct lsn_map *map, uint64_t lsn);
 
 #endif

@@ -29,12 +29,13 @@ struct register_backup {
     bool has_begun, is_confirmed;
     struct element *elements;
     size_t count, room;
-    const struct cell *cell; /* is being copied. It has a vote, so the core never frees it */
-    size_t key_place;        /* of its element */
-    uint64_t version;        /* the next one; 0: the key is not copied yet */
+    /* This is the key that is being copied. It has a vote, so the core never frees it. */
+    const struct cell *cell;
+    size_t key_place; /* the index of that key's element */
+    uint64_t version; /* the next one; 0: the key is not copied yet */
 
     struct state_writer state;
-    size_t written; /* elements, with the head, the end and the sum */
+    size_t written; /* the number of written elements, including the head, the end and the sum */
 };
 
 struct register_backup *register_backup_new(struct decree_registers *core)

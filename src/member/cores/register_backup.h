@@ -36,7 +36,8 @@
 
 #include <decree/register.h>
 
-#define REGISTER_BACKUP_NAME "base.registers" /* in a data directory that was restored from one */
+/* This is the name of the file in a data directory that was restored from a backup. */
+#define REGISTER_BACKUP_NAME "base.registers"
 
 /* ---- writing ---- */
 
@@ -52,7 +53,8 @@ bool register_backup_is_confirmed(const struct register_backup *backup,
 /* Copies some versions, with references to their values. Returns 1 if there are more, else 0. Errors: NOMEM. */
 int register_backup_copy(struct register_backup *backup, const struct decree_registers *core);
 
-/* After the copy, as save_next of struct decree_machine. After the last bytes it begins again. */
+/* Works like save_next of struct decree_machine, once the copy is complete. After the last bytes it
+ * begins again. */
 int register_backup_read(struct register_backup *backup, uint8_t *data, size_t size,
                          size_t *ret_size);
 

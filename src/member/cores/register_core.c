@@ -11,8 +11,9 @@
 #define NO_PLACE UINT32_MAX
 #define REQUESTS_MAX_DEFAULT 4096u
 #define CALLS_MAX 4096u /* a power of two */
+/* A call without an answer may be reported as lost after this time, if its place is needed. */
 #define CALL_LOST_AFTER_NS UINT64_C(10000000000)
-#define REWRITE_PAUSE_NS UINT64_C(200000) /* between two slices */
+#define REWRITE_PAUSE_NS UINT64_C(200000) /* A rewrite pauses for this long between two slices. */
 
 struct register_waiter {        /* an open request */
     decree_register_done *done; /* NULL: the place is free */

@@ -24,7 +24,7 @@ struct register_core {
     struct decree_registers *core;           /* NULL: the member has no registers */
     uint64_t records, sync_asked, persisted; /* by the registers' own numbers */
     uint64_t wake_at_ns;
-    bool stepped;       /* since the last take */
+    bool stepped;       /* The core was stepped since the last take. */
     bool full_reported; /* a request was refused, and none was accepted since */
     struct register_waiter *waiters;
     uint32_t waiters_max, waiters_open, waiters_free;

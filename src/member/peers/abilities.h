@@ -15,17 +15,19 @@
 
 #include "peers.h"
 
-struct abilities { /* sets are of seats */
+/* The sets in this struct have a bit for each seat. */
+struct abilities {
     const struct view *view;
     struct effects *out;
 
-    uint32_t loading; /* members that can load a checkpoint; this one too */
+    uint32_t loading; /* the members that can load a checkpoint, including this one */
     uint32_t unable;  /* peers that cannot */
     uint32_t without_registers;
     bool peer_has_checkpoint;
 };
 
-/* peer: its sender; NULL if that is unknown, or if this node has no registers itself. */
+/* peer is the heartbeat's sender. It is NULL if the sender is unknown, or if this node has no
+ * registers itself. */
 void abilities_on_heartbeat(struct abilities *abilities, const struct decree_message *heartbeat,
                             const struct peer *peer);
 

@@ -25,7 +25,8 @@ struct lineage {
     uint64_t
         floor; /* starts up to this incarnation were displaced, or a repair has followed them */
     uint32_t count;
-    struct greeting_mark starts[LINEAGE_STARTS_MAX]; /* run 0: of a release without lineages */
+    /* A run of 0 stands for a start of a release without lineages. */
+    struct greeting_mark starts[LINEAGE_STARTS_MAX];
 };
 
 /* Lists a start with a higher incarnation than all others. */

@@ -5,7 +5,8 @@
 #include "numbers.h"
 #include "register_numbers.h"
 
-#define MEMOS_PER_HEARTBEAT 10u /* of the peers, at most */
+/* At most this many memos with the peers' marks are appended in a heartbeat interval. */
+#define MEMOS_PER_HEARTBEAT 10u
 #define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
 
 enum memo_kind { MEMO_LINEAGE = 1, MEMO_PEERS };
@@ -60,7 +61,8 @@ static decree_lsn marks_append(struct marks *marks, enum memo_kind kind)
     struct decree_status status;
     struct writer writer;
     uint8_t bytes[1 + LINEAGE_BYTES_MAX + PEERS_BYTES_MAX];
-    struct decree_value *value; /* of its exact size, because a journal may hold it for long */
+    /* The value has the exact size, because a journal may hold it for long. */
+    struct decree_value *value;
     bool is_appended;
 
     writer_init(&writer, bytes, sizeof(bytes));

@@ -51,7 +51,7 @@
 struct peer_mark {
     decree_node_id id; /* 0: the place is free */
     struct greeting_mark mark;
-    bool has_release_3; /* in the start of that mark */
+    bool has_release_3; /* The peer ran release 0.3.0 or later in the start that this mark names. */
 };
 
 struct marks {
@@ -60,29 +60,34 @@ struct marks {
     struct log_core *log;
     struct register_core *registers;
 
-    uint64_t wake_ns; /* marks_turn() has nothing to do before this time, ... */
-    bool is_waiting;  /* ... unless it waits for the journal or for room in the core */
+    /* marks_turn() has nothing to do before this time, unless is_waiting is set. */
+    uint64_t wake_ns;
+    bool is_waiting; /* marks_turn() waits for the journal, or for room in the core. */
     struct lineage lineage;
     struct peer_mark peers[ROSTER_SEATS]; /* by seat */
     bool has_lineage;                     /* while restoring: a memo follows the last start */
     bool lineage_due, peers_due;          /* a memo is to be appended */
     uint64_t peers_at_ns;                 /* the next memo of the peers waits until then */
     decree_lsn peers_lsn;                 /* the core's lsn of the last one */
-    bool is_listed;                       /* the lineage has this start ... */
-    decree_lsn listed_lsn;    /* ... and its memo has this lsn of the core; 0: none yet */
-    bool gives_marks;         /* that memo is durable */
+    bool is_listed;                       /* The lineage lists this start. */
+    decree_lsn listed_lsn; /* the core's lsn of the memo that lists it; 0 until that is appended */
+    bool gives_marks;      /* that memo is durable */
     uint64_t hearing_ends_ns; /* 0: no peer has answered */
     bool has_heard, is_confirmed;
-    bool answers; /* it has heard, or no peer has answered for as long */
+    /* The node may give answers that need no peer, because the hearing has ended, or no peer has
+     * answered for as long. */
+    bool answers;
     bool read_due;
 };
 
 /* ---- the start ---- */
 
-/* A BOOT record; is_salvaged: of a damaged journal, where later records may be missing. */
+/* Restores a BOOT record. is_salvaged means that it comes from a damaged journal, in which later
+ * records may be missing. */
 void marks_restore(struct marks *marks, const struct decree_record *record, bool is_salvaged);
 
-/* After the last record, which has this lsn of the journal; and after the cores have started. */
+/* Call the first function after the last record is restored; lsn is that record's number in the
+ * journal. Call the second after the cores have started. */
 void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn);
 void marks_start(struct marks *marks, const struct engine_numbers *numbers);
 
@@ -111,7 +116,7 @@ bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_
 
 /* ---- the marks of peers ---- */
 
-/* Of any start of the peer; all zero: none. */
+/* Returns the latest mark of the peer, of whichever start, or all zeros. */
 struct peer_mark marks_of_peer(const struct marks *marks, decree_node_id id);
 
 /* Keep the mark, unless a later one is known. */
@@ -120,7 +125,7 @@ void marks_on_stamp(struct marks *marks, decree_node_id id, struct stamp stamp);
 
 /* ---- turns ---- */
 
-/* Whether any peer has answered this start, and whether all members have. */
+/* Notes whether any peer has answered this start, and whether all members have. */
 void marks_hear(struct marks *marks, bool any, bool all);
 
 /* The read MARKS_READ is complete. */

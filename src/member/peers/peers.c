@@ -3,7 +3,7 @@
 #include "peers.h"
 
 #define STRANGERS_MAX 8u
-#define STRANGER_ELECTIONS 3u /* so long a stranger gets greetings */
+#define STRANGER_ELECTIONS 3u /* A stranger gets greetings for this many election timeouts. */
 
 static struct peer *peers_add(struct peers *peers, decree_node_id id)
 {

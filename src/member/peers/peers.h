@@ -28,14 +28,15 @@ enum peer_state {
 struct peer {
     decree_node_id id;
     enum peer_state state;
-    bool is_member;    /* otherwise a stranger ... */
-    uint64_t until_ns; /* ... that is forgotten then */
+    bool is_member;    /* A peer that is no member is a stranger. */
+    uint64_t until_ns; /* A stranger is forgotten at this time. */
     bool needs_answer;
-    uint64_t heard_ns; /* 0: not since its port has refused a connection */
+    uint64_t heard_ns; /* when it was last heard; 0 if its port has refused a connection since */
     uint64_t greeted_ns;
     uint64_t folder; /* from the roster, or else the first that it came with */
     decree_slot applied;
-    struct greeting greeting; /* its last one; all zero but the contact before the first */
+    /* This is its last greeting. Before the first one, only the contact is set. */
+    struct greeting greeting;
 };
 
 struct peers {
@@ -43,7 +44,9 @@ struct peers {
     struct effects *out;
     struct marks *marks;
 
-    decree_slot recent[2]; /* applied one and two samples ago: the measure of "caught up" */
+    /* These were the applied slots one and two samples ago. They define which members count as
+     * caught up. */
+    decree_slot recent[2];
     uint64_t sampled_ns;
     uint32_t count;
     struct peer all[PEERS_MAX];
@@ -105,7 +108,7 @@ void peers_hear(struct peers *peers);
 bool peers_on_heartbeat(struct peers *peers, const struct decree_message *heartbeat);
 void peers_on_unreachable(struct peers *peers, decree_node_id id);
 
-/* Of a peer or of this node; without its registers. */
+/* Returns the progress of a peer or of this node, without the fields about registers. */
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member);
 struct roster_health peers_health(const struct peers *peers);
 
@@ -121,12 +124,12 @@ enum feature_level peers_started_level(const struct peers *peers);
 void greet_turn(struct peers *peers, const struct greeting *own);
 
 /* Takes in a greeting, and the roster that came with it. Returns its sender if that is of this cluster and accepts
- * this node's folder, else NULL. is_blank: this node has never promised or voted. */
+ * this node's folder, else NULL. is_blank means that this node has never promised or voted. */
 struct peer *greet_receive(struct peers *peers, decree_node_id from,
                            const struct greeting *greeting, const struct roster *roster,
                            bool is_blank);
 
-/* Follows when the engine has learned that roster. Returns true if the sender is recognised. */
+/* Call this after the engine has learned that roster. Returns true if the sender is recognised. */
 bool greet_recognise(struct peers *peers, struct peer *peer);
 
 #endif

@@ -7,13 +7,18 @@
 #include "give_way.h"
 #include "repair.h"
 
-/* In election timeouts. */
+/* A voter must be steady for this many election timeouts before it is offered the lead. */
 #define STEADY_ELECTIONS 3u
+/* A voter's losses of the lead are forgotten when it has been steady for this many election
+ * timeouts. */
 #define FORGIVEN_ELECTIONS 300u
+/* A leader that has given the lead away does not get it back for this many election timeouts. */
 #define REST_ELECTIONS 60u
 
 #define DOUBLINGS_MAX 5u
-#define YIELD_HEARTBEATS 4u /* the others may listen for two, and need a sync and a round trip */
+/* A member lets a higher rank scout first for this many heartbeats. The others may listen for two
+ * heartbeats, and then need a sync and a round trip. */
+#define YIELD_HEARTBEATS 4u
 
 enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id)
 {

@@ -21,10 +21,11 @@
 struct candidate { /* a peer, as a possible leader */
     decree_node_id id;
     uint64_t run;
-    uint64_t steady_ns;      /* since when; 0: it is not */
-    uint64_t rests_until_ns; /* it has given the lead away */
-    uint32_t losses;         /* of the lead, since it was last steady for long */
-    uint32_t offers;         /* of the lead, since it last had it */
+    uint64_t steady_ns; /* since when the peer has been steady; 0 if it is not */
+    /* The peer has given the lead away, and does not get it back before this time. */
+    uint64_t rests_until_ns;
+    uint32_t losses; /* how often it has lost the lead since it was last steady for long */
+    uint32_t offers; /* how often it was offered the lead since it last had it */
 };
 
 struct preference {
@@ -34,8 +35,8 @@ struct preference {
     struct log_core *log;
 
     enum engine_rank rank;
-    bool is_requested;     /* the last hand-over that this node has begun */
-    decree_node_id leader; /* the last one that was known */
+    bool is_requested;     /* Somebody has requested the last hand-over that this node has begun. */
+    decree_node_id leader; /* the last known leader */
     struct candidate candidates[DECREE_MEMBERS_MAX]; /* by seat */
 
     /* Somebody has asked for this node to lead, when it had promised this ballot. A later leader ends that. */

@@ -32,7 +32,7 @@ struct stall {
     const struct log_core *log;
 
     struct stall_clock proposals, slots;
-    decree_node_id leader, former_leader; /* the last two that were known */
+    decree_node_id leader, former_leader; /* the last two known leaders */
     decree_slot applied_at_change;
     bool is_announced; /* this node leads, and its slots are stalled */
 };

@@ -21,7 +21,7 @@
 #define CLUSTER_IDENTITY_BYTES 128u
 #define CLUSTER_ADDRESS_BYTES (CLUSTER_HOST_BYTES + sizeof("https://[]:65535"))
 #define CLUSTER_MORE_URLS_BYTES 240u
-#define CLUSTER_ENTRY_BYTES 600u /* of name=address */
+#define CLUSTER_ENTRY_BYTES 600u /* the room for one entry name=address */
 #define CLUSTER_NAME_RULE \
     "up to 253 bytes of UTF-8: letters of any script, digits and - _ . : @ + /, without spaces"
 
@@ -36,12 +36,13 @@ struct cluster_member {
 
 struct cluster_spec {
     uint32_t count;
-    struct cluster_member members[DECREE_MEMBERS_MAX]; /* that of id i is at i - 1 */
+    /* The member with the id i is at index i - 1. */
+    struct cluster_member members[DECREE_MEMBERS_MAX];
 };
 
-/* Reads text into ret_spec. addresses_optional: names alone will do, for nodes that need no
- * network. INVALID: sentence says what is wrong with which part; it holds
- * SENTENCE_BYTES. */
+/* Parses text into ret_spec. With addresses_optional, names alone are enough, which suits nodes
+ * that need no network. After the error INVALID, sentence says what is wrong with which part. It
+ * has room for SENTENCE_BYTES. */
 int cluster_spec_parse(struct cluster_spec *ret_spec, const char *text, bool addresses_optional,
                        char *sentence);
 
@@ -66,12 +67,12 @@ void cluster_address_write(const char *host, uint16_t port, bool is_https, char 
 /* The id of the member with that name; 0: there is none. */
 decree_node_id cluster_spec_find(const struct cluster_spec *spec, const char *name);
 
-/* The member's name, for log lines; "?" for an id that is none. */
+/* Returns the member's name for log lines, or "?" for an unknown id. */
 const char *cluster_spec_name(const struct cluster_spec *spec, decree_node_id id);
 
-/* What tells this cluster from others on the wire and on disk: token, names in order and quorum
- * sizes. Nodes that do not agree on these must not work together: their votes would not mean the
- * same. Never 0. */
+/* Returns the number that tells this cluster from others, on the wire and on disk. It covers the
+ * token, the names in their order, and the quorum sizes. Nodes that disagree on these must not work
+ * together, because their votes would not mean the same. It is never 0. */
 uint64_t cluster_spec_id(const struct cluster_spec *spec, const char *token,
                          uint32_t prepare_quorum, uint32_t vote_quorum);
 
@@ -79,9 +80,11 @@ uint64_t cluster_spec_id(const struct cluster_spec *spec, const char *token,
 uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *token,
                                uint32_t prepare_quorum, uint32_t vote_quorum, char *ret_text);
 
-#define CLUSTER_IDENTITY_TOKEN_BYTES 64 /* that text has no more of the token */
+/* That text contains at most this many bytes of the token. */
+#define CLUSTER_IDENTITY_TOKEN_BYTES 64
 
-/* That text from its parts, and back. Reading returns 0 for any other text. */
+/* The first function writes that text from its parts, and the second parses it. For any other text,
+ * the second returns 0. */
 void cluster_identity_write(const char *token, uint64_t id, char *ret_text);
 uint64_t cluster_identity_read(const char *text, char *ret_token);
 

@@ -28,8 +28,9 @@
 
 #define ROSTER_SEATS 32u
 #define ROSTER_EPOCH_MAX (INT32_MAX / ROSTER_SEATS)
-#define ROSTER_FORMER_UNKNOWN 2u /* for a cluster that had no identity yet; identities are odd */
-#define ROSTER_NAME_BYTES 254u   /* with the zero at the end */
+/* This is the former identity if that cluster had no identity yet. Real identities are odd. */
+#define ROSTER_FORMER_UNKNOWN 2u
+#define ROSTER_NAME_BYTES 254u /* with the zero at the end */
 #define ROSTER_HOST_BYTES 254u
 #define ROSTER_URLS_BYTES 512u
 
@@ -53,23 +54,25 @@ struct roster_contact {           /* texts have no control characters */
 };
 
 enum roster_member_flag {
-    ROSTER_VOTER = 1 << 0,     /* otherwise a learner */
-    ROSTER_STARTED = 1 << 1,   /* it has run, and its folder is known */
-    ROSTER_PINNED = 1 << 2,    /* a change has set its address, so settings do not */
+    ROSTER_VOTER = 1 << 0,   /* otherwise a learner */
+    ROSTER_STARTED = 1 << 1, /* it has run, and its folder is known */
+    /* A change has set the member's address, so settings do not override it. */
+    ROSTER_PINNED = 1 << 2,
     ROSTER_JOINING = 1 << 3,   /* a learner that is promoted when it has caught up */
-    ROSTER_LEAVING = 1 << 4,   /* a voter that is removed when all joining members have */
+    ROSTER_LEAVING = 1 << 4,   /* This voter is removed when all joining members have caught up. */
     ROSTER_REPLACED = 1 << 5,  /* another member has its address: it gets no messages */
-    ROSTER_WAS_VOTER = 1 << 6, /* before the present move */
-    ROSTER_REMOVED = 1 << 7    /* gone for clients; it serves its peers until the move ends */
+    ROSTER_WAS_VOTER = 1 << 6, /* It was a voter before the present move. */
+    /* Clients do not see the member, but it serves its peers until the move ends. */
+    ROSTER_REMOVED = 1 << 7
 };
 
 struct roster_member {
     decree_node_id id;
     uint32_t flags;
-    uint64_t public_id;   /* as clients of the server see it */
+    uint64_t public_id;   /* the id that clients of the server see */
     uint64_t folder;      /* the random number of its data folder, or else of its run; 0: unknown */
-    uint64_t renewed;     /* its latest doubt (standing.h) that the others have answered ... */
-    uint64_t renewed_era; /* ... with this move */
+    uint64_t renewed;     /* the member's latest doubt (standing.h) that the others have answered */
+    uint64_t renewed_era; /* the era of the move with which they have answered it */
     struct roster_contact contact;
 };
 
@@ -92,12 +95,15 @@ struct roster {
     uint64_t public_id;
     uint32_t flags;
     uint32_t machine_version; /* in force from this roster's slot on; 0: the first */
-    uint32_t next_version;    /* the members are asked to agree to it (switcher.h); 0: none */
-    uint32_t founders;        /* their number; their ids are 1, 2, ... */
-    uint64_t era;             /* rises with each move */
+    /* The members are asked to agree to this version (switcher.h). 0 means no version. */
+    uint32_t next_version;
+    uint32_t founders; /* the number of founders, whose ids are 1, 2, ... */
+    uint64_t era;      /* rises with each move */
     struct roster_quorums first_quorums, quorums;
-    struct roster_quorums quorums_before; /* while moving; never 0 then */
-    struct roster_quorums next_quorums;   /* when the joining members have caught up */
+    /* the quorums before a move; valid, and never 0, while moving */
+    struct roster_quorums quorums_before;
+    /* These take effect when the joining members have caught up. */
+    struct roster_quorums next_quorums;
     uint32_t count;
     struct roster_member members[DECREE_MEMBERS_MAX];
 };
@@ -127,7 +133,7 @@ static inline uint32_t roster_version(const struct roster *roster)
 /* Makes the roster of epoch 0. The caller adds contacts, public ids, wire_id and ROSTER_HAS_BASE. */
 void roster_init(struct roster *roster, uint32_t founders, struct roster_quorums quorums);
 
-/* Cheaper than an assignment. */
+/* Copies a roster more cheaply than an assignment does. */
 void roster_copy(struct roster *roster, const struct roster *from);
 
 /* NULL: no such member. The second function does not find removed ones. */
@@ -143,8 +149,9 @@ bool roster_has_dismissed(const struct roster *roster, decree_node_id id);
 /* Returns true if no move is under way, and no member or quorum waits for its turn. */
 bool roster_is_at_rest(const struct roster *roster);
 
-/* The sizes for so many voters, without zeros; whether they are safe; and the larger one, which is the
- * number of voters that a cluster needs to work. */
+/* For this number of voters, the first function returns the sizes of the quorums, with majorities
+ * in place of zeros. The second returns whether they are safe. The third returns the larger one,
+ * which is the number of voters that a cluster needs to work. */
 struct roster_quorums roster_quorum_sizes(struct roster_quorums quorums, uint32_t voters);
 bool roster_quorums_fit(struct roster_quorums quorums, uint32_t voters);
 uint32_t roster_quorums_need(struct roster_quorums quorums, uint32_t voters);
@@ -171,7 +178,8 @@ bool roster_contact_is_valid(const struct roster_contact *contact);
 /* Returns true if the first URL, which members call, demands TLS. */
 bool roster_contact_is_https(const struct roster_contact *contact);
 
-/* The roster alone, and the value of the command that sets it. NULL without memory. */
+/* The first function encodes the roster alone, and the second the command that sets it. They return
+ * NULL without memory. */
 struct decree_value *roster_encode(const struct roster *roster);
 struct decree_value *roster_command(const struct roster *roster);
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define NAMES_BYTES 72u /* what a refusal has room for */
+#define NAMES_BYTES 72u /* A refusal has this much room for names. */
 
 struct edit {
     struct roster *next;
@@ -16,7 +16,7 @@ struct edit {
     struct roster_health health;
     struct prng *prng;
     struct roster_outcome *outcome;
-    uint32_t seats; /* taken before the edit, or during it */
+    uint32_t seats; /* the seats that were taken before the edit, or during it */
 };
 
 bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal)
@@ -81,7 +81,8 @@ static uint32_t edit_running(const struct edit *edit)
     return roster_set_of_seats(edit->next, edit->health.running);
 }
 
-/* Are enough of the set running for a cluster of so many voters? */
+/* Returns true if enough members of the set run for a cluster with this many voters, and otherwise
+ * refuses the change. */
 static bool edit_check_running(const struct edit *edit, uint32_t set, uint32_t voters)
 {
     return membership_size(set & edit_running(edit)) >=
@@ -125,7 +126,7 @@ static bool contact_shares_address(const struct roster_contact *a, const struct 
     return a->port != 0 && a->port == b->port && strcasecmp(a->host, b->host) == 0;
 }
 
-/* owner: the member that gets the contact; NULL: a new one. */
+/* owner is the member that gets the contact, or NULL for a new member. */
 static bool edit_check_contact(const struct edit *edit, const struct roster_contact *contact,
                                const struct roster_member *owner)
 {

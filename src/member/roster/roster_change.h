@@ -16,25 +16,28 @@
 #include "roster.h"
 
 enum roster_change_kind {
-    ROSTER_ADD = 1, /* contacts[0] */
-    ROSTER_REMOVE,  /* target. If it is joining, no voter is leaving any more */
-    ROSTER_UPDATE,  /* target gets the address of contacts[0] */
-    ROSTER_PROMOTE, /* target */
-    ROSTER_REPLACE, /* target by contacts[0]; without one, by a member of its name and address */
-    ROSTER_SET,     /* contacts become the voters; a name alone is enough for a present member */
+    ROSTER_ADD = 1, /* adds contacts[0] */
+    ROSTER_REMOVE, /* This removes the target. If the target is joining, all leaving voters stay. */
+    ROSTER_UPDATE, /* target gets the address of contacts[0] */
+    ROSTER_PROMOTE, /* gives the target a vote */
+    /* This replaces the target by contacts[0]. Without a contact, the new member gets the target's
+     * name and address. */
+    ROSTER_REPLACE,
+    ROSTER_SET, /* contacts become the voters; a name alone is enough for a present member */
     /* Ends a move whose former voters are lost. Register versions that only they had are lost too. */
     ROSTER_SETTLE
 };
 
 struct roster_change {
     enum roster_change_kind kind;
-    uint64_t target;               /* a public id */
-    decree_node_id target_id;      /* if not 0: the target's id instead */
-    bool learner, auto_promote;    /* ADD; auto_promote implies learner */
-    bool strict;                   /* refuse a change that leaves too few running voters */
-    uint32_t learners_max;         /* ADD; joining ones do not count; 0: no limit */
-    bool sets_quorums;             /* SET; otherwise they stay */
-    struct roster_quorums quorums; /* SET */
+    uint64_t target;            /* the public id of the member to change */
+    decree_node_id target_id;   /* if not 0: the target's id instead */
+    bool learner, auto_promote; /* These apply to ADD. auto_promote implies learner. */
+    bool strict;                /* refuse a change that leaves too few running voters */
+    /* This limits an ADD. Joining learners do not count, and 0 means no limit. */
+    uint32_t learners_max;
+    bool sets_quorums;             /* A SET changes the quorums too. */
+    struct roster_quorums quorums; /* the new quorums of a SET */
     uint32_t count;
     struct roster_contact contacts[DECREE_MEMBERS_MAX];
 };
@@ -69,11 +72,12 @@ enum roster_refusal {
 
 struct roster_outcome {
     enum roster_refusal refusal;
-    char text[ROSTER_TEXT_BYTES]; /* of a refusal, for people */
-    struct roster_member added;   /* by ADD and REPLACE */
+    char text[ROSTER_TEXT_BYTES]; /* explains a refusal to people */
+    struct roster_member added;   /* the member that an ADD or a REPLACE has added */
 };
 
-struct roster_health {  /* as one member sees the others; sets: bit i stands for seat i */
+/* How one member sees the others. In these sets, bit i stands for seat i. */
+struct roster_health {
     uint32_t running;   /* heard lately, and able to vote */
     uint32_t caught_up; /* these have nearly all decisions too */
 };

@@ -9,8 +9,10 @@
 #define HEADER_BYTES_MAX ((size_t)6 * VARINT_BYTES_MAX)
 #define DIVERGED_SHIFT 6u
 #define SAVES_SUMS 256u
-#define STARTS_UNKNOWN 65536u /* assumed as the bound of a folder from an earlier release */
-#define DOUBT_MAX ((UINT32_C(1) << 24) - STARTS_UNKNOWN) /* the registers have 24 bits for it */
+/* This is assumed as the start_bound of a folder from an earlier release. */
+#define STARTS_UNKNOWN 65536u
+/* The registers have only 24 bits for an incarnation. */
+#define DOUBT_MAX ((UINT32_C(1) << 24) - STARTS_UNKNOWN)
 
 enum { STANDING_FRESH = 1, STANDING_RECOVERING = 2 };
 

@@ -16,12 +16,15 @@
 
 #include "roster.h"
 
-#define STANDING_STARTS 1024u /* start_bound is raised once in so many starts */
+/* start_bound is set this far above the incarnation, so few starts have to raise it. */
+#define STANDING_STARTS 1024u
 
-enum standing_divergence { /* of a node in doubt that has differed from a majority */
-                           STANDING_FILES_WRONG =
-                               1,               /* a start must set journal and checkpoints aside */
-                           STANDING_FILES_ASIDE /* their votes count, their decisions do not */
+/* The steps of a node that is in doubt because it has differed from a majority. */
+enum standing_divergence {
+    STANDING_FILES_WRONG = 1, /* a start must set journal and checkpoints aside */
+    /* The files are set aside. Their votes count, but their decisions do
+                            * not. */
+    STANDING_FILES_ASIDE
 };
 
 struct standing {
@@ -29,12 +32,14 @@ struct standing {
     bool fresh;           /* the folder has never met a release without rosters */
     bool recovering;      /* the node makes a new cluster of itself alone */
     uint64_t start_bound; /* all incarnations of the node are below it; 0: unknown */
-    /* Not 0: the node has lost records, and must not vote. Its incarnations go on from this number. */
+    /* If this is not 0, the node has lost records, and must not vote. Its incarnations continue
+     * from this number. */
     uint64_t doubt;
-    enum standing_divergence diverged; /* 0: no */
+    enum standing_divergence diverged; /* 0 if the node has not diverged */
     bool saves_sums; /* all members have been seen to know the sum in a checkpoint (loader.h) */
     uint32_t agreed_version; /* the roster's next_version, if the node has agreed to it; else 0 */
-    struct roster roster;    /* the latest that is known to be decided; the log may be behind it */
+    /* This is the latest roster that is known to be decided. The log may be behind it. */
+    struct roster roster;
 };
 
 /* Returns false if the node may have had the only copy of a vote or promise that counted. */

@@ -36,8 +36,8 @@
 #define REPLICA_QUERY "replica="
 #define REPLICA_NOTICE_BYTES (CLUSTER_ENTRY_BYTES + 16u)
 #define REPLICA_FAILURE_BYTES 200u
-/* Just before a founding, so many replicas beyond the count are asked too, because the count may be outdated. Their
- * names need not exist, so it does not wait for them. */
+/* Just before a founding, this many replicas beyond the count are asked too, because the count may be outdated.
+ * Their names need not exist, so it does not wait for them. */
 #define REPLICAS_BEYOND 4u
 
 struct replicas {            /* all zero: the member is no replica */
@@ -45,14 +45,15 @@ struct replicas {            /* all zero: the member is no replica */
     struct cluster_spec all; /* what the pattern yields for 0, 1, ...; at least count */
 };
 
-/* pattern: NAME=HOST:PORT, with REPLICA_MARK for the number. INVALID: sentence has SENTENCE_BYTES. */
+/* Parses a pattern NAME=HOST:PORT, in which REPLICA_MARK stands for the number. After the error
+ * INVALID, sentence has the reason. It has room for SENTENCE_BYTES. */
 int replicas_parse(struct replicas *ret_replicas, const char *pattern, uint32_t count,
                    char *sentence);
 
 /* Writes what this replica answers while it has no data into REPLICA_NOTICE_BYTES, and returns the size. */
 size_t replica_notice_write(const struct replicas *replicas, uint32_t number, char *ret_text);
 
-/* The bytes of these two are untrusted. */
+/* The input of these two functions is untrusted. */
 bool replica_notice_is(const struct replicas *replicas, uint32_t number, const uint8_t *data,
                        size_t size);
 bool replica_query_parse(const struct replicas *replicas, const char *query, size_t size,
@@ -82,7 +83,8 @@ void replica_round_hear(struct replica_round *round, uint32_t number, const uint
                         size_t size);
 void replica_round_miss(struct replica_round *round, uint32_t number, const char *failure);
 
-/* JOIN: round->peers.latest has the replica's place. WAIT: reason, of SENTENCE_BYTES, says for what. */
+/* After REPLICA_JOIN, round->peers.latest has the replica's place. After REPLICA_WAIT, reason says
+ * what the replica waits for. It has room for SENTENCE_BYTES. */
 enum replica_step replica_round_decide(const struct replica_round *round, char *reason);
 
 /* ---- the leader ---- */

@@ -15,10 +15,11 @@
 #include "start_plan.h"
 
 enum start_event {
-    START_SETS_ALL_ASIDE = 1, /* these two come before the folder changes */
-    START_SETS_DAMAGE_ASIDE,  /* start.failure describes it */
-    START_SALVAGED,           /* count: whole records */
-    START_LOADED,             /* count: bytes of the checkpoint */
+    /* This event and the next one are reported before the folder changes. */
+    START_SETS_ALL_ASIDE = 1,
+    START_SETS_DAMAGE_ASIDE, /* start.failure describes it */
+    START_SALVAGED,          /* count: whole records */
+    START_LOADED,            /* count: bytes of the checkpoint */
     START_REPLAYED
 };
 
@@ -36,20 +37,23 @@ struct start_port {
     void (*on_kept)(void *context, const struct decree_value *standing); /* may be NULL */
 };
 
-struct start { /* the owner sets the first half, and zeroes the rest */
+/* The owner sets the first half of the fields, and zeroes the rest. */
+struct start {
     struct start_settings settings;
-    struct disk_journal_options files; /* only fs, which is required, and the sizes */
+    /* The owner sets only fs, which is required, and the sizes. */
+    struct disk_journal_options files;
     const struct start_port *port;
     void *context;
     bool can_load;              /* the state machine has load_begin */
-    struct disk_journal **disk; /* the owner closes both, also after an error */
+    struct disk_journal **disk; /* The owner closes the disk and the engine, also after an error. */
     struct engine **engine;
 
     struct start_facts facts;
     struct start_plan plan;
     decree_slot machine_slot; /* see engine_members_config */
     struct store_error failure;
-    int load_error; /* for bytes with the right checksum, which a repair would not change */
+    /* Loading has failed on bytes with the right checksum, which a repair would not change. */
+    int load_error;
 };
 
 /* Both return 0, or the error of start->plan.refusal. */

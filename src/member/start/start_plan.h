@@ -23,8 +23,9 @@ struct start_settings { /* all borrowed; host_members.h explains the second half
     const char *name, *token;
     const char *folder;            /* NULL: nothing is kept */
     struct roster_quorums quorums; /* without zeros */
-    bool can_ask;                  /* the peers */
-    struct version_range versions; /* of the machine; all zero: only the first */
+    bool can_ask;                  /* The member is able to ask its peers. */
+    /* the versions that the machine can run; all zero means only the first */
+    struct version_range versions;
 
     bool can_change, join, join_exactly, force_new_cluster, has_base;
     decree_node_id id;
@@ -34,8 +35,8 @@ struct start_settings { /* all borrowed; host_members.h explains the second half
 
 struct start_peers {
     bool are_asked;
-    int error;               /* the questions could not be sent */
-    decree_node_id tls_peer; /* the last attempt could not ask it because of TLS; 0: none */
+    int error;               /* not 0 if the questions could not be sent */
+    decree_node_id tls_peer; /* a peer that the last attempt could not ask because of TLS, or 0 */
     const char *tls_reason;  /* NULL: this member has no certificate */
     decree_node_id etcd_peer, takeover_peer; /* see start_hear_refusal(); 0: none */
     struct roster latest;                    /* see start_hear(); count 0: none */
@@ -46,17 +47,19 @@ struct start_facts {
     struct identity identity;
     struct standing standing;
     bool is_unused; /* the folder has an identity, but neither a standing nor records */
-    bool is_locked; /* by this start, which has read the standing again since then */
+    /* This start has locked the folder, and has read the standing again since then. */
+    bool is_locked;
     bool is_made;   /* the lock has given the folder its identity */
     bool has_aside; /* files were set aside; known only if the standing is damaged */
     struct start_peers peers;
 };
 
-enum start_step {                  /* all but the last bring new facts, and another decision */
-                  START_ERASE = 1, /* the unused folder */
-                  START_ASK,       /* the peers */
-                  START_LOCK,      /* the folder, which must have this token and id */
-                  START_READ       /* the plan is complete */
+/* Each step but the last brings new facts, and is followed by another decision. */
+enum start_step {
+    START_ERASE = 1, /* erase the unused folder */
+    START_ASK,       /* ask the peers */
+    START_LOCK,      /* lock the folder, which must have the plan's token and id */
+    START_READ       /* the plan is complete */
 };
 
 struct start_plan {
@@ -68,8 +71,10 @@ struct start_plan {
     bool joins;          /* the standing is from a peer */
     bool is_lost;        /* the stored standing is damaged, which only a recovery accepts */
     bool was_recovering; /* an earlier run has begun a recovery */
-    bool sets_aside;     /* all files, because the member has differed from a majority */
-    struct start_refusal refusal; /* after an error; it borrows from settings and facts */
+    /* The start sets all files aside, because the member has differed from a majority. */
+    bool sets_aside;
+    /* This is valid after an error. It borrows from the settings and the facts. */
+    struct start_refusal refusal;
 };
 
 /* Returns 0, or the error of ret_plan->refusal. */
@@ -103,7 +108,8 @@ const struct cluster_member *start_override(const struct cluster_spec *cluster,
 
 struct start_place { /* facts that the server checks before it opens any file or port */
     bool has_identity, has_base, has_partial_base;
-    bool has_only_remains; /* of a member's data: no identity, members, journal or base */
+    /* The folder has remains of a member's data, but no identity, members, journal or base. */
+    bool has_only_remains;
     bool has_two_states, is_half_removed, lacks_journal, has_stray_journal;
     bool is_dangling, is_file, is_forbidden;
     unsigned user, owner, mode;

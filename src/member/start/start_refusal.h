@@ -157,10 +157,11 @@ enum refusal_kind { REFUSAL_NONE, REFUSAL_TABLE(REFUSAL_KIND) REFUSAL_KINDS };
 struct start_refusal { /* the texts are borrowed */
     enum refusal_kind kind;
     int cause;
-    const char *name, *other; /* of the refused member; of another one */
+    const char *name, *other; /* the names of the refused member and of another one */
     const char *folder, *detail;
-    uint64_t numbers
-        [3]; /* {0}, {1}, {2}. {mode} is {2} in octal; {agreed} names the slot {1}, unless that is 0 */
+    /* These replace {0}, {1} and {2}. {mode} is {2} in octal. {agreed} names the slot {1}, unless
+     * that is 0. */
+    uint64_t numbers[3];
 };
 
 /* The program whose commands a remedy names: decree serve, the library, decree log, or the library for a group. */
