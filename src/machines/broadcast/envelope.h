@@ -10,8 +10,8 @@
  * A member's id is 32 * epoch + seat (roster.h). A later holder of a seat has a higher epoch, so it
  * follows the earlier one as a restart would.
  *
- * The core has such a name of its own for every command, but a machine sees bytes alone, and the
- * numbers differ: the core numbers whatever a node proposes, this one broadcasts only.
+ * The core has a similar name for every command, but a machine sees only the bytes. The numbers also
+ * differ, because the core numbers all proposals of a node, while this sequence counts only broadcasts.
  */
 #ifndef DECREE_BROADCAST_ENVELOPE_H
 #define DECREE_BROADCAST_ENVELOPE_H
@@ -19,7 +19,7 @@
 #include <decree/paxos.h>
 
 #define ENVELOPE_MACHINE 0x42u
-#define ENVELOPE_BYTES_MAX 26u /* in front of the message */
+#define ENVELOPE_BYTES_MAX 26u /* An envelope puts at most this many bytes before the message. */
 #define ENVELOPE_SEATS 32u
 #define ENVELOPE_EPOCH_SHIFT 32u
 
@@ -36,7 +36,7 @@ decree_node_id envelope_member(const struct envelope *envelope);
 /* Writes what goes in front of the message; returns its size. data holds ENVELOPE_BYTES_MAX. */
 uint32_t envelope_write(const struct envelope *envelope, uint8_t *data);
 
-/* False: these bytes are no broadcast. The message stays where it is. */
+/* Returns false if these bytes are no broadcast. The message is borrowed from them. */
 bool envelope_read(struct envelope *ret_envelope, const uint8_t *command, uint32_t size);
 
 #endif

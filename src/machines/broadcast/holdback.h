@@ -35,10 +35,13 @@
 
 #include "envelope.h"
 
-#define HOLDBACK_WINDOW 8192u /* a power of two; a part of the protocol: the same on all nodes */
+/* This is a power of two. It is a part of the protocol, so it must be the same on all nodes. */
+#define HOLDBACK_WINDOW 8192u
 
 struct early_message {
-    uint32_t refs; /* the ring, or the caller of holdback_next(), and each state that is saved */
+    /* The ring or the caller of holdback_next() has one reference, and so has each state that is
+     * being saved. */
+    uint32_t refs;
     uint32_t size;
     uint8_t message[];
 };
@@ -46,16 +49,19 @@ struct early_message {
 struct holdback_origin {
     uint64_t incarnation;        /* 0: nothing was heard of it */
     uint64_t next;               /* the sequence to be delivered next */
-    struct early_message **ring; /* early ones, by sequence; NULL until there is one */
-    uint32_t count;              /* of these */
+    struct early_message **ring; /* the early messages, by sequence; NULL until there is one */
+    uint32_t count;              /* the number of early messages */
 };
 
 struct holdback {
     struct holdback_origin origins[DECREE_MEMBERS_MAX + 1]; /* by seat */
-    struct envelope ready;       /* what came last, if it is due; origin 0: it is not */
-    decree_node_id current;      /* whose early ones may be due now; 0: nobody's */
+    /* This is the message that came last, if it is due. Otherwise its origin is 0. */
+    struct envelope ready;
+    decree_node_id current;      /* the origin whose early messages may be due now, or 0 */
     struct early_message *given; /* borrowed by the caller until the next call */
-    uint64_t dropped; /* no broadcast, of an ended incarnation, twice, or past the window */
+    /* This counts the commands that were dropped: those that are no broadcast, belong to an ended
+     * incarnation, come twice, or lie past the window. */
+    uint64_t dropped;
 };
 
 void holdback_init(struct holdback *holdback);
@@ -65,15 +71,15 @@ void holdback_release(struct holdback *holdback);
  * Returns false if there is no memory to hold it; the replica cannot go on then. */
 bool holdback_take_in(struct holdback *holdback, const uint8_t *command, uint32_t size);
 
-/* The next message to deliver, borrowed until the next call; false: no more, before the next
- * command. */
+/* Returns the next message to deliver, which is borrowed until the next call. Returns false if no
+ * more are due before the next command. */
 bool holdback_next(struct holdback *holdback, struct envelope *ret_message);
 
 /* Releases one reference. NULL is allowed. */
 void early_message_unref(struct early_message *held);
 
-/* For a state that is loaded: the origin delivers the message next, and holds a copy of a later one,
- * whose sequence is in the window behind next. */
+/* These restore a loaded state. The first sets the sequence that is delivered next of an origin.
+ * The second holds a copy of a later message, whose sequence must be in the window after `next`. */
 void holdback_restore(struct holdback *holdback, decree_node_id origin, uint64_t incarnation,
                       uint64_t next);
 void holdback_restore_held(struct holdback *holdback, const struct envelope *message);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sender.h -- what an origin has under way: names for its messages, and a bound on them.
+/* sender.h -- names the messages of an origin, and limits how many are under way.
  *
  *     first                      next
  *       |  broadcast, not yet     |
@@ -15,13 +15,14 @@
 
 #include "envelope.h"
 
-#define SENDER_BYTES_MAX (UINT64_C(64) << 20) /* a single message may be larger */
+/* This limits the bytes under way, but a single message may be larger. */
+#define SENDER_BYTES_MAX (UINT64_C(64) << 20)
 
 struct sender {
     decree_node_id self;  /* the seat */
     uint64_t incarnation; /* 0: not known yet, nothing can be sent */
     uint64_t first, next; /* sequences: oldest under way, first unused */
-    uint64_t bytes;       /* of what is under way */
+    uint64_t bytes;       /* the size of the messages under way */
 };
 
 /* self: the member's id. incarnation: higher than in every earlier start of this node. */
@@ -32,7 +33,8 @@ void sender_init(struct sender *sender, decree_node_id self, uint64_t incarnatio
 int sender_name(const struct sender *sender, uint32_t size, struct envelope *ret_envelope);
 void sender_sent(struct sender *sender, uint32_t size);
 
-/* A message is delivered at this node. True: it is the oldest of those under way. */
+/* Notes that a message is delivered at this node. Returns true if it is the oldest one under
+ * way. */
 bool sender_delivered(struct sender *sender, const struct envelope *message);
 
 /* Forgets the messages under way. */

@@ -49,8 +49,8 @@
 #include "bytes.h"
 
 #define COMMAND_MACHINE_KV 0x4bu
-#define COMMAND_BYTES_MAX (UINT32_C(1) << 30) /* of a whole command; more is malformed */
-#define COMMAND_DEPTH_MAX 130u                /* of txns within txns; etcd's limits allow 128 */
+#define COMMAND_BYTES_MAX (UINT32_C(1) << 30) /* A larger command is malformed. */
+#define COMMAND_DEPTH_MAX 130u /* Txns nest at most this deep. etcd's limits allow 128. */
 
 enum command_op {
     COMMAND_PUT = 1,
@@ -78,8 +78,9 @@ enum command_flag {
     COMMAND_HAS_LEASE = 0x08,    /* put: a lease follows the value */
     COMMAND_KEYS_ONLY = 0x10,    /* range: without values */
     COMMAND_COUNT_ONLY = 0x20,   /* range: without pairs */
-    COMMAND_ACTIVATE = 0x40,     /* alarm: it rings; else it is silenced */
-    COMMAND_HAS_CALLER = 0x80    /* any op that is not in a txn */
+    /* alarm: raises the alarm; without this flag, the command disarms it */
+    COMMAND_ACTIVATE = 0x40,
+    COMMAND_HAS_CALLER = 0x80 /* any op that is not in a txn */
 };
 
 /* As etcd numbers them. A target or result that is none of these compares as true. */
@@ -94,7 +95,7 @@ enum compare_result { COMPARE_EQUAL = 0, COMPARE_GREATER, COMPARE_LESS, COMPARE_
 
 enum alarm_type { ALARM_NOSPACE = 1, ALARM_CORRUPT };
 
-/* Bytes of somebody else. data may be NULL if size is 0. */
+/* Borrowed bytes. data may be NULL if size is 0. */
 struct kv_bytes {
     const uint8_t *data;
     size_t size;
@@ -147,7 +148,7 @@ struct command_compare {
 
 struct command;
 
-/* To be encoded: trees of the caller's. */
+/* A txn that is to be encoded. The caller owns the arrays. */
 struct command_txn {
     const struct command_compare *compares;
     const struct command *success, *failure; /* put, delete_range, range or txn */
@@ -190,7 +191,8 @@ struct command_alarm {
     bool activate;
 };
 
-/* A member of the cluster says who it is and where clients reach it: all of it anew each time. */
+/* A member reports its name and the URLs at which clients reach it. Each report replaces the whole
+ * previous one. */
 struct command_member {
     uint64_t id;
     struct kv_bytes name;
@@ -199,7 +201,7 @@ struct command_member {
     struct kv_bytes items; /* as decoded: for command_read_url() */
 };
 
-#define AUTH_NAME_BYTES_MAX 256u /* of a user or a role */
+#define AUTH_NAME_BYTES_MAX 256u /* the longest name of a user or a role */
 
 enum auth_access { AUTH_READ = 1, AUTH_WRITE, AUTH_READ_WRITE }; /* etcd's numbers, plus 1 */
 
@@ -247,12 +249,12 @@ enum command_caller_kind { CALLER_NOBODY = 0, CALLER_USER, CALLER_SERVER };
 struct command_caller {
     enum command_caller_kind kind;
     struct kv_bytes user; /* CALLER_USER only, like the revision */
-    uint64_t revision;    /* of the users, when the caller's proof was checked */
+    uint64_t revision;    /* the auth revision at which the caller's proof was checked */
 };
 
 struct command {
     enum command_op op;
-    struct command_caller caller; /* not of the ops in a txn */
+    struct command_caller caller; /* Ops inside a txn have no caller. */
     union {
         struct command_put put;
         struct command_delete_range delete_range;
@@ -288,7 +290,8 @@ bool command_decode(const uint8_t *data, size_t size, struct command *ret_comman
 /* The key of a put or a deletion, or the first one in a txn; else empty. Reads no further, so the command may be malformed. */
 struct kv_bytes command_first_key(const uint8_t *data, size_t size);
 
-/* The next item of what was decoded: a txn, a checkpoint, a member, ids; reader is over its items. */
+/* These return the next item of a decoded txn, checkpoint, member or list of ids. reader must be
+ * over its `items`. */
 struct command_compare command_read_compare(struct reader *reader);
 struct command command_read_op(struct reader *reader);
 struct command_lease_grant command_read_lease(struct reader *reader);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* command_decode.c -- bytes to commands. What comes in may be anything, so no size is trusted, and
- * a txn is read through to its last item before anybody acts on its first.
+/* command_decode.c -- bytes to commands. The input is untrusted, so each size is checked, and a txn
+ * is read to its last item before its first one is used.
  */
 #include "command.h"
 

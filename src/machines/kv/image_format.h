@@ -15,16 +15,17 @@
 #define IMAGE_VERSION_WITH_EXTENSION 2u
 #define IMAGE_VERSION_LIST 3u
 #define IMAGE_VERSION_WITH_DAMAGE 4u
-#define IMAGE_SUM_BYTES 24u /* of an entry behind the size of a slab */
+#define IMAGE_SUM_BYTES 24u /* the size of each entry that follows the size of a slab */
 #define IMAGE_HEADER_BYTES 24u
 #define IMAGE_HEADER_SUMMED 16u
 #define IMAGE_CHUNK_HEAD_BYTES 16u
-#define IMAGE_CHUNK_SUMMED 8u /* of the head; then the contents */
+/* The checksum covers this much of the head, and then the contents. */
+#define IMAGE_CHUNK_SUMMED 8u
 #define IMAGE_LEAF_HEAD_BYTES 17u
 #define IMAGE_REVISIONS_HEAD_BYTES 5u
 #define IMAGE_END_BYTES 16u
-#define IMAGE_RECORDS_BYTES (64u << 10) /* of a chunk's contents, at most */
-#define IMAGE_LEAVES_BYTES (32u << 10)  /* a chunk with so many is complete */
+#define IMAGE_RECORDS_BYTES (64u << 10) /* A chunk of records has at most this size. */
+#define IMAGE_LEAVES_BYTES (32u << 10)  /* A chunk of leaves is complete when it has this size. */
 
 enum image_kind {
     IMAGE_REST = 1,

@@ -12,10 +12,11 @@
 #include "store_files.h"
 
 #define KEYS_PER_STEP 1024u
-#define DELETES_AT_ONCE 8192u /* a larger deletion writes its tombstones later, in slices */
-#define RESULTS_KEPT 64u      /* larger arrays of results are freed before the next command */
+/* A deletion of more keys than this writes its tombstones later, in slices. */
+#define DELETES_AT_ONCE 8192u
+#define RESULTS_KEPT 64u /* larger arrays of results are freed before the next command */
 
-/* By one call of kv_free_some(). */
+/* One call of kv_free_some() frees at most this much. */
 #define LEAVES_FREED 256u
 #define LEASES_FREED 4096u
 #define SLABS_FREED 4u

@@ -102,7 +102,7 @@ struct kv_options { /* NULL members have defaults */
      * fails. */
     void (*out_of_memory)(void *context, size_t size);
     struct slab_folder *folder; /* borrowed; default: all slabs stay in memory */
-    /* Of hash tables whose keys clients choose. If they can guess it, they can make keys
+    /* This seeds the hash tables whose keys clients choose. Clients that can guess it can make keys
      * collide. */
     uint64_t seed;
     /* How many keys a slice of long work reads or deletes. Nothing but time depends on it, so tests
@@ -113,15 +113,15 @@ struct kv_options { /* NULL members have defaults */
 /* The result of one op of a txn. The results of a nested txn's ops follow that txn's own. */
 struct kv_op_result {
     enum command_op op;
-    int64_t revision; /* of the store after this op */
+    int64_t revision; /* the revision of the store after this op */
     bool succeeded;   /* txn: all compares hold */
     bool more;        /* range: there are more keys than the limit */
     uint64_t count;   /* range: keys in it; delete_range: keys deleted */
     size_t op_count;  /* txn: its own ops, without those of nested txns */
     /* In kv_result.pairs: the previous pairs (put, delete_range) or the pairs found (range). */
     size_t first_pair, pair_count;
-    /* Not 0: the pairs are too many for the result, and of a range more and count are unknown too.
-     * A kv_reader reads them, with this as the request's moment. */
+    /* If this is not 0, the pairs are too many for the result. For a range, `more` and `count` are
+     * then unknown too. A kv_reader reads the pairs, with this number as the request's moment. */
     uint64_t unread;
 };
 
@@ -129,8 +129,8 @@ struct kv_op_result {
  * kv_apply(), kv_query() or kv_tidy(). */
 struct kv_result {
     enum kv_error error;
-    int64_t revision;            /* of the store, after the command */
-    uint64_t deleted;            /* keys, by delete_range or lease_revoke */
+    int64_t revision;            /* the revision of the store after the command */
+    uint64_t deleted;            /* the keys that a delete_range or a lease_revoke has deleted */
     const struct kv_pair *pairs; /* previous pairs, if requested; all pairs of a txn's ops */
     size_t pair_count;
     uint64_t unread; /* of a delete_range, as in kv_op_result */
@@ -141,11 +141,11 @@ struct kv_result {
 
 struct kv_range_request {
     struct kv_bytes key, range_end; /* as in command_delete_range; key is not empty */
-    uint64_t limit;                 /* of pairs for the visitor; 0: no limit */
+    uint64_t limit;                 /* the most pairs that the visitor gets; 0 means no limit */
     int64_t revision;               /* 0 or less: the current one */
-    uint64_t moment;                /* not 0: of kv_op_result.unread, instead of a revision */
-    bool keys_only;                 /* values are empty */
-    bool count_only;                /* the visitor is not called and may be NULL */
+    uint64_t moment; /* If this is not 0, it is a kv_op_result.unread, and replaces the revision. */
+    bool keys_only;  /* values are empty */
+    bool count_only; /* the visitor is not called and may be NULL */
 };
 
 struct kv_range_result {
@@ -157,9 +157,9 @@ struct kv_range_result {
 struct kv_reader {
     const struct kv *kv;
     struct kv_range_request request; /* its bytes are borrowed until the last step */
-    uint64_t left;                   /* pairs for the visitor */
+    uint64_t left;                   /* how many more pairs the visitor may get */
     uint64_t count;                  /* keys in the range: those read so far, or all */
-    bool is_counted;                 /* all */
+    bool is_counted;                 /* `count` covers the whole range. */
     bool has_place;
     uint64_t place; /* a record of the next key */
     uint64_t shown; /* the place of the pair that the visitor has now; it may read this */
@@ -185,7 +185,7 @@ struct kv_lease {
     int64_t id;
     int64_t granted;   /* seconds */
     int64_t remaining; /* seconds, as of the last checkpoint; 0: no checkpoint yet */
-    uint64_t stamp;    /* of its grant or its last renewal in the log */
+    uint64_t stamp;    /* the stamp of its grant, or of its last renewal in the log */
 };
 
 struct kv_alarm {
@@ -204,18 +204,19 @@ struct kv_member {
 struct kv_stats {
     uint64_t keys;         /* without deleted ones */
     uint64_t changes;      /* records that can be read, at any revision */
-    uint64_t record_bytes; /* of these records */
+    uint64_t record_bytes; /* the size of these records */
     uint64_t memory_bytes; /* allocated, index and unused room included */
     uint64_t slab_bytes;   /* the part of memory_bytes that slabs take */
-    uint64_t file_bytes;   /* of the records in files that can be read */
-    uint64_t mapped_bytes; /* of these files */
+    uint64_t file_bytes;   /* the size of the readable records in files */
+    uint64_t mapped_bytes; /* the size of those files */
     uint64_t leases;
 };
 
 /* Operations since this process made the store. */
 struct kv_counters {
-    uint64_t puts, deletes, txns, ranges; /* ops of txns count too; ranges counts only those */
-    uint64_t put_bytes;                   /* of keys and values */
+    /* These include the ops inside txns. `ranges` counts only such ops. */
+    uint64_t puts, deletes, txns, ranges;
+    uint64_t put_bytes; /* the size of the keys and values that were put */
 };
 
 struct kv;
@@ -258,8 +259,8 @@ bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context);
  * pairs again, from the first. The store must be pinned since then. */
 void kv_reader_rewind(struct kv_reader *reader);
 
-/* Before the first step of a reader of a past revision, or after a rewind: the range has so many keys, which it need not
- * count. */
+/* Gives the reader the number of keys in its range, so that it need not count them. Call it before
+ * the first step of a reader of a past revision, or after a rewind. */
 void kv_reader_know_count(struct kv_reader *reader, uint64_t count);
 
 /* Before a step: makes the slices smaller. A slice still has one key, however large its pair is. */
@@ -276,8 +277,9 @@ struct kv_range_result kv_reader_result(const struct kv_reader *reader);
  * visitor's are. */
 struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place);
 
-/* Between the two, compaction frees no memory, and all records keep their places: for readers that work
- * in slices. Slabs still move to files, so a reader must not keep borrowed bytes between two slices. */
+/* While the store is pinned, compaction frees no memory, and all records keep their places. That is for
+ * readers that work in slices. Slabs still move to files, so a reader must not keep borrowed bytes
+ * between two slices. */
 void kv_pin(const struct kv *kv);
 void kv_unpin(const struct kv *kv);
 
@@ -296,7 +298,8 @@ int64_t kv_compacted(const struct kv *kv);
  * do. */
 bool kv_tidy(struct kv *kv);
 
-/* Returns true if a compaction is all that kv_tidy() has left to do. That can wait, if the caller has the files tended instead. */
+/* kv_only_compacts() returns true if a compaction is all that kv_tidy() has left to do. That work
+ * can wait, if the caller calls kv_tend_files() instead. */
 bool kv_only_compacts(const struct kv *kv);
 void kv_tend_files(struct kv *kv);
 
@@ -307,8 +310,9 @@ bool kv_is_tidy(const struct kv *kv);
 /* After a file could not be written, only a checkpoint tries again until this is called. */
 void kv_retry_files(struct kv *kv);
 
-/* A watch reads the values that puts have replaced. So the next puts ask the disk for theirs, which then reads all of one turn
- * at the same time. */
+/* Announces that a watch will read the values that the next puts replace. These puts then ask the
+ * disk for their previous values in advance, so that it reads those of one turn at the same
+ * time. */
 void kv_expect_previous(const struct kv *kv);
 
 /* Visits all changes from first_revision, which must not be compacted, to last_revision. Takes long if
@@ -383,7 +387,7 @@ void kv_stats(const struct kv *kv, struct kv_stats *ret_stats);
 /* Valid as long as the store. */
 const struct kv_counters *kv_counters(const struct kv *kv);
 
-/* For a store that takes the place of another: goes on with the counters of that. */
+/* Makes a store that replaces another one continue that store's counters. */
 void kv_continue_counters(struct kv *kv, const struct kv *before);
 
 /* etcd's text for the error, without "etcdserver: ". Static. */

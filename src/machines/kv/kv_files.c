@@ -6,13 +6,14 @@
 #include "index_inner.h"
 #include "kv_inside.h"
 
-#define FILED_RECORD_BYTES 24u /* a record takes at most so many more in a file than in memory */
+/* A record takes at most this many more bytes in a file than in memory. */
+#define FILED_RECORD_BYTES 24u
 #define LISTED_LEASE_BYTES 64u
 
-/* In a file, a tombstone takes about so many bytes more than its key. */
+/* In a file, a tombstone takes about this many bytes more than its key. */
 #define FILED_TOMBSTONE_BYTES 32u
 
-/* The average size of a key is estimated from so many. Each may cost a read of the disk. */
+/* The average size of a key is estimated from this many keys. Each may cost a read of the disk. */
 #define SAMPLED_KEYS 64u
 
 uint64_t kv_files_disk_bytes(const struct kv *kv)

@@ -9,7 +9,8 @@
 /* The space on the disk, also of files that wait for their deletion, and of other stores in the folder. */
 uint64_t kv_files_disk_bytes(const struct kv *kv);
 
-/* The bytes that a checkpoint of a store with these figures writes, about: the files of its slabs in memory, and its list. */
+/* Estimates how many bytes a checkpoint of a store with these figures writes: the files for its
+ * slabs in memory, and its list. */
 uint64_t kv_files_checkpoint_bytes(const struct kv_stats *stats);
 
 /* Returns an upper bound of the bytes that the tombstones of all present keys would take in files. */

@@ -27,24 +27,26 @@
 #include "slab_sums.h"
 #include "store.h"
 
-#define KV_STEP_BYTES ((size_t)1 << 20) /* of keys and values that a slice of reading visits */
+/* One slice of reading visits this many bytes of keys and values. */
+#define KV_STEP_BYTES ((size_t)1 << 20)
 
 struct kv_scrub {
-    uint32_t slab, end; /* of the pass; equal between two */
+    uint32_t slab, end; /* the present slab and the end of the pass; equal between two passes */
     uint32_t checked;   /* a job has read the values of the slabs in files before this one */
     struct slab_walk walk;
     size_t indexed;           /* records of the slab that were found in the index */
-    uint64_t wastes;          /* of the store, when the slab began */
+    uint64_t wastes;          /* the store's count of wastes when the scrub began this slab */
     int64_t summed_compacted; /* all waste is summed if this is one above `compacted` */
 };
 
 struct kv_shown { /* what readers see while the store takes a delta (delta.h); all zero otherwise */
-    uint64_t end; /* the records from this position on belong to a later state ... */
-    bool is_switching; /* ... and the index has some of them */
+    uint64_t end; /* The records from this position on belong to a later state. */
+    bool is_switching; /* The index already has some of those records. */
     uint64_t keys, changes, record_bytes;
 };
 
-/* A store keeps the notes of so many compactions. A backup whose follower has missed more needs a dearer proof. */
+/* A store keeps the notes of this many compactions. A backup whose follower has missed more needs a
+ * more expensive proof. */
 #define KV_NOTES_MAX 16u
 
 struct compaction_note { /* It proves a history beyond a compaction. */
@@ -53,10 +55,12 @@ struct compaction_note { /* It proves a history beyond a compaction. */
         removed_sum; /* the store's total, less the sum of the records that the compaction leaves */
 };
 
-enum damage_use { /* of a value that a command needs */
-                  DAMAGE_IS_SEARCHED =
-                      1, /* for the true bytes; without them the command returns KV_DAMAGED */
-                  DAMAGE_COUNTS /* as the bytes are now, if that search fails */
+/* How a command treats a damaged value that it needs. */
+enum damage_use {
+    /* The store searches for the true bytes. Without them, the command returns
+                   * KV_DAMAGED. */
+    DAMAGE_IS_SEARCHED = 1,
+    DAMAGE_COUNTS /* If that search fails, the damaged bytes count as they are. */
 };
 
 struct kv {
@@ -66,22 +70,25 @@ struct kv {
     struct leases leases;
     uint64_t lease_stamp;  /* grants and renewals so far */
     uint64_t leases_begun; /* the stamp of the last renewal of all leases */
-    int64_t revision;      /* main, of the last command that changed something */
+    int64_t revision;      /* the main revision of the last command that changed something */
     int64_t sub;           /* changes made by the current command */
-    int64_t compacted; /* main; older revisions cannot be read; -1 before the first compaction */
-    int64_t forgotten; /* main; memory is freed up to here; below compacted if history is held */
-    int64_t keyless;   /* see kv_keyless() */
-    int64_t trimmed;   /* main; compaction has cleaned the index of older records */
-    uint64_t trim_at;  /* if trim_begun: the position of the next record to trim */
+    int64_t compacted; /* Older revisions cannot be read. This is -1 before the first compaction. */
+    /* Memory is freed up to this revision. It is below `compacted` while the custody holds
+     * history. */
+    int64_t forgotten;
+    int64_t keyless;  /* see kv_keyless() */
+    int64_t trimmed;  /* Compaction has removed the records before this revision from the index. */
+    uint64_t trim_at; /* if trim_begun: the position of the next record to trim */
     bool trim_begun;
     uint32_t swept;                 /* after trimming: slabs that were checked for waste */
     uint32_t pins;                  /* readers that need all records to stay in place */
-    int64_t expects_previous_until; /* a revision */
-    size_t leases_freed;            /* by kv_free_some(): places */
+    int64_t expects_previous_until; /* kv_expect_previous() has its effect until this revision. */
+    size_t leases_freed; /* the place in the table of leases that kv_free_some() has reached */
     bool is_being_freed;
     enum damage_use damage_use; /* during kv_doubts_apply_despite_damage(); otherwise 0 */
     bool is_incomplete;         /* see kv_mend.h */
-    struct reindex *reindex;    /* then: the index is being built; NULL: it is still empty */
+    /* The work on the index of an incomplete store. It is NULL while the index is still empty. */
+    struct reindex *reindex;
     struct deletion *deletions, **deletions_end; /* those not written yet, the oldest first */
     uint32_t keys_per_step, deletes_at_once;
     struct kv_alarm *alarms;
@@ -221,8 +228,8 @@ struct key_index *span_at(const struct kv *kv, struct span *span);
 
 /* ---- deletion.c ---- */
 
-/* Delete count keys now, and write their tombstones later: all keys of a span, and all of a lease,
- * which loses them. The second returns their number. */
+/* These delete keys now, and write their tombstones later. The first deletes the `count` keys of a
+ * span. The second deletes all keys of a lease, which loses them, and returns their number. */
 void kv_delete_span(struct kv *kv, const struct command_delete_range *range, struct span *span,
                     uint64_t count);
 uint64_t kv_delete_lease_keys(struct kv *kv, struct lease *lease);
@@ -265,7 +272,8 @@ static inline struct kv_pair kv_pair_of(const struct record *record)
 
 enum kv_error kv_compact(struct kv *kv, int64_t revision);
 
-/* Gives the sum (slab_sums.h) of the records that the last compaction leaves. Returns false while the slabs do not tell it. */
+/* Gives the sum (slab_sums.h) of the records that the last compaction leaves. Returns false while the sums of the slabs do
+ * not yield it. */
 bool kv_sum_kept(const struct kv *kv, uint64_t *ret_sum);
 
 /* Both add a note, in place of the oldest one if need be. The second does so for the last compaction, if

@@ -37,7 +37,7 @@
 
 #define LOG_MACHINE 0x4cu
 #define LOG_ORIGIN_MAX INT32_MAX
-#define LOG_COMMAND_BYTES_MAX (UINT32_C(1) << 30) /* of a whole command; more is malformed */
+#define LOG_COMMAND_BYTES_MAX (UINT32_C(1) << 30) /* A larger command is malformed. */
 
 struct log_command {
     decree_node_id origin;
@@ -46,8 +46,8 @@ struct log_command {
     struct reader values; /* decoded: for log_command_next() */
 };
 
-/* The number of bytes of a command with these values; more than LOG_COMMAND_BYTES_MAX: there is no
- * such command. value_count is in its range. */
+/* Returns the size of a command with these values. A result above LOG_COMMAND_BYTES_MAX means that
+ * no such command can exist. value_count must be in its range. */
 size_t log_command_size(const struct log_command *command, const struct decree_log_value *values);
 
 /* Writes it to data, which has room for size == log_command_size() bytes. */

@@ -22,7 +22,8 @@
 #define BLOCK_ITEMS 4096u
 #define BLOCKS_FIRST 64u
 #define CHUNK_BYTES (UINT32_C(1) << 20)
-#define SWEEP_BYTES_MAX (UINT32_C(4) << 20) /* summed at a time */
+/* A sweep ends when it has computed checksums over this many bytes. */
+#define SWEEP_BYTES_MAX (UINT32_C(4) << 20)
 
 struct log_block {
     struct log_item items[BLOCK_ITEMS];

@@ -19,10 +19,10 @@
 struct log_item {
     union {
         const uint8_t *data; /* the command */
-        uint64_t request_id; /* swept */
+        uint64_t request_id; /* replaces the command once the item is swept */
     } u;
-    uint32_t size;   /* of the command; swept: its checksum */
-    uint32_t hash;   /* of the id; 0: it has none */
+    uint32_t size;   /* the size of the command; once it is swept, its checksum */
+    uint32_t hash;   /* the hash of the request id; 0 without an id */
     uint32_t back;   /* how many indexes before it the previous item of its bucket is; 0: none */
     uint32_t origin; /* 0 without an id */
 };
@@ -36,8 +36,8 @@ struct log_chunks { /* by their last item; the newest is being filled */
 };
 
 struct log_scrub {      /* all zero: between two passes */
-    uint64_t next, end; /* the items that the pass has yet to visit ... */
-    uint64_t rest;      /* ... and the sum that they must have */
+    uint64_t next, end; /* the items that the pass has yet to visit */
+    uint64_t rest;      /* the sum that these items must have */
 };
 
 struct log_items { /* initialise it with log_items_begin() */
@@ -46,9 +46,11 @@ struct log_items { /* initialise it with log_items_begin() */
     uint64_t block_first; /* number of the first block that is left, from 0 */
     struct log_chunks shared, single;
     uint64_t begin, swept, first, last;
-    uint64_t kept_bytes; /* of the items from first on */
+    uint64_t kept_bytes; /* the size of the items from `first` on */
     uint64_t memory_bytes;
-    uint64_t sum, last_checksum; /* of the items from first on, when they were added; of the last */
+    /* These are the sum of the checksums that the items from `first` on had when they were added,
+     * and the checksum of the last item. */
+    uint64_t sum, last_checksum;
     struct log_scrub scrub;
 };
 
@@ -74,7 +76,8 @@ void log_items_drop(struct log_items *items, uint64_t items_max, uint64_t bytes_
 /* Frees the memory of dropped items below this index, some at a time. */
 void log_items_sweep(struct log_items *items, uint64_t below);
 
-/* Of these bytes at an index; and of the present bytes of an item that is not swept. */
+/* The first function returns the checksum of these bytes at an index. The second returns that of
+ * the present bytes of an item that is not swept. */
 uint64_t log_item_checksum(const uint8_t *data, size_t size, uint64_t index);
 uint64_t log_items_checksum(const struct log_items *items, uint64_t index);
 

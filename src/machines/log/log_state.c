@@ -13,7 +13,8 @@
 
 #define MAGIC "DLOG"
 #define VERSION 1u
-#define SLICE_BYTES_MAX (256u * 1024) /* read in one call of log_save_next(), in well below 1 ms */
+/* One call of log_save_next() reads at most this much, which takes well below 1 ms. */
+#define SLICE_BYTES_MAX (256u * 1024)
 
 /* ---- saving ---- */
 
@@ -25,7 +26,9 @@ struct log_save {
     enum save_phase phase;
     struct log_limits limits;
     uint64_t begin, first, last, next;
-    uint64_t unsaved_sum; /* of the items that are still to come; a rest at the end is rot */
+    /* This is the sum of the items that are still to come. If it is not 0 at the end, an item has
+     * rotted. */
+    uint64_t unsaved_sum;
 };
 
 struct log_save *log_save_new(const struct ordered_log *log)

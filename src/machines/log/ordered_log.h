@@ -67,11 +67,12 @@ void ordered_log_sweep(struct ordered_log *log, uint64_t below);
 
 void ordered_log_stats(const struct ordered_log *log, struct ordered_log_stats *ret_stats);
 
-/* Of the last item and its index. Members may keep different numbers of items, so the others do not count. */
+/* The digest covers only the last item and its index, because members may keep different numbers of
+ * items. */
 #define ORDERED_LOG_DIGEST_KIND 1u
 uint64_t ordered_log_digest(const struct ordered_log *log);
 
-/* Goes on with a pass that holds the kept items against their checksums. */
+/* Continues a pass that compares the kept items with their checksums. */
 struct scrub_slice ordered_log_scrub(struct ordered_log *log, uint64_t work);
 
 /* ---- for log_state.c ---- */

@@ -6,9 +6,10 @@
 #include "kv_inside.h"
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-#define WASTE_WORK (UINT64_C(1) << 20) /* in a slice */
+#define WASTE_WORK (UINT64_C(1) << 20) /* One slice sums this many bytes of waste. */
 
-/* Beyond these, only the numbers count: a digest must be quick. */
+/* A digest must be quick. So above these limits it covers only the numbers of leases, grants and
+ * names, and not their contents. */
 #define LEASES_READ_MAX 4096u
 #define GRANTS_BYTES_READ_MAX (64u << 10)
 #define NAMES_READ_MAX 1024u

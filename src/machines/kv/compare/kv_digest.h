@@ -16,15 +16,16 @@
  * or of the bytes of a record. */
 #define KV_DIGEST_KIND 2u
 
-/* Equal for stores that have applied the same commands, also after an image or a snapshot. Reads no record. Returns
- * 0 while a compaction or a large deletion has work left for kv_tidy() or kv_digest_prepare(). */
+/* The digest is equal for stores that have applied the same commands, also after an image or a snapshot. Reads no
+ * record. Returns 0 while a compaction or a large deletion has work left for kv_tidy() or kv_digest_prepare(). */
 uint64_t kv_digest(const struct kv *kv);
 
 /* Does a slice of the work that a compaction leaves for the digest, after kv_tidy(). Returns true if there is
  * more to do. */
 bool kv_digest_prepare(struct kv *kv);
 
-/* Between commands: goes on with the scrub. Also reports rot that a compaction or the writer of an image has met. */
+/* Continues the scrub, between two commands. It also reports rot that a compaction or the writer of
+ * an image has met. */
 struct scrub_slice kv_scrub(struct kv *kv, uint64_t work);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* delta.h -- what a store lacks of a later state of the same history. It takes that in place, beside its readers.
+/* delta.h -- the changes that lead from a store to a later state of the same history. The store applies them in place,
+ * while its readers continue.
  *
  *     writer:  new -> read ... read, until it is done -> free
  *     taker:   new -> add ... add -> check ... -> switch ... -> free
@@ -40,7 +41,7 @@
 
 struct delta_base { /* what the receiver has */
     int64_t revision, compacted;
-    uint64_t extension; /* a checksum of its section, which a delta does not carry */
+    uint64_t extension; /* a checksum of the extension's section, which a delta does not carry */
 };
 
 /* Returns false if the store needs a whole state: it is empty or incomplete, or its custody is changing. */
@@ -58,7 +59,7 @@ void delta_writer_free(struct delta_writer *writer); /* NULL is fine */
 bool delta_writer_read(struct delta_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
 bool delta_writer_is_done(const struct delta_writer *writer);
 
-/* About the size of the delta; with revision 0, of the whole store. */
+/* Estimates the size of the delta from this revision. With revision 0, that is the whole store. */
 uint64_t delta_bytes(const struct kv *kv, int64_t revision);
 
 /* ---- taking ---- */
@@ -73,7 +74,8 @@ void delta_taker_free(struct delta_taker *taker);
 /* Takes the next bytes, which may be anything, or does a slice of work for earlier ones. Returns how many it took. */
 size_t delta_taker_add(struct delta_taker *taker, const uint8_t *data, size_t size);
 
-/* After the last byte; and after a check without a fault. Each does a slice, and returns true if there is more to do. */
+/* Call the first function after the last byte, and the second after a check without a fault. Each
+ * does a slice of work, and returns true if there is more to do. */
 bool delta_taker_check(struct delta_taker *taker);
 bool delta_taker_switch(struct delta_taker *taker);
 

@@ -11,11 +11,12 @@
 #include "kv_inside.h"
 
 #define DELTA_HEAD_BYTES 5u
-#define DELTA_CHUNK_BYTES (64u << 10) /* a chunk with so many is complete */
+#define DELTA_CHUNK_BYTES (64u << 10) /* A chunk is complete when it has this size. */
 
 enum delta_kind { DELTA_REST = 1, DELTA_KEPT, DELTA_RECORDS, DELTA_END };
 
-struct delta_run { /* of revisions */
+/* A run of successive revisions. */
+struct delta_run {
     struct revision first;
     uint64_t count;
     bool rises_in_sub;
@@ -29,8 +30,9 @@ static inline struct revision delta_run_last(const struct delta_run *run)
                              : (struct revision){run->first.main + more, run->first.sub};
 }
 
-struct delta_walk {       /* over the records of a pinned store */
-    uint64_t next, place; /* of the next record, and of this one */
+/* A walk over the records of a pinned store. */
+struct delta_walk {
+    uint64_t next, place; /* the positions of the next record and of the present one */
     struct record record; /* as from store_read_head() */
 };
 
@@ -50,7 +52,8 @@ struct delta_sum {
     uint64_t sum;
 };
 
-/* Of the records that the store has now, and that a compaction to this revision leaves. The store stays pinned. */
+/* Begins to sum the store's present records that a compaction to this revision leaves. The store
+ * must stay pinned. */
 void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacted);
 
 /* Returns true if there is more to do. */

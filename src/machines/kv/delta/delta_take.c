@@ -79,7 +79,7 @@ static bool taker_has_list(const struct delta_taker *taker)
     return taker->next.rest->compacted > taker->kv->revision;
 }
 
-/* Of all that the taker has appended. */
+/* Returns the sum of all records that the taker has appended. */
 static uint64_t taker_added_sum(const struct delta_taker *taker)
 {
     const struct store *store = &taker->kv->store;

@@ -100,8 +100,8 @@
 
 struct image_writer;
 
-/* Fixes the moment. kv is borrowed until image_writer_free(). Copies the leases, which takes some 30
- * ns for each. Returns NULL when out of memory. */
+/* Begins an image of the store as it is now. kv is borrowed until image_writer_free(). Copies the
+ * leases, which takes some 30 ns for each. Returns NULL when out of memory. */
 struct image_writer *image_writer_new(const struct kv *kv);
 
 /* The same for a store that has damaged values; see DAMAGE. Also returns NULL if a table is damaged. */

@@ -12,12 +12,14 @@
 
 #include <assert.h>
 
-#define KEY_NS 30u             /* to write a key */
-#define REVISION_NS 60u        /* to write a revision of a key that has several */
-#define LEAF_REVISIONS 2048u   /* of keys with several; a leaf with more ends before such a key */
-#define SURVEY_NS 300u         /* to look at a key that has several revisions */
-#define SURVEY_KEYS 512u       /* in one call */
-#define SURVEY_REVISIONS 2048u /* likewise */
+#define KEY_NS 30u      /* the estimated time to write a key */
+#define REVISION_NS 60u /* The estimated time to write one revision of a key that has several. */
+/* A leaf has at most this many revisions of keys with several. It ends before a key that would
+ * exceed the limit. */
+#define LEAF_REVISIONS 2048u
+#define SURVEY_NS 300u   /* the estimated time to check a key that has several revisions */
+#define SURVEY_KEYS 512u /* One call of the survey checks at most this many keys and revisions. */
+#define SURVEY_REVISIONS 2048u
 
 struct image_marks { /* the revisions of a key that the image has */
     const uint64_t *first;

@@ -7,8 +7,8 @@
 #include "image_slabs.h"
 #include "kv_inside.h"
 
-/* Where a walk over the index goes on in the next call: no key leaves the index of a pinned store,
- * so the oldest record of a key finds the key again. */
+/* The place at which a walk over the index continues in the next call. No key leaves the index of a
+ * pinned store, so the oldest record of a key finds that key again. */
 struct image_walk {
     uint64_t next; /* the position of this record */
     bool has_begun, is_over;
@@ -17,13 +17,13 @@ struct image_walk {
 struct image_leaves {
     const struct kv *kv;
     struct image_slabs *slabs;
-    int64_t compacted; /* when the image began */
-    bool is_trimmed;   /* likewise: the index had nothing that compaction has given up */
+    int64_t compacted; /* the compacted revision when the image began */
+    bool is_trimmed;   /* At that time, the index had no record that compaction had given up. */
     struct image_walk survey, walk;
-    uint32_t done;      /* revisions written of the key at walk.next, if it has a leaf for itself */
-    bool is_long;       /* it has */
+    uint32_t done; /* If is_long is set, this many revisions of the key at walk.next are written. */
+    bool is_long;  /* That key has so many revisions that it gets its own leaf. */
     bool is_amid_leaf;  /* keys of the same leaf were written before */
-    uint64_t key_count; /* written */
+    uint64_t key_count; /* the number of keys written */
 };
 
 void image_leaves_init(struct image_leaves *leaves, const struct kv *kv, struct image_slabs *slabs);

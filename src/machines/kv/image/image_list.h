@@ -12,8 +12,8 @@
 
 struct image_list {
     struct store *store;
-    uint64_t number;    /* in the folder */
-    uint32_t next, end; /* slabs */
+    uint64_t number;    /* the number of this list in the folder */
+    uint32_t next, end; /* the slabs that remain to be listed */
     uint32_t file_count;
     uint64_t record_count;
     int64_t trimmed;

@@ -27,12 +27,12 @@ struct image_loader {
     /* ---- the header or chunk that is coming ---- */
     uint64_t offset; /* where it begins */
     uint8_t head[IMAGE_HEADER_BYTES];
-    size_t head_size;    /* so far */
-    size_t size, filled; /* of its contents */
+    size_t head_size;    /* the bytes of the head that have come */
+    size_t size, filled; /* the size of the contents, and how much has come */
     uint8_t *contents;   /* unless they are records */
     size_t capacity;
-    enum image_kind kind; /* its own, or that of the last one */
-    uint64_t checksum;    /* of the one before */
+    enum image_kind kind; /* the kind of this chunk, or of the previous one */
+    uint64_t checksum;    /* the checksum of the previous chunk */
     bool has_header, at_end;
 };
 

@@ -25,7 +25,7 @@ struct image_leased { /* a slab's records that belong to a lease */
 };
 
 struct image_damage {          /* see DAMAGE in image.h */
-    bool is_allowed;           /* by the version of the image */
+    bool is_allowed;           /* The version of the image allows damaged values. */
     struct kv *const *present; /* may be NULL */
     struct byte_buffer sums;   /* the entries for the slab that is being filled */
     struct lost_value *lost;   /* in that slab */
@@ -43,8 +43,8 @@ struct image_records {
     struct image_leased *leased; /* for each slab */
     uint32_t leased_capacity;
     uint64_t leased_count;
-    /* Of all records, and of all revisions in the index: equal if these are the same. The function
-     * that is added up has a seed, so nobody can make them equal. */
+    /* These are sums of a hash over all records, and over all revisions in the index. They are
+     * equal if both sets are the same. The hash has a seed, so nobody can forge equal sums. */
     uint64_t record_sum, index_sum;
     bool no_memory;
 };
@@ -54,8 +54,8 @@ struct image_index {
     struct image_records *records;
     bool has_begun;
     uint64_t revisions_left; /* records that no key has claimed yet */
-    struct leaf *leaf;       /* the last one, until its keys have all their revisions; else NULL */
-    unsigned at;             /* the next key that lacks some */
+    struct leaf *leaf;       /* the last leaf, until its keys have all their revisions; else NULL */
+    unsigned at;             /* the next key that lacks revisions */
     uint64_t key_count;
 };
 
@@ -86,7 +86,7 @@ static inline bool image_records_lack(const struct image_records *records, size_
     return records->bytes != NULL && size <= records->size - records->filled;
 }
 
-/* So many bytes more are there, and their checksum is right. */
+/* Takes in `size` more bytes of the slab, whose checksum is right. */
 const char *image_records_add(struct image_records *records, size_t size);
 
 /* Notes that the index has the revision. Returns false if no record can be there. */

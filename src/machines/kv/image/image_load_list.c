@@ -6,7 +6,9 @@
 #include "store_files.h"
 
 #define FILE_BYTES_MAX (UINT64_C(1) << 40)
-#define BYTES_AHEAD 2048u /* of a table; the processor itself asks for nothing in the next page */
+/* The loader prefetches this far ahead in a table, because the processor does not prefetch across
+ * pages by itself. */
+#define BYTES_AHEAD 2048u
 
 static const char NO_SENSE[] = "an entry of the list makes no sense";
 

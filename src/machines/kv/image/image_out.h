@@ -8,15 +8,15 @@
 
 #include "image_format.h"
 
-#define IMAGE_WORK_NS 200000u /* a call ends after so much work */
+#define IMAGE_WORK_NS 200000u /* A call ends after this much work. */
 
 struct image_out {
     uint8_t *data; /* head and contents */
     size_t capacity, size;
     size_t ready, sent; /* bytes for the reader: all of a complete chunk, or none */
-    uint64_t checksum;  /* of the chunk before */
-    uint32_t
-        work_ns; /* of the present call; a generous estimate, since machines/kv/ has no clock */
+    uint64_t checksum;  /* the checksum of the previous chunk */
+    /* This is a generous estimate of the present call's work, because machines/kv/ has no clock. */
+    uint32_t work_ns;
     bool failed; /* out of memory */
 };
 

@@ -17,10 +17,10 @@
 #include "key_index.h"
 #include "store_files.h"
 
-#define WALK_NS 40u        /* to a record in a slab */
-#define WALK_RECORDS 2048u /* in one call */
-#define BYTES_PER_NS 4u    /* copied and summed */
-#define SLABS_AHEAD 8u     /* read from their files */
+#define WALK_NS 40u        /* the estimated time to visit a record in a slab */
+#define WALK_RECORDS 2048u /* One call visits at most this many records. */
+#define BYTES_PER_NS 4u    /* the estimated speed of copying and summing */
+#define SLABS_AHEAD 8u     /* This many slabs are read from their files in advance. */
 
 /* No record is shorter, so each begins in a unit of its own, and a bit for each unit is enough. */
 #define UNIT_BYTES 4u
@@ -58,7 +58,7 @@ void image_slabs_release(struct image_slabs *slabs)
     slabs->lacking = NULL;
 }
 
-/* May the slab have records that are newer than the image? */
+/* Returns true if the slab may have records that are newer than the image. */
 static bool is_open(const struct image_slabs *slabs, uint32_t number)
 {
     return slabs->has_open && number + 1 == slabs->count;

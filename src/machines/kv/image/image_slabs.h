@@ -24,21 +24,22 @@ struct image_slab {     /* a slab of the store */
 struct image_slabs {
     const struct store *store;
     struct image_slab *all;
-    uint32_t count;                   /* when the image began */
-    uint32_t last_used, last_records; /* of the last slab, likewise; if has_open */
-    bool has_open;                    /* the last slab gets records that are newer than the image */
+    uint32_t count; /* the number of the store's slabs when the image began */
+    /* the bytes and records of the last slab at that time, if has_open */
+    uint32_t last_used, last_records;
+    bool has_open; /* the last slab gets records that are newer than the image */
     /* The next slab of the image; it has those of the store from `first` to before `next`. */
     uint32_t number, size, record_count;
     uint32_t first, next;
-    uint32_t prefetched; /* slabs of the store, from the first on */
+    uint32_t prefetched; /* This many of the store's first slabs were prefetched. */
     /* While `next` is being measured: */
-    uint32_t measured, gap_capacity; /* bytes; of its gaps */
+    uint32_t measured, gap_capacity; /* the bytes measured so far, and the capacity of `gaps` */
     uint64_t *lacking;               /* a bit for each record that the image lacks */
     size_t lacking_words;
     uint32_t from, gap; /* in `first`: the next byte to copy, and the next gap */
     bool is_planned;
     uint64_t records_written;
-    uint64_t zeroed_pages; /* when the image began */
+    uint64_t zeroed_pages; /* slab_folder_zeroed_pages() when the image began */
     bool passes_damage;    /* the writer sets it for an image of version 4 */
 };
 

@@ -12,9 +12,11 @@
 
 #include "arithmetic.h"
 
-#define PREFETCH_KEYS 32u /* at a time */
-#define EXPECTED_KEYS 4u  /* ahead */
-#define CACHED_LEVELS 2u  /* from the root; their few nodes stay in the processor's cache */
+#define PREFETCH_KEYS 32u /* A scan prefetches this many keys at a time. */
+#define EXPECTED_KEYS 4u /* index_expect() announces the value of the key that is this far ahead. */
+/* The top levels of the tree have few nodes, which stay in the processor's cache. A search
+ * prefetches only the nodes below this many levels. */
+#define CACHED_LEVELS 2u
 
 void index_init(struct index *index, struct allocator *allocator, const struct store *store)
 {
@@ -392,7 +394,7 @@ static void drop_leaf(struct index *index, struct index_cursor *cursor)
     index->height = 0;
 }
 
-/* A root with one child is no use. */
+/* Removes roots that have only one child. */
 static void lower_root(struct index *index)
 {
     while (index->height > 0 && ((struct inner *)index->root)->count == 1) {

@@ -3,7 +3,7 @@
  *
  * Deleted keys stay, for reads of the past, until they are taken out; each inner node knows how many
  * keys under each child are alive, so that a range is counted by its two ends. A node that lost
- * keys is not merged with its neighbours, but one that lost all of them goes.
+ * keys is not merged with its neighbours, but one that lost all of them is removed.
  *
  * A cursor names a place between keys: before the key that index_at() gives, or the end. It is good
  * until the next index_insert() or index_remove().
@@ -20,13 +20,15 @@
 #include "key_index.h"
 #include "store.h"
 
-#define INDEX_HEIGHT_MAX 12u /* of inner nodes; nodes hold 32 and more, except at the end */
+/* This limits the levels of inner nodes. Each node has 32 children or more, except at the end of
+ * the tree. */
+#define INDEX_HEIGHT_MAX 12u
 
 struct index {
     struct allocator *allocator;
     const struct store *store; /* where the keys' bytes are */
     void *root;                /* NULL, a leaf, or an inner node */
-    unsigned height;           /* of inner nodes above the leaves */
+    unsigned height;           /* the levels of inner nodes above the leaves */
     uint64_t alive;
 };
 
@@ -42,11 +44,12 @@ struct index_cursor {
 void index_init(struct index *index, struct allocator *allocator, const struct store *store);
 void index_release(struct index *index);
 
-/* Frees so many leaves at most. Returns true if there are more. Nothing else may follow but
- * index_release(). */
+/* Frees at most leaves_max leaves. Returns true if more are left. After this call the index can
+ * only be released. */
 bool index_release_some(struct index *index, unsigned leaves_max);
 
-/* Puts the cursor before the first key that is not less than this one. Is it this one? */
+/* Puts the cursor before the first key that is not less than this one. Returns true if that is this
+ * very key. */
 bool index_seek(const struct index *index, struct kv_bytes key, struct index_cursor *ret_cursor);
 
 /* Puts the cursor before a key that the index has, which is quicker. */
@@ -55,8 +58,8 @@ void index_find(const struct index *index, struct kv_bytes key, struct index_cur
 /* Puts the cursor at the end. */
 void index_end(const struct index *index, struct index_cursor *ret_cursor);
 
-/* What follows the cursor; NULL at the end. The cursor may move over to the next leaf, which is
- * the same place. */
+/* Returns the key after the cursor, or NULL at the end. The cursor may move to the start of the
+ * next leaf, which is the same place. */
 struct key_index *index_at(const struct index *index, struct index_cursor *cursor);
 
 /* Moves past the key that index_at() gave. */
@@ -68,12 +71,12 @@ void index_prefetch(const struct index *index, const struct index_cursor *cursor
 /* The same for a caller that also reads their values, which may be on disk. */
 void index_expect(const struct index *index, const struct index_cursor *cursor);
 
-/* Asks the processor for all that a put of each of these keys will read. That is a chain of four to six places for each,
- * which are seldom in the cache. Taking one step for all keys at a time lets the memory fetch them at once. */
+/* Prefetches all that a put of each of these keys will read. That is a chain of four to six places for each, which are
+ * seldom in the cache. Taking one step for all keys at a time lets the memory fetch them at once. */
 #define INDEX_KEYS_AT_ONCE 32u
 void index_prefetch_keys(const struct index *index, const struct kv_bytes *keys, unsigned count);
 
-/* Of two cursors over which index_at() has been called: are they at the same place? */
+/* Returns true if two cursors are at the same place. index_at() must have been called for both. */
 bool index_same(const struct index_cursor *a, const struct index_cursor *b);
 
 /* Adds a key, alive. The cursor is as index_seek() left it when it did not find the key. */
@@ -84,7 +87,7 @@ void index_insert(struct index *index, struct index_cursor *cursor, struct kv_by
 void index_revived(struct index *index, struct index_cursor *cursor);
 void index_died(struct index *index, struct index_cursor *cursor);
 
-/* Dooms the keys between two cursors that are alive. Returns their number. */
+/* Marks the live keys between two cursors as doomed (key_index.h). Returns their number. */
 uint64_t index_doom(struct index *index, struct index_cursor *from, const struct index_cursor *to);
 
 /* The same for the next keys of the cursor's leaf. index_leaf_rest() tells how many it has. */

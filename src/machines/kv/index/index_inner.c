@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* index_inner.c -- separators are at hand, so that prefix and hints are simply made anew when
- * they change. */
+/* index_inner.c -- see index_inner.h. A node owns its separators, so it simply computes its prefix
+ * and hints again when they change. */
 #include "index_inner.h"
 
 #include <assert.h>

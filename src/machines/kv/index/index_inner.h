@@ -43,18 +43,20 @@ struct kv_bytes inner_separator(const struct inner *inner, unsigned at);
 /* Asks the processor for the parts of a node that a search will read. */
 void inner_prefetch(const struct inner *inner);
 
-/* The child where the key is, if anywhere. */
+/* Returns the child that has the key, if the index has it at all. */
 unsigned inner_search(const struct inner *inner, struct kv_bytes key);
 
 /* Adds a child at place at, which is not the first; takes the separator. The node has room. */
 void inner_insert(struct inner *inner, unsigned at, struct separator *separator, void *child,
                   uint64_t alive);
 
-/* Takes out a child of several, with its separator: that of the second, if it is the first. */
+/* Removes a child of a node that has several, together with its separator. If it is the first
+ * child, the separator of the second is removed. */
 void inner_remove(struct inner *inner, struct allocator *allocator, unsigned at);
 
-/* Where to split a full node: near the middle, where the separator is shortest. There the keys
- * differ earliest, so that each half is left with more of a prefix, and its hints tell more. */
+/* Returns where to split a full node: near the middle, at the shortest separator. The keys differ
+ * earliest there, so each half keeps a longer common prefix, and its hints decide more
+ * comparisons. */
 unsigned inner_middle(const struct inner *inner);
 
 /* Moves the children from at on to a new node, which is returned. The separator between the two

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* index_leaf.c -- search by hints, then by tags and keys; a prefix that shrinks when a stranger comes and is
- * measured anew when a split leaves closer relatives together.
+/* index_leaf.c -- searches by hints, and then by tags and keys. The common prefix shrinks when a key without
+ * it is inserted, and is measured again after a split.
  *
  * A leaf is allocated for what it holds, in steps of LEAF_STEP keys: half-full leaves, which splits
  * leave behind, would otherwise cost more than everything else in the index.
@@ -15,7 +15,8 @@
 
 #define LEAF_STEP 8u
 #define HINT_BYTES 4u
-#define TAGGED_ROUNDS 2u /* of a search; with many equal tags, halving is quicker */
+/* A search follows tags for this many rounds. If many tags are equal, binary search is quicker. */
+#define TAGGED_ROUNDS 2u
 #define PREFETCHED_ROUNDS 3u
 #define CACHE_LINE_BYTES 64u
 

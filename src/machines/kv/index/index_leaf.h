@@ -25,10 +25,11 @@
 #define LEAF_TAIL_BYTES 8u
 
 struct leaf {
-    uint16_t count, capacity;      /* keys */
-    uint32_t prefix;               /* bytes that all keys share, of which hints say nothing */
-    uint8_t tail[LEAF_TAIL_BYTES]; /* the last of these bytes, or all of them and then anything */
-    uint32_t hints[];              /* capacity of them; then as many key_index, and tags */
+    uint16_t count, capacity; /* keys */
+    uint32_t prefix;          /* bytes that all keys share, of which hints say nothing */
+    /* the last bytes of that prefix; a shorter prefix is followed by any bytes */
+    uint8_t tail[LEAF_TAIL_BYTES];
+    uint32_t hints[]; /* `capacity` hints, followed by as many key_index structs and tags */
 };
 
 /* capacity is even, so that these are aligned. */
@@ -37,7 +38,7 @@ static inline struct key_index *leaf_key_indexes(struct leaf *leaf)
     return (struct key_index *)(void *)(leaf->hints + leaf->capacity);
 }
 
-/* -1, 0 or 1: keys order as bytes, a prefix before what it begins. */
+/* Returns -1, 0 or 1. Keys are ordered by their bytes, and a prefix comes before the longer key. */
 int key_compare(struct kv_bytes a, struct kv_bytes b);
 
 /* The number of bytes that they share at the front. */
@@ -62,18 +63,20 @@ struct kv_bytes leaf_key(struct leaf *leaf, const struct store *store, unsigned 
 /* Asks the processor for a leaf that will be searched soon. */
 void leaf_prefetch(const struct leaf *leaf);
 
-/* Where the key is, or would be. Its first known bytes are known to be those that the leaf's
- * keys begin with. */
+/* Returns the place where the key is, or would be. The caller knows that its first `known` bytes
+ * equal those with which the leaf's keys begin. */
 unsigned leaf_search(struct leaf *leaf, const struct store *store, struct kv_bytes key,
                      uint32_t known, bool *ret_found);
 
-/* Where the key probably is, for which no key's bytes are read; the leaf's count: probably not here. */
+/* Guesses the place of the key without reading any key's bytes. Returns the leaf's count if the key
+ * is probably absent. */
 unsigned leaf_guess(struct leaf *leaf, struct kv_bytes key);
 
-/* Tells which key is at this place. A leaf from leaf_load() has no tags before that. */
+/* Sets the tag of the key at this place. A leaf from leaf_load() has no tags before that. */
 void leaf_learn(struct leaf *leaf, unsigned at, struct kv_bytes key);
 
-/* Where a key is that the leaf has. Mostly its hint alone tells, and no key's bytes are read. */
+/* Returns the place of a key that the leaf has. Usually the hint decides, and no key's bytes are
+ * read. */
 unsigned leaf_find(struct leaf *leaf, const struct store *store, struct kv_bytes key);
 
 /* Adds a key at the place where leaf_search() did not find it. The leaf has room; it may move. */

@@ -55,7 +55,8 @@ void key_index_bury_doomed(struct key_index *key_index, struct allocator *alloca
 /* The position of the latest revision, be it a put or a tombstone. */
 uint64_t key_index_last(struct key_index key_index);
 
-/* Ask the processor for the two places that key_index_last() reads. The second function reads the first place. */
+/* These prefetch the two places that key_index_last() reads. The second function reads the first
+ * place. */
 void key_index_prefetch(struct key_index key_index);
 void key_index_prefetch_last(struct key_index key_index);
 
@@ -68,18 +69,18 @@ bool key_index_get(struct key_index key_index, const struct store *store,
 uint32_t key_index_count(struct key_index key_index, const struct store *store,
                          const struct horizon *horizon, uint64_t *ret_last, bool *ret_tombstone);
 
-/* The position of a revision, of count from 0, the oldest. */
+/* Returns the position of the revision with this index. The oldest has the index 0. */
 uint64_t key_index_at(struct key_index key_index, uint32_t at);
 uint32_t key_index_size(struct key_index key_index);
 
 /* Drops the oldest revisions; at least one stays. */
 void key_index_drop(struct key_index *key_index, struct allocator *allocator, uint32_t count);
 
-/* Where the position of a revision is kept, or NULL if the key has none at that position; for
- * key_index_move(), as long as the key_index does not change. */
+/* Returns the mark of the revision at this position, or NULL if the key has no such revision. The
+ * result is for key_index_move(), and is valid until the key_index changes. */
 uint64_t *key_index_find(struct key_index *key_index, uint64_t position);
 
-/* The record of the revision is elsewhere now. */
+/* Notes that the revision's record has moved to this position. */
 void key_index_move(uint64_t *mark, uint64_t position);
 
 /* All revisions as marks, oldest first, valid until the key_index changes. The mark of an only revision
@@ -93,7 +94,7 @@ struct key_index key_index_reserve(struct allocator *allocator, uint32_t count, 
 /* Adds the next revision. Returns false if it cannot be the next. */
 bool key_index_load(struct key_index key_index, uint64_t mark, bool *ret_complete);
 
-/* Does the key exist now? */
+/* Returns true if the key exists now. */
 static inline bool key_index_alive(struct key_index key_index)
 {
     return (key_index.word & (KEY_INDEX_DELETED | KEY_INDEX_DOOMED)) == 0;

@@ -26,9 +26,10 @@
 #define ENTRY_LEASED 2u
 #define ENTRY_SHIFT 2u
 #define ENTRY_BYTES_MAX (18u + KEY_COPY_BYTES)
-#define KEYS_AHEAD 8u /* are asked of the memory before they are read */
+#define KEYS_AHEAD 8u /* The merge prefetches this many keys ahead. */
 #define BYTES_AHEAD 128u
-#define NEAR_BYTES 80u /* for each record of the open batch */
+/* The open batch has this much room for copies of keys, for each of its records. */
+#define NEAR_BYTES 80u
 
 #define DIGIT_BYTES 6u
 #define CODE_EQUAL 0u
@@ -198,8 +199,9 @@ void key_merge_close_batch(struct key_merge *merge)
 
 /* ---- merging ---- */
 
-/* For a copy that shares so many bytes with a smaller one. Its digit is DIGIT_BYTES of it, and how many of them it has. A
- * later digit gives a smaller code. */
+/* Returns the code of a copy that shares `shared` bytes with a smaller one. The code holds a digit,
+ * which is DIGIT_BYTES of the copy, and how many of these bytes the copy has. A later digit gives a
+ * smaller code. */
 static uint64_t code_of(const struct key_copy *copy, uint32_t shared)
 {
     uint32_t digit = shared / DIGIT_BYTES, begin = digit * DIGIT_BYTES;

@@ -7,10 +7,11 @@
 
 #include "quick_checksum.h"
 
-#define WORD_BYTES 7u /* of the key; the lowest byte of a word says how many of them the key has */
+/* A word holds this many bytes of the key. Its lowest byte says how many of them the key has. */
+#define WORD_BYTES 7u
 #define DIGIT_BITS 8u
 #define DIGITS (1u << DIGIT_BITS)
-#define FEW_KEYS 32u /* so few are sorted by insertion */
+#define FEW_KEYS 32u /* A group of at most this many keys is sorted by insertion. */
 
 struct group { /* keys that share their first bytes */
     const struct kv_bytes *keys;

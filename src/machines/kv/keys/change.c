@@ -8,6 +8,7 @@
 
 #include "kv_inside.h"
 
+/* kv_expect_previous() has its effect for this many revisions. */
 #define EXPECTED_REVISIONS 4096
 
 void kv_keep_pair(struct kv *kv, const struct kv_pair *pair)

@@ -22,21 +22,22 @@
 
 #include "kv_inside.h"
 
-#define SLAB_STEPS 8u /* of keys, in a slab of a gap */
+/* A slab of a gap holds the tombstones of at most this many times keys_per_step keys. */
+#define SLAB_STEPS 8u
 
 struct deletion {
     struct deletion *next;
-    int64_t revision, sub; /* of its next tombstone */
-    uint64_t begin;        /* position */
-    uint64_t left;         /* tombstones */
-    uint32_t slab;         /* that is being filled */
-    uint32_t slab_records; /* in each, except the last */
+    int64_t revision, sub; /* the revision of its next tombstone */
+    uint64_t begin;        /* the position at which its gap begins */
+    uint64_t left;         /* the number of tombstones to be written */
+    uint32_t slab;         /* the slab that is being filled */
+    uint32_t slab_records; /* the records in each slab but the last */
     uint64_t place;        /* in a range: a record of the next key */
     bool has_place;
-    int64_t lease; /* 0: it deletes a range, else the keys of this lease */
+    int64_t lease; /* the lease whose keys are deleted; 0 for a range */
     struct lease_keys keys;
     struct lease_keys_place next_key;
-    struct kv_bytes key, range_end; /* in bytes */
+    struct kv_bytes key, range_end; /* These point into `bytes`. */
     size_t size;
     uint8_t bytes[];
 };

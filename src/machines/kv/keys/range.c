@@ -20,7 +20,8 @@ enum kv_error kv_check_revision(const struct kv *kv, int64_t revision)
 
 /* ---- slices ---- */
 
-struct slice { /* what is left of it */
+/* The remaining budget of a slice. */
+struct slice {
     struct key_slice keys;
     size_t bytes;
     kv_visit *visit;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* watch.c -- an interval tree as a treap: ordered by beginning and end, a heap by a hash of them,
- * so that its shape depends on what is in it and not on how it came there. The hash has a seed, or
- * else who knows it could choose ranges that make a chain of the tree.
+ * so that its shape depends on what is in it and not on how it came there. The hash has a seed,
+ * because otherwise a client could choose ranges that turn the tree into a chain.
  */
 #include "watch.h"
 
@@ -22,7 +22,8 @@ struct end {
 
 struct watch_range {
     struct watch_range *left, *right;
-    const struct watch_range *furthest; /* of this one and those below, the one that ends last */
+    /* the range that ends last, among this one and those below it */
+    const struct watch_range *furthest;
     struct watch *watches;
     uint64_t priority;
     struct kv_bytes begin;
@@ -54,7 +55,7 @@ static int compare_ends(const struct end *a, const struct end *b)
     return order != 0 ? order : (int)a->kind - (int)b->kind;
 }
 
-/* Does a range that ends there leave the key out? */
+/* Returns true if a range with this end does not reach the key. */
 static bool ends_before(const struct end *end, struct kv_bytes key)
 {
     int order = end->kind == END_NEVER ? 1 : key_compare(end->bytes, key);
@@ -99,7 +100,7 @@ static void split(struct watch_range *tree, struct kv_bytes begin, const struct 
     }
 }
 
-/* One tree of two, all of the first before all of the second. */
+/* Joins two trees. All ranges of the first come before all ranges of the second. */
 static struct watch_range *join(struct watch_range *first, struct watch_range *second)
 {
     if (first == NULL || second == NULL)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* watch.h -- whom a change concerns: a set of watches, each of a key or a range of keys.
+/* watch.h -- finds the watches that a change concerns. Each watch covers a key or a range of keys.
  *
  * Watches of one range share a node, so that a thousand watchers of a key cost one. Nodes are a
  * treap by the beginning of their ranges, and each knows the furthest end below it (an interval
@@ -17,7 +17,8 @@
 
 struct watch_range;
 
-struct watch { /* the first member, or any, of the owner's struct */
+/* The owner embeds this struct anywhere in its own. */
+struct watch {
     struct watch_range *range;
     struct watch *next, **link; /* those of the same range */
 };
@@ -26,7 +27,8 @@ struct watch_set {
     struct allocator *allocator;
     struct watch_range *root;
     size_t range_count, watch_count;
-    uint64_t seed; /* set before the first watch: one that nobody can guess keeps the tree flat */
+    /* Set this before the first watch. A seed that nobody can guess keeps the tree flat. */
+    uint64_t seed;
 };
 
 void watch_set_init(struct watch_set *set, struct allocator *allocator);

@@ -48,7 +48,7 @@ bool leases_release_some(struct leases *leases, size_t *at, uint32_t budget)
     return *at < leases->place_count;
 }
 
-/* Where the id belongs, were all places free. */
+/* Returns the place that the id gets without a collision. */
 static size_t home_of(const struct leases *leases, int64_t id)
 {
     return (size_t)checksum(&(uint64_t){little_endian((uint64_t)id)}, sizeof(uint64_t),

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* lease.h -- the leases that were granted, and which keys hang on each.
+/* lease.h -- the leases that were granted, and the keys that are attached to each.
  *
- * Time does not pass here: when a lease ends is decided outside, and its revocation is a command
- * like any other. What is kept of time is what everybody must agree on after a change of leader:
- * the seconds that were granted, and those that were left when that was last written down.
+ * The store has no clock. The lessor decides when a lease ends, and its revocation is a command like
+ * any other. The store keeps only the times that all members must agree on after a change of leader:
+ * the seconds that were granted, and those that were left at the last checkpoint.
  *
- * Leases lie in a hash table by id. As clients choose ids, the hash has a seed: who knows it could fill
- * one place with all of his. Nothing but the order of leases_next() depends on it.
+ * Leases lie in a hash table by id. Clients choose the ids, so the hash has a seed. Otherwise a client
+ * could make all its ids collide. Nothing but the order of leases_next() depends on it.
  */
 #ifndef DECREE_KV_LEASE_H
 #define DECREE_KV_LEASE_H
@@ -22,7 +22,7 @@ struct lease {
     int64_t id;
     int64_t granted;   /* seconds */
     int64_t remaining; /* seconds, as of the last checkpoint; 0: none was made */
-    uint64_t stamp;    /* of its grant or last renewal in the log */
+    uint64_t stamp;    /* the stamp of its grant, or of its last renewal in the log */
     struct lease_keys keys;
 };
 
@@ -36,8 +36,8 @@ struct leases {
 void leases_init(struct leases *leases, struct allocator *allocator, uint64_t seed);
 void leases_release(struct leases *leases);
 
-/* Frees the next leases after *at, which begins at 0: so many places and keys at most. Returns true
- * if there are more. Nothing else may follow but leases_release(). */
+/* Frees the leases from *at on, which begins at 0, but at most `budget` places and keys. Returns
+ * true if more are left. After this call the table can only be released. */
 bool leases_release_some(struct leases *leases, size_t *at, uint32_t budget);
 
 /* NULL: there is none of this id. Borrowed until it is removed. */
@@ -47,7 +47,7 @@ struct lease *leases_find(const struct leases *leases, int64_t id);
 struct lease *leases_add(struct leases *leases, int64_t id, int64_t seconds);
 void leases_remove(struct leases *leases, struct lease *lease);
 
-/* The next lease after *at, in no order that means anything, or NULL; *at begins at 0. */
+/* Returns the next lease after *at, in arbitrary order, or NULL. *at begins at 0. */
 struct lease *leases_next(const struct leases *leases, size_t *at);
 
 #endif

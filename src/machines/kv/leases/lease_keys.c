@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_keys.c -- an array of blocks, each an array of keys. A full block is split in the middle; one
- * that has become empty goes.
+/* lease_keys.c -- an array of blocks, each an array of keys. A full block is split in the middle, and
+ * an empty one is removed.
  */
 #include "lease_keys.h"
 
@@ -9,7 +9,7 @@
 
 #include "index_leaf.h"
 
-#define KEYS_AHEAD 8u /* are asked of the memory before they are read */
+#define KEYS_AHEAD 8u /* This many keys are prefetched before they are read. */
 
 struct lease_key {
     size_t size;

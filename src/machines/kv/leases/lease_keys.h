@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_keys.h -- the keys that hang on one lease: a copy of each, in order.
+/* lease_keys.h -- the keys that are attached to one lease: a copy of each, in order.
  *
- * They lie in blocks of a bounded size, so that a lease may have a million of them, and to hang one
- * more on it still costs no more than to look for its place.
+ * The keys are stored in blocks of a bounded size. So a lease may have a million keys, and
+ * attaching another still costs little more than the search for its place.
  */
 #ifndef DECREE_KV_LEASE_KEYS_H
 #define DECREE_KV_LEASE_KEYS_H
@@ -56,7 +56,7 @@ bool lease_keys_next(const struct lease_keys *keys, struct lease_keys_place *pla
 /* The place of the first key that is not below this one. */
 struct lease_keys_place lease_keys_seek(const struct lease_keys *keys, struct kv_bytes key);
 
-/* Skips count keys. Returns false if there are not more than these, and the place is of no use then. */
+/* Skips count keys. Returns false if no key is left after them, and the place is invalid then. */
 bool lease_keys_skip(const struct lease_keys *keys, struct lease_keys_place *place, uint32_t count);
 
 #endif

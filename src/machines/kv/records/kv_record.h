@@ -34,7 +34,8 @@ enum record_flag {
     RECORD_HAS_LEASE = 8
 };
 
-#define KV_RECORD_USUAL_HEAD_BYTES 60u /* up to the end of the key; what a prefetch asks for */
+/* A prefetch asks for this many bytes, which usually reach to the end of the key. */
+#define KV_RECORD_USUAL_HEAD_BYTES 60u
 
 struct record { /* a tombstone has key and revision only */
     struct revision revision;

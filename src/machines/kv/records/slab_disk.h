@@ -19,15 +19,17 @@
 
 struct slab_job;
 
-#define SLAB_CHORES_MAX 16u /* jobs that punch or remove, at a time */
+/* At most this many chores run at a time. A chore is a job that punches holes or removes a file. */
+#define SLAB_CHORES_MAX 16u
 
-enum slab_error {                      /* that the store tells apart; any other error is an errno */
-                  SLAB_NO_MEMORY = -1, /* or no descriptor */
-                  SLAB_MISSING = -2,
-                  SLAB_SHORT = -3,
-                  SLAB_NO_HOLES = -4, /* the file system cannot punch them */
-                  SLAB_CANCELLED = -5,
-                  SLAB_BAD_SOURCE = -6
+/* The errors that the store tells apart. Any other error is an errno. */
+enum slab_error {
+    SLAB_NO_MEMORY = -1, /* or no descriptor */
+    SLAB_MISSING = -2,
+    SLAB_SHORT = -3,
+    SLAB_NO_HOLES = -4, /* the file system cannot punch them */
+    SLAB_CANCELLED = -5,
+    SLAB_BAD_SOURCE = -6
 };
 
 enum slab_event_kind {
@@ -36,17 +38,21 @@ enum slab_event_kind {
     SLAB_FILE_FLAWED, /* it is missing or short, or has a wrong header (error 0) */
     SLAB_VALUE_DAMAGED,
     SLAB_TABLE_DAMAGED,
-    SLAB_TABLE_NEEDED, /* a reader has met a damaged table, and cannot go on: report() must not return */
-    SLAB_VALUE_NEEDED, /* likewise, when a command of the only member needs a damaged value */
+    /* A reader has met a damaged table, and cannot continue. report() must not return. */
+    SLAB_TABLE_NEEDED,
+    /* A command of the only member needs a damaged value. report() must not return. */
+    SLAB_VALUE_NEEDED,
     SLAB_MENDED
 };
 
 struct slab_event {
     enum slab_event_kind kind;
     uint64_t file;
-    int error; /* of a value or a table: the errno if the disk cannot read it; 0 if its checksum is wrong */
+    /* For a value or a table, this is the errno if the disk cannot read it, or 0 if its checksum is
+     * wrong. */
+    int error;
     int64_t first, last; /* revisions of the slab */
-    struct kv_bytes key; /* of a damaged value; empty if it is not known */
+    struct kv_bytes key; /* the key of a damaged value; empty if it is not known */
 };
 
 struct slab_disk {
@@ -56,11 +62,12 @@ struct slab_disk {
 
     /* Jobs with the same is_urgent run one after the other, in order. Those that punch or remove may run beside all others. */
     void (*start)(void *context, struct slab_job *job);
-    /* With wait set, it returns true. */
+    /* Returns true if the job is done. With `wait`, it waits for that. */
     bool (*is_done)(void *context, struct slab_job *job, bool wait);
     void (*report)(void *context, const struct slab_event *event);
-    /* These two may be NULL. The store is about to fill the memory of a new slab; it is about to free that of one, which has
-     * moved to a file or not. */
+    /* The store calls prepare() before it fills the memory of a new slab, and discard() before it
+     * frees the memory of one. has_file says whether that slab has moved to a file. Both may be
+     * NULL. */
     void (*prepare)(void *context, uint8_t *bytes, size_t size);
     void (*discard)(void *context, uint8_t *bytes, size_t size, bool has_file);
     /* Returns true if this thread has lately waited for mapped bytes. May be NULL; otherwise prefetch() is not. */
@@ -78,7 +85,8 @@ struct slab_disk {
      * are not needed for the index. */
     int (*write)(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
                  uint64_t values_at, bool hurries);
-    /* While clients write, waits so many times as long as the job has worked since its last rest. May be NULL. */
+    /* While clients write, this waits `factor` times as long as the job has worked since its last
+     * rest. May be NULL. */
     void (*rest)(void *context, uint32_t factor);
     int (*sync)(void *context, int file);
     int (*sync_folder)(void *context);

@@ -33,15 +33,17 @@
 
 #include "kv_record.h"
 
-#define SLAB_FILE_HEADER "decreeS\n\1\0\0\0\0\0\0" /* with its last zero */
+/* The string's final zero is a part of the header. */
+#define SLAB_FILE_HEADER "decreeS\n\1\0\0\0\0\0\0"
 #define SLAB_FILE_HEADER_BYTES 16u
-#define SLAB_NEAR_VALUE_BYTES_MAX 128u /* a larger value is apart from its table */
+#define SLAB_NEAR_VALUE_BYTES_MAX 128u /* A larger value is stored apart from its table. */
 #define SLAB_ENTRY_BYTES 8u
 
-struct slab_table { /* of one slab in a mapped file; its bytes may be anything */
+/* The table of one slab in a mapped file. Its bytes are untrusted. */
+struct slab_table {
     const uint8_t *bytes, *values;
     uint32_t size, value_bytes;
-    uint32_t count; /* of records; their entries fit into the size */
+    uint32_t count; /* the number of records, whose entries fit into `size` */
     uint32_t end;   /* all names are below it */
 };
 
@@ -63,7 +65,7 @@ uint32_t slab_item_table_bytes(const struct slab_item *item);
 /* The same with a value that is apart. */
 uint32_t slab_item_file_bytes(const struct slab_item *item);
 
-/* Of the record with this number; not checked. */
+/* Returns the name of the record with this number, without a check. */
 uint32_t slab_table_name(const struct slab_table *table, uint32_t at);
 
 /* Returns false if the names do not rise. Those of dead records lead the search too. */
@@ -78,10 +80,10 @@ bool slab_table_read(const struct slab_table *table, uint32_t at, struct slab_it
 /* Returns the head of the record with this name, which is quicker; NULL: it is damaged. */
 const uint8_t *slab_table_head(const struct slab_table *table, uint32_t name);
 
-/* Asks the processor for the entry of a name. */
+/* Prefetches the entry of a name. */
 void slab_table_prefetch(const struct slab_table *table, uint32_t name);
 
-/* Reads that entry, which may be damaged, and asks for its item. */
+/* Reads that entry, which may be damaged, and prefetches its item. */
 void slab_table_prefetch_item(const struct slab_table *table, uint32_t name);
 
 /* Checks the value of an item that was read. */

@@ -8,14 +8,23 @@
 #include "arithmetic.h"
 #include "array.h"
 
-#define FREEABLE_PART 32u /* of the live bytes: so much is worth a checkpoint, or holes in a file */
-#define HASTE_PER_FILE 2u /* that is owed */
-#define OWED_SLACKS 10u   /* writers slow down if more is owed, ... */
-#define OWED_PART 16u     /* ... and more than this part of the live bytes */
-#define SLACKS_PER_SECOND 2u /* they may write at first then */
-#define TIGHT_SLACK_PART 64u /* this part of the slack is worth a checkpoint on a tight disk */
+/* Space is worth a checkpoint, or holes in a file, when it exceeds the live bytes divided by
+ * this. */
+#define FREEABLE_PART 32u
+/* The haste of the chores rises by this many steps for each file's worth of backlog
+ * (owed_bytes). */
+#define HASTE_PER_FILE 2u
+/* Writers are slowed down when the backlog exceeds both OWED_SLACKS times the slack, and the live
+ * bytes divided by OWED_PART. */
+#define OWED_SLACKS 10u
+#define OWED_PART 16u
+/* At first they may then write this many times the slack in a second. */
+#define SLACKS_PER_SECOND 2u
+/* On a tight disk, the slack divided by this is already worth a checkpoint. */
+#define TIGHT_SLACK_PART 64u
+/* The rate of the writers halves at most this many times as the backlog grows. */
 #define HALVINGS_MAX 5u
-#define PLANNED_SLABS 1024u /* in one call */
+#define PLANNED_SLABS 1024u /* One call plans the holes of at most this many slabs. */
 
 void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
                       const struct slab_limits *limits, uint64_t seed)

@@ -26,24 +26,26 @@
 struct store;
 
 struct slab_limits { /* in bytes */
-    uint64_t
-        held; /* slabs move to files at a checkpoint, or when they take more memory than this */
-    uint64_t most; /* with more, the store waits for the disk; 0: it never waits */
-    uint64_t file; /* of records in a file, about */
-    uint64_t
-        small; /* the checkpoint of a store without files has up to so many records in itself */
-    uint64_t slack; /* less unused space is not worth a checkpoint, or a costly rewrite */
-    uint32_t block; /* of the file system */
+    /* Slabs move to files at a checkpoint, or when they take more memory than this. */
+    uint64_t held;
+    /* If slabs take more memory than this, the store waits for the disk. With 0, it never waits. */
+    uint64_t most;
+    uint64_t file; /* about the size of the records in one file */
+    /* A store without files writes its records into the checkpoint itself, up to this size. */
+    uint64_t small;
+    /* Less unused space than this is not worth a checkpoint, or a costly rewrite. */
+    uint64_t slack;
+    uint32_t block; /* the block size of the file system */
 };
 
 struct filed_slab { /* a slab in a file */
     struct slab_table table;
     struct slab_file *file;
-    struct list_link link; /* of the file's slabs */
-    uint32_t number;       /* in the store */
+    struct list_link link; /* links the slabs of one file */
+    uint32_t number;       /* the slab's number in the store */
     enum slab_damage damage;
     int read_error; /* the errno, if the cause of the damage is that the disk cannot read */
-    struct revision first, last; /* of the table's records */
+    struct revision first, last; /* the revisions of the table's first and last record */
     uint64_t live_bytes;         /* in the file */
     uint64_t dead[];             /* a bit for each record */
 };
@@ -51,28 +53,30 @@ struct filed_slab { /* a slab in a file */
 struct slab_file {
     struct list_link link;
     struct list_link slabs;
-    const struct store *store; /* that has these slabs; NULL: none are left */
+    const struct store *store; /* the store that has these slabs; NULL if no slab is left */
     uint64_t number, size, values_at;
     const uint8_t *mapped;
     uint64_t disk_bytes, live_bytes;
-    uint64_t unpunched_bytes; /* of dead values that may free blocks */
-    uint64_t listed;          /* by this list last; 0: by none */
-    uint32_t list_index;      /* there */
-    uint32_t readers;         /* jobs */
+    uint64_t unpunched_bytes; /* the size of the dead values whose blocks may still be freed */
+    uint64_t listed;          /* the last list that has named this file, or 0 */
+    uint32_t list_index;      /* the file's index in that list */
+    uint32_t readers;         /* the number of jobs that read the file */
     uint32_t damaged_slabs;
     bool is_flawed;        /* its slabs should move to another file */
-    struct slab_job *plan; /* of holes; NULL: there is none */
+    struct slab_job *plan; /* the job that will punch its holes, or NULL */
     bool is_plan_due;
 };
 
-struct spoiled_read { /* borrowed until the next kv_tidy() or command */
+/* A read that has met a damaged value. It is borrowed until the next kv_tidy() or command. */
+struct spoiled_read {
     struct kv_bytes key;
     const struct filed_slab *slab;
     int read_error;  /* 0: its checksum is wrong */
-    uint64_t number; /* of the spoiled reads */
+    uint64_t number; /* its number among the spoiled reads */
 };
 
-struct unclaimed_file { /* that a start has failed to open or to map; this is no damage */
+/* A file that a start has failed to open or to map. That does not count as damage. */
+struct unclaimed_file {
     uint64_t number;
     int error; /* 0: there is no such file */
 };
@@ -84,7 +88,7 @@ struct slab_folder {
     uint64_t first_number, next_number;
     uint64_t lists,
         durable;         /* the numbers of the last list that has begun, and of the durable one */
-    bool has_whole_list; /* the last one is complete, and may become durable */
+    bool has_whole_list; /* The last list is complete, and may become durable. */
     bool has_lists;      /* the last checkpoint was local: a list, or a small image */
     bool wants_list;     /* files have taken the place of others, or of a large image */
     bool wanted_in_list; /* likewise before a list began, which is not durable yet */
@@ -103,13 +107,14 @@ struct slab_folder {
     bool is_given_up;  /* The owner sets this to have slab_folder_release() delete all files. */
     /* The owner sets these two. On a tight disk a little waste is worth a checkpoint or a rewrite. */
     bool is_tight;
-    uint64_t rewrite_bytes_max;                       /* the disk has room for so many */
-    struct slab_job *chores[SLAB_CHORES_MAX], *sweep; /* its own jobs; NULL: none */
+    uint64_t rewrite_bytes_max; /* The disk has room for a rewrite of this size. */
+    struct slab_job *chores[SLAB_CHORES_MAX], *sweep; /* the folder's own jobs, or NULL */
     uint32_t chore_count;
-    uint64_t
-        owed_bytes; /* new files have taken so much more space than the chores beside them have freed */
-    uint32_t jobs;         /* under way, beside those of scrubs */
-    uint32_t unread_slabs; /* that have a read error */
+    /* This is the backlog of the chores: how much more space new files have taken than the chores
+     * beside them have freed. */
+    uint64_t owed_bytes;
+    uint32_t jobs;         /* the jobs under way, without those of scrubs */
+    uint32_t unread_slabs; /* the number of slabs that have a read error */
     /* See kv_mend.h. The owner's disk adds 1 whenever a page turns into zeros, on any thread, so each access is atomic. */
     uint64_t spoiled_reads;
     uint64_t failed_checks;      /* the part of that number which the store itself has added */
@@ -129,14 +134,14 @@ void slab_folder_release(struct slab_folder *folder);
 /* The member has loaded its checkpoint, if it has one. */
 void slab_folder_start(struct slab_folder *folder);
 
-/* The checkpoint that was saved last is durable; or that of a peer. */
+/* Notes that the last saved checkpoint, or one from a peer, is durable. */
 void slab_folder_on_durable(struct slab_folder *folder);
 
 /* Returns true if a checkpoint would free much space, or shorten the next start. */
 bool slab_folder_wants_list(const struct slab_folder *folder);
 
-/* Returns the bytes a second that writers may add, or else the folder would outgrow its data; UINT64_MAX: any number. The slabs
- * in memory have so many bytes. */
+/* Returns how many bytes a second writers may add, so that the folder does not outgrow its data.
+ * UINT64_MAX means no limit. memory_bytes is the size of the slabs in memory. */
 uint64_t slab_folder_write_rate(const struct slab_folder *folder, uint64_t memory_bytes);
 
 /* Returns true while kv_tidy() should be called every few milliseconds. */
@@ -202,7 +207,7 @@ struct slab_source *slab_job_add_filed(struct slab_job *job, const struct filed_
 
 void slab_folder_start_job(struct slab_folder *folder, struct slab_job *job);
 
-/* Returns true once. With wait set, always. */
+/* Returns true, once, when the job has ended. With `wait`, it waits for that. */
 bool slab_folder_end_job(struct slab_folder *folder, struct slab_job *job, bool wait);
 void slab_folder_free_job(struct slab_folder *folder, struct slab_job *job); /* NULL is fine */
 

@@ -12,7 +12,7 @@
 #include "slab_sums.h"
 
 #define PREFETCHED_RECORDS 8u
-#define OUT_BYTES ((size_t)512 << 10) /* of one write */
+#define OUT_BYTES ((size_t)512 << 10) /* the size of one write */
 #define PAGE_BYTES 4096u
 #define HOLE_BLOCKS_MIN 2u /* one block is not worth a request to the disk */
 

@@ -21,7 +21,8 @@ enum slab_job_kind {
 
 enum slab_damage { SLAB_UNDAMAGED = 0, SLAB_BAD_VALUE, SLAB_BAD_TABLE };
 
-struct slab_layout { /* of a slab in a file */
+/* The place of a slab in a file. */
+struct slab_layout {
     uint64_t table_at, values_at;
     uint32_t table_bytes, value_bytes, count, end;
     struct revision first, last;
@@ -35,7 +36,7 @@ struct lost_value {
 };
 
 struct slab_source {
-    uint32_t number; /* in its store */
+    uint32_t number; /* the slab's number in its store */
     struct slab_file
         *file; /* NULL: the slab is in memory, and table has only its bytes and their end */
     uint64_t file_number, file_size;
@@ -43,7 +44,7 @@ struct slab_source {
     /* A bit for each record; in memory, for each SLAB_UNIT_BYTES. NULL: none is dead. */
     uint64_t *dead;
     size_t dead_count;
-    uint64_t sum;                  /* in memory: of all records */
+    uint64_t sum;                  /* the sum of all records, for a slab in memory */
     const struct lost_value *lost; /* in memory; borrowed, and sorted by name */
     size_t lost_count;
     /* Results: */
@@ -52,7 +53,7 @@ struct slab_source {
     int file_error;
     struct slab_layout layout;
     uint64_t live_sum;
-    uint32_t live_bytes; /* of the records as in memory */
+    uint32_t live_bytes; /* the size that the live records have in memory */
 };
 
 #define SLAB_UNIT_BYTES 4u /* no record is shorter */
@@ -62,13 +63,16 @@ struct slab_source {
 struct slab_job {
     enum slab_job_kind kind;
     bool is_urgent; /* memory or a checkpoint waits for it */
-    _Atomic uint32_t
-        rests; /* so many times as long as it works; the store may change this while it runs */
+    /* The job rests this many times as long as it works. The store may change this while the job
+     * runs. */
+    _Atomic uint32_t rests;
     bool frees_space; /* see slab_disk.create */
     uint32_t block_bytes;
     struct slab_source *sources;
     size_t source_count, source_capacity;
-    uint64_t *kept; /* sweep: numbers. Those from `number` on, SLAB_RUN_NUMBERS of them, stay too */
+    /* A sweep keeps the files with these numbers, and also the SLAB_RUN_NUMBERS numbers from
+     * `number` on. */
+    uint64_t *kept;
     size_t kept_count;
     /* The file; a job that writes sets all but the number: */
     uint64_t number, size, disk_bytes, values_at;
@@ -96,8 +100,8 @@ static inline size_t slab_bits_size(size_t count)
     return (count / 64 + 1) * sizeof(uint64_t);
 }
 
-/* Does all of it. A job that fails leaves no file behind. A write fails with SLAB_BAD_SOURCE if a source is damaged, or
- * if its copy is wrong. */
+/* Runs the whole job. A job that fails leaves no file behind. A write fails with SLAB_BAD_SOURCE if a source is
+ * damaged, or if its copy is wrong. */
 void slab_job_run(struct slab_job *job, const struct slab_disk *disk);
 
 #endif

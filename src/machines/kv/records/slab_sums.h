@@ -13,11 +13,14 @@
 
 #include "store.h"
 
-/* The sum of a record whose value is apart; of any record with these bytes. */
+/* The first function returns the sum of a record whose value is apart. The second returns that of
+ * any record with these bytes. */
 uint64_t slab_apart_sum(struct kv_bytes head, struct kv_bytes value);
 uint64_t slab_record_sum(const uint8_t *bytes, size_t size, const struct record *record);
 
-/* For a slab in memory. The bytes from this offset to `used` are this new record, whose sum is returned; or all are whole ones. */
+/* These are for a slab in memory. The first function adds the new record between offset and `used`
+ * to the slab's sum, and returns the record's sum. The second sums all records, which must be
+ * complete. */
 uint64_t slab_sum_record(struct slab *slab, uint32_t offset, const struct record *record);
 void slab_sum_records(struct slab *slab);
 
@@ -32,8 +35,8 @@ struct slab_walk { /* all zero: at the beginning of a slab */
 
 enum slab_step { SLAB_RECORD = 1, SLAB_WHOLE, SLAB_ROTTEN };
 
-/* Reads the next record, whatever has happened to the bytes; or judges the slab, at its end. The slab may grow
- * between two calls. */
+/* Reads the next record, even from damaged bytes. At the end of the slab, it returns whether the
+ * slab is whole. The slab may grow between two calls. */
 enum slab_step slab_walk_next(struct slab_walk *walk, const struct slab *slab,
                               struct record *ret_record);
 

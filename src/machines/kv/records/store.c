@@ -14,9 +14,11 @@
 #include "store_files.h"
 
 #define SLAB_BYTES_MIN (UINT32_C(64) << 10)
-#define SLAB_RECORDS 8192u  /* that fit into a slab, at their average size */
-#define WASTE_ALLOWED 4u    /* a slab may have a quarter of waste */
-#define FILED_PER_SLAB 256u /* slabs in files that are freed in the time of one in memory */
+#define SLAB_RECORDS 8192u /* A slab is sized for at most this many records of the average size. */
+/* A slab is worth a copy when more than 1 / WASTE_ALLOWED of it is waste. */
+#define WASTE_ALLOWED 4u
+/* Freeing one slab in memory takes as long as freeing this many slabs in files. */
+#define FILED_PER_SLAB 256u
 #define SLAB_COUNT_MAX (UINT32_C(1) << (STORE_POSITION_BITS - 32))
 
 void store_init(struct store *store, struct allocator *allocator, struct slab_folder *folder)
@@ -106,7 +108,7 @@ struct slab *store_push_slab(struct store *store, const struct slab *slab)
     return &store->slabs[store->slab_count++];
 }
 
-/* The caller expects to fill so many of its bytes. */
+/* The caller expects to fill `expected` bytes of the slab. */
 static struct slab *add_slab(struct store *store, uint32_t size, uint64_t expected,
                              int64_t first_revision)
 {
@@ -177,7 +179,7 @@ static inline const struct slab *slab_at(const struct store *store, uint64_t pos
     return &store->slabs[position >> 32];
 }
 
-/* In a file, a large value does not follow. */
+/* In a file, a large value does not follow the record's head. */
 static inline const uint8_t *record_at(const struct store *store, uint64_t position)
 {
     const struct slab *slab = slab_at(store, position);

@@ -24,8 +24,9 @@
 
 #define STORE_POSITION_BITS 61u
 
-#define STORE_SLAB_BYTES_MAX (UINT32_C(1) << 20) /* unless its only record is larger */
-#define STORE_SLAB_RECORDS_MAX 16384u            /* a slab with so many is full */
+/* A slab is larger only if its single record is. */
+#define STORE_SLAB_BYTES_MAX (UINT32_C(1) << 20)
+#define STORE_SLAB_RECORDS_MAX 16384u /* A slab with this many records is full. */
 
 #define STORE_ROT_IN_MEMORY "records in memory have a wrong checksum"
 #define STORE_ROT_IN_FILE "keys in a slab file have a wrong checksum"
@@ -35,11 +36,13 @@ struct slab {
     struct filed_slab *filed; /* NULL: it is not in a file */
     uint32_t size, used;      /* in a file: both are the end of its offsets */
     uint32_t record_count;
-    uint32_t waste; /* bytes of used, of records that nobody needs any more */
+    uint32_t waste; /* the part of `used` that belongs to records which nobody needs */
     size_t wasted_count, wasted_capacity;
-    uint32_t *wasted;        /* in memory: offsets of these records, in the order of their end */
-    int64_t first_revision;  /* main, of its first record */
-    uint64_t sum, waste_sum; /* of all records, and of the first of the wasted; see slab_sums.h */
+    uint32_t *wasted;       /* in memory: offsets of these records, in the order of their end */
+    int64_t first_revision; /* the main revision of its first record */
+    /* These are the sums of all records, and of the first wasted_summed wasted ones; see
+     * slab_sums.h. */
+    uint64_t sum, waste_sum;
     size_t wasted_summed;
     bool is_moving; /* a job reads its bytes */
 };
@@ -61,8 +64,9 @@ struct store {
     uint64_t memory_bytes;               /* of slabs */
     const char *rot;                     /* that only a new start mends; NULL: none was found */
     /* For files: */
-    struct slab_folder *folder;        /* NULL: all slabs stay in memory */
-    uint64_t file_bytes, mapped_bytes; /* of live records; of the files that have them */
+    struct slab_folder *folder; /* NULL: all slabs stay in memory */
+    /* the size of the live records in files, and of those files */
+    uint64_t file_bytes, mapped_bytes;
     uint32_t next_to_write; /* slabs before this one are in files, on their way, or empty */
     uint32_t needed_end; /* a checkpoint waits for the slabs before this one; 0 after a failure */
     uint32_t damaged_slabs;
@@ -75,8 +79,9 @@ struct store {
     uint32_t gap_end; /* slabs before this one get no records by store_append() */
 };
 
-/* What was there at a revision: everything in slabs before this one, and part of this one. Or, if
- * end is not 0, everything before this position. */
+/* A horizon separates the records that existed at a revision from later ones. These are all records
+ * in the slabs before `slab`, and some in that slab. If `end` is not 0, they are instead all
+ * records before that position. */
 struct horizon {
     int64_t revision;
     uint32_t slab;
@@ -87,14 +92,15 @@ struct horizon {
 void store_init(struct store *store, struct allocator *allocator, struct slab_folder *folder);
 void store_release(struct store *store); /* no job may be under way */
 
-/* Frees the newest slabs, so many at most. Returns true if there are more. Nothing else may follow
- * but store_release(). */
+/* Frees at most slabs_max of the newest slabs. Returns true if more are left. After this call the
+ * store can only be released. */
 bool store_release_some(struct store *store, uint32_t slabs_max);
 
 /* Copies the record to the end; its revision is above all others. Returns its position. */
 uint64_t store_append(struct store *store, const struct record *record);
 
-/* The position after the last record; all that are added later are there or behind it. */
+/* Returns the position after the last record. All later records get this position or a higher
+ * one. */
 uint64_t store_end(const struct store *store);
 
 /* The next record begins a slab. */
@@ -164,15 +170,16 @@ uint64_t store_record_sum(const struct store *store, uint64_t position);
 /* Its key only, which is quicker. */
 struct kv_bytes store_key(const struct store *store, uint64_t position);
 
-/* Asks the processor for the beginning of a record that will be read soon. */
+/* Prefetches the beginning of a record that will be read soon. */
 void store_prefetch(const struct store *store, uint64_t position);
 
-/* A while after that: asks for the rest of its head, to which the beginning leads. */
+/* Prefetches the rest of the record's head. Call it a while after store_prefetch(), because it
+ * reads the beginning. */
 void store_prefetch_further(const struct store *store, uint64_t position);
 
 struct horizon store_horizon(const struct store *store, int64_t revision);
 
-/* Was the record there at the horizon? */
+/* Returns true if the record existed at the horizon. */
 bool store_visible(const struct store *store, const struct horizon *horizon, uint64_t position);
 
 /* The position of the first record whose main revision is at least this one, or that of the end. */
@@ -190,11 +197,11 @@ struct rewrite {
     struct slab slab;
 };
 
-/* Is the slab in memory, so much of it waste, and nothing to be added to it, that a copy without it is worth its
- * while? */
+/* Returns true if the slab is in memory, gets no more records, and has enough waste to be worth a
+ * copy without it. */
 bool store_is_wasteful(const struct store *store, uint32_t number);
 
-/* Begins a copy of the slab; until the end of it, the old one is what is read. */
+/* Begins a copy of the slab. Readers use the old slab until store_rewrite_end(). */
 struct rewrite store_rewrite_begin(struct store *store, uint32_t number);
 
 /* Copies a record, in the order of positions; returns the position that it will have. */

@@ -9,10 +9,11 @@
 #include "arithmetic.h"
 #include "store_files.h"
 
-/* Smaller values have so many neighbours that some are wanted soon. */
+/* Only values from this size on are prefetched by themselves. Smaller ones have so many neighbours
+ * that some of these are wanted soon. */
 #define EXPECTED_VALUE_BYTES_MIN 1024u
-#define EXPECTED_BYTES 32768u   /* a disk reads so many nearly as fast as one page */
-#define REPORTED_VALUES_MAX 16u /* of a slab */
+#define EXPECTED_BYTES 32768u   /* A disk reads this many bytes nearly as fast as one page. */
+#define REPORTED_VALUES_MAX 16u /* At most this many damaged values of one slab are reported. */
 
 static size_t filed_size(uint32_t count)
 {

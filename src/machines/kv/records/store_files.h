@@ -38,7 +38,7 @@ bool store_end_check(struct store *store);
 /* Begins to check the slabs that the disk has failed to read, unless a check is under way. */
 void store_check_unread(struct store *store);
 
-/* Returns true if no job is under way any more. With wait set, always. */
+/* Returns true if no job is under way. With `wait`, it waits for that. */
 bool store_end_jobs(struct store *store, bool wait);
 
 /* ---- store_filed.c ---- */

@@ -6,17 +6,26 @@
 #include "member_event.h"
 #include "store_files.h"
 
-#define SPARSE_PART 6u /* a file with at most this part alive is cheap to rewrite */
-#define SPACE_FACTOR \
-    2u /* if the files take more than so many times their live bytes, any is rewritten */
-#define SMALL_PART 8u       /* of the usual size: such a file is small ... */
-#define FILES_WANTED 4096u  /* ... and so is one with less than this part of all live bytes */
-#define SMALL_FILES_MAX 32u /* more are merged */
+/* A file is rewritten if at most 1 / SPARSE_PART of it is alive, because that is cheap. */
+#define SPARSE_PART 6u
+/* If all files take more than this many times their live bytes, the sparsest one is rewritten,
+ * whatever that costs. */
+#define SPACE_FACTOR 2u
+#define SMALL_PART 8u /* A file counts as small below the usual size divided by SMALL_PART. */
+/* It also counts as small below all live bytes divided by this, which bounds the number of
+ * mappings. */
+#define FILES_WANTED 4096u
+#define SMALL_FILES_MAX 32u /* Small files are merged when there are more than this. */
+/* The rewrites count as behind when the files exceed SPACE_FACTOR times their live bytes by this
+ * many usual files. */
 #define BEHIND_FILES 4u
-#define TIGHT_FILES 16u /* on a disk that is short of space, so many are written as one */
-#define WARM_PART 4u    /* tables that are more of their file are too large to be read in advance */
+/* On a disk that is short of space, the slabs for this many files are written as one file. */
+#define TIGHT_FILES 16u
+/* A file's tables are read in advance only if they take at most 1 / WARM_PART of it. */
+#define WARM_PART 4u
 
-/* On a tight disk, a file is worth a rewrite if its waste is more than this part of its live bytes. */
+/* On a tight disk, a file is worth a rewrite if its waste exceeds its live bytes divided by this.
+ */
 #define TIGHT_WASTE_PART 8u
 
 /* ---- the end of a job that writes ---- */
@@ -281,8 +290,9 @@ bool store_file_lost_values(struct store *store, const struct lost_value *lost, 
 /* ---- from files to a new one ---- */
 
 struct file_survey {
-    uint64_t small_bytes; /* a file with less alive is small */
-    uint64_t used_bytes;  /* of the disk; planned holes do not count, because making them may lag */
+    uint64_t small_bytes; /* A file with fewer live bytes counts as small. */
+    /* This is the space on the disk. Planned holes do not count, because making them may lag. */
+    uint64_t used_bytes;
     uint32_t small_count;
     const struct slab_file *sparsest;
     bool is_behind; /* rewrites at their usual pace have not bounded the space */

@@ -18,17 +18,17 @@
 #include "name_table.h"
 
 struct kv_doubts { /* the owner sets the first two, and zeroes the rest */
-    /* Is called once for each key. range_end is empty, or that of a deletion. */
+    /* This is called once for each key in doubt. range_end is empty, or that of a deletion. */
     void (*name)(void *context, struct kv_bytes key, struct kv_bytes range_end);
     void *context;
 
     struct allocator allocator;
     struct name_table keys; /* those that were named; it owns their bytes */
     bool has_unknown_keys;  /* any other key may be wrong too */
-    int64_t sure_revision;  /* later ones may have shifted; 0: none has */
+    int64_t sure_revision;  /* Later revisions may have shifted. This is 0 if none has. */
 };
 
-/* Records of unknown keys are lost, or the next commands of the journal. */
+/* Notes that records of unknown keys are lost, or that the next commands of the journal are. */
 void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
 
 /* As kv_apply() on a complete store. A command that needs a damaged value returns KV_DAMAGED, as there. */

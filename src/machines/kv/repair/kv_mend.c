@@ -123,11 +123,11 @@ bool kv_mend_give(const struct kv *kv, struct revision_range *range, size_t byte
 /* ---- collecting ---- */
 
 struct choice {                  /* a record for the new slab */
-    struct kv_bytes head, value; /* its bytes; the first may be all */
+    struct kv_bytes head, value; /* the record's bytes; `head` may have all of them */
     struct revision revision;
     uint64_t sum;
-    uint32_t name; /* in the old slab, unless is_guess */
-    bool is_guess; /* for a damaged item */
+    uint32_t name; /* its name in the old slab, unless is_guess */
+    bool is_guess; /* It is offered for a damaged item. */
 };
 
 struct choices {
@@ -205,7 +205,7 @@ void kv_mender_next_giver(struct kv_mender *mender)
 
 struct chooser {
     struct choices offers, chosen;
-    size_t next; /* of the offers */
+    size_t next; /* the index of the next offer */
 };
 
 static int compare_offers(const void *a, const void *b)
@@ -392,8 +392,8 @@ struct sifting { /* of one slab's records, in their order */
     struct choice *kept;
     size_t kept_count;
     uint64_t kept_sum;
-    struct revision last; /* of the kept records */
-    struct kv_loss run;   /* of records without a key, not reported yet */
+    struct revision last; /* the revision of the last kept record */
+    struct kv_loss run;   /* lost records without a key, which are not reported yet */
     void (*report)(void *context, const struct kv_loss *loss);
     void *context;
 };

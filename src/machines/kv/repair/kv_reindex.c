@@ -11,9 +11,9 @@
 #include "kv_inside.h"
 #include "store_files.h"
 
-#define RECORDS_PER_KEY_OF_STEP \
-    32u               /* a batch, or a slice of the merge, in units of keys_per_step */
-#define LEAF_KEYS 56u /* so the first new keys split no leaf */
+/* A batch, or a slice of the merge, has this many times keys_per_step records. */
+#define RECORDS_PER_KEY_OF_STEP 32u
+#define LEAF_KEYS 56u /* Leaves are not filled completely, so the first new keys split no leaf. */
 
 struct reindex {
     struct key_merge *merge;

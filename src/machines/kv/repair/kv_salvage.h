@@ -15,7 +15,7 @@
 
 #include "kv_mend.h"
 
-/* A lease that is lost is granted for so long, which lets its owner renew it. */
+/* A lost lease is granted again for this long, which lets its owner renew it. */
 #define KV_SALVAGE_LEASE_SECONDS 600
 
 struct kv_salvage {

@@ -119,7 +119,8 @@ static bool place_value(struct kv_bytes file, uint64_t values_at, struct slab_it
     return true;
 }
 
-/* The tables before this one have so many bytes of values. *values_at is 0 until a whole value has shown it. */
+/* The tables before this one have bytes_before bytes of values. *values_at is 0 until an intact
+ * value has revealed it. */
 static bool find_value(const struct file_scan *scan, uint64_t bytes_before, uint64_t *values_at,
                        struct slab_item *item)
 {

@@ -6,10 +6,10 @@
  *     loader:  new -> add ... add -> finish -> a kv
  *     reader:  the same without a store: checks the bytes, and hands out what they tell
  *
- * A snapshot is of one moment, that of snapshot_writer_new(): of the leases, alarms, members and users a
- * copy is made then; the records up to the revision of that moment stay in the store, because what
- * a compaction gives up meanwhile is kept until the last writer is freed. So all its work can be
- * done in slices. Stores that applied the same commands write the same bytes.
+ * A snapshot shows the store as it was at snapshot_writer_new(). That call copies the leases, alarms, members
+ * and users. The records up to its revision stay in the store, because compaction frees nothing until the last
+ * writer is freed. So all the writer's work can be done in slices. Stores that applied the same commands write
+ * the same bytes.
  *
  * Numbers are little-endian; a varint has 7 bits a byte, lowest first; a checksum is XXH3, 64 bits.
  *
@@ -86,22 +86,23 @@ void snapshot_writer_free(struct snapshot_writer *writer); /* NULL is fine */
 /* Before the first measure: leaves the keyless change out, so that releases before 0.3.0 can read the snapshot. */
 void snapshot_writer_stay_released(struct snapshot_writer *writer);
 
-/* For a store that has only stand-ins for its values; before the first measuring. map returns the value of one, with its data only
- * if needs_data. A value that lacks them then counts as a lack of memory. */
+/* This is for a store that has only stand-ins for its values. Call it before the first measuring.
+ * map returns the real value of a stand-in, and must include its data if needs_data is set. Missing
+ * data then count as a lack of memory. */
 void snapshot_writer_map_values(struct snapshot_writer *writer,
                                 struct kv_bytes (*map)(void *context, struct kv_bytes stored,
                                                        bool needs_data),
                                 void *context);
 
-/* A bit of the work of finding out how large it will be, a millisecond or so. True: there is more
- * to do. */
+/* Does about a millisecond of the work of measuring the snapshot's size. Returns true if there is
+ * more to do. */
 bool snapshot_writer_measure(struct snapshot_writer *writer);
 
 /* The bytes that are not yet read; once it is measured. */
 uint64_t snapshot_writer_left(const struct snapshot_writer *writer);
 
-/* Once it is measured: the next bytes, up to size, some with each call. Fewer, even none, are no
- * sign of the end: a call has a bounded bit of work to do. False: no memory. */
+/* Writes the next bytes of a measured snapshot, up to size. Each call does a bounded amount of
+ * work, so fewer bytes, or none, do not mean the end. Returns false when out of memory. */
 bool snapshot_writer_read(struct snapshot_writer *writer, uint8_t *data, size_t size,
                           size_t *ret_size);
 
@@ -110,10 +111,10 @@ bool snapshot_writer_read(struct snapshot_writer *writer, uint8_t *data, size_t 
 enum snapshot_error {
     SNAPSHOT_OK = 0,
     SNAPSHOT_NO_MEMORY,
-    SNAPSHOT_FOREIGN, /* these bytes are something else */
-    SNAPSHOT_VERSION, /* of a later decree */
+    SNAPSHOT_FOREIGN, /* the bytes are no snapshot */
+    SNAPSHOT_VERSION, /* a later release of decree has written it */
     SNAPSHOT_DAMAGED,
-    SNAPSHOT_CUT_OFF /* it should go on */
+    SNAPSHOT_CUT_OFF /* the snapshot ends too early */
 };
 
 struct snapshot_header {
@@ -130,8 +131,9 @@ struct snapshot_lease {
     uint64_t stamp;
 };
 
-/* Called in the order of the bytes; all borrowed for the call. A sentence says why it cannot be, and
- * ends the reading; NULL: all is well. Any may be NULL. */
+/* The reader calls these functions in the order of the bytes, and their arguments are borrowed for
+ * the call. A function returns NULL, or a sentence that says what is wrong, which ends the reading.
+ * Any function may be NULL. */
 struct snapshot_visitor {
     void *context;
     const char *(*header)(void *context, const struct snapshot_header *header);
@@ -153,13 +155,14 @@ void snapshot_reader_free(struct snapshot_reader *reader); /* NULL is fine */
 enum snapshot_error snapshot_reader_add(struct snapshot_reader *reader, const uint8_t *data,
                                         size_t size);
 
-/* Was that all? OK or an error. */
+/* Call this after the last byte. Returns an error unless the snapshot was complete and valid. */
 enum snapshot_error snapshot_reader_finish(struct snapshot_reader *reader);
 
-/* After an error: what is wrong, and the byte where the piece begins that it is wrong with. */
+/* After an error, returns what is wrong, and the offset of the header or chunk in which it was
+ * found. */
 const char *snapshot_reader_reason(const struct snapshot_reader *reader, uint64_t *ret_offset);
 
-/* Of what was read to its end without an error. */
+/* Returns the header of a snapshot that was read to its end without an error. */
 const struct snapshot_header *snapshot_reader_header(const struct snapshot_reader *reader);
 
 struct snapshot_loader;

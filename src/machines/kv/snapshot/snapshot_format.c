@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_format.c -- see snapshot.h for the bytes. What is read may be anything. */
+/* snapshot_format.c -- see snapshot.h for the bytes. The input is untrusted. */
 #include "snapshot_format.h"
 
 #include <assert.h>

@@ -11,7 +11,8 @@
 #define SNAPSHOT_CHUNK_HEAD_BYTES 24u
 #define SNAPSHOT_LEASE_BYTES 32u
 #define SNAPSHOT_ALARM_BYTES 9u
-/* Of the entries of one chunk: what it may have before its last entry, and that. */
+/* The entries of one chunk have at most this size: a chunk that is nearly full, and then one last
+ * entry. */
 #define SNAPSHOT_ENTRIES_BYTES_MAX (SNAPSHOT_CHUNK_BYTES + 2ull * COMMAND_BYTES_MAX)
 #define SNAPSHOT_NUMBER_MAX ((int64_t)1 << 62) /* revisions go on from here without overflow */
 
@@ -34,21 +35,21 @@ void snapshot_header_write(const struct snapshot_header *header, uint8_t *data);
 enum snapshot_error snapshot_header_read(const uint8_t *data, struct snapshot_header *ret_header,
                                          const char **ret_reason);
 
-/* The checksum that the chunk has, whose bytes are all there; the one that seeds the next is that of
- * the chunk, or of the header. */
+/* These return the checksum of the header, and of a complete chunk. Each is the seed for the next
+ * chunk. */
 uint64_t snapshot_header_checksum(const uint8_t *data);
 uint64_t snapshot_chunk_checksum(const uint8_t *chunk, uint64_t seed);
 
 /* Sets the checksum too. */
 void snapshot_chunk_write(uint8_t *chunk, uint32_t bytes, uint32_t count, enum snapshot_kind kind,
                           uint64_t seed);
-/* False: it can be none. */
+/* Returns false if the bytes cannot be the head of a chunk. */
 bool snapshot_chunk_read(const uint8_t *chunk, struct chunk_head *ret_head);
 
-/* A record after one of the revision last_main. */
+/* last_main is the main revision of the previous record. */
 size_t snapshot_record_size(const struct record *record, int64_t last_main);
 void snapshot_record_write(struct writer *writer, const struct record *record, int64_t last_main);
-/* reader fails if it is none. */
+/* Marks the reader as failed if the bytes are no record. */
 struct record snapshot_record_read(struct reader *reader, int64_t last_main);
 
 void snapshot_lease_write(struct writer *writer, const struct snapshot_lease *lease);
@@ -71,7 +72,7 @@ bool snapshot_auth_read(struct reader *reader, uint64_t revision, struct command
 /* The writer of a snapshot that has no records, for images. */
 struct snapshot_writer *snapshot_writer_new_bare(const struct kv *kv);
 
-/* The bytes of the end's one entry, if so many bytes are before the end's chunk. */
+/* Returns the size of the padding in the last chunk, if `bytes` bytes come before that chunk. */
 uint32_t snapshot_padding(uint64_t bytes);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot_read.c -- the reader: from bytes in any portions to whole chunks, and their entries.
  *
- * A chunk is looked into when it is all there and its checksum is right. Still nothing in it is
- * believed: who can make a snapshot can make its checksums.
+ * A chunk is parsed when it is complete and its checksum is right. Its contents are still
+ * untrusted, because a forged snapshot can have right checksums.
  */
 #include <stdlib.h>
 
@@ -17,10 +17,10 @@ struct snapshot_reader {
     bool has_header, at_end;
     enum snapshot_error error;
     const char *reason;
-    uint64_t offset; /* where the piece begins that is being read */
-    uint8_t *data;   /* of that piece, so far */
+    uint64_t offset; /* the offset of the header or chunk that is being read */
+    uint8_t *data;   /* its bytes so far */
     size_t size, capacity;
-    uint64_t checksum; /* of the piece before */
+    uint64_t checksum; /* the checksum of the previous header or chunk */
 
     enum snapshot_kind kind; /* of the last chunk */
     uint64_t counts[SNAPSHOT_END + 1];
@@ -58,7 +58,8 @@ static enum snapshot_error fail(struct snapshot_reader *reader, enum snapshot_er
     return reader->error;
 }
 
-/* What a visitor says, or the reader itself; NULL is fine. */
+/* Fails the reading if a visitor, or the reader itself, gives a reason. NULL means that all is
+ * well. */
 static void check(struct snapshot_reader *reader, const char *reason)
 {
     if (reason != NULL)
@@ -228,7 +229,7 @@ static void read_chunk(struct snapshot_reader *reader, const struct chunk_head *
     reader->kind = head->kind;
 }
 
-/* How long the piece is, as far as can be told by now. */
+/* Returns the size of the header or chunk, as far as it is known by now. */
 static size_t piece_size(struct snapshot_reader *reader, struct chunk_head *ret_head)
 {
     uint64_t left = reader->header.bytes - reader->offset;
@@ -288,7 +289,7 @@ enum snapshot_error snapshot_reader_add(struct snapshot_reader *reader, const ui
         reader->size += part;
         data += part;
         size -= part;
-        /* A head that has just become whole may tell of a longer piece. */
+        /* A head that has just become complete may show that the piece is longer. */
         if (reader->error == SNAPSHOT_OK && reader->size == wanted &&
             piece_size(reader, &head) == wanted)
             finish_piece(reader, &head);

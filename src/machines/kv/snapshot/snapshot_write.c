@@ -12,7 +12,7 @@
 #include "snapshot_format.h"
 
 #define VISITS_PER_CALL 1024u
-#define LEASES_AHEAD 16u /* are asked of the memory before they are read */
+#define LEASES_AHEAD 16u /* This many leases are prefetched before they are read. */
 
 struct chunk {
     uint8_t *data; /* head and entries */
@@ -161,7 +161,7 @@ static bool copy_small(struct snapshot_writer *writer)
 
 /* ---- the chunk that is being made ---- */
 
-/* Room for so many bytes more; NULL: no memory. */
+/* Returns room for `size` more bytes, or NULL without memory. */
 static uint8_t *chunk_room(struct chunk *chunk, size_t size)
 {
     size_t needed = SNAPSHOT_CHUNK_HEAD_BYTES + (size_t)chunk->entries + size;
@@ -178,8 +178,8 @@ static uint8_t *chunk_room(struct chunk *chunk, size_t size)
     return chunk->data + SNAPSHOT_CHUNK_HEAD_BYTES + chunk->entries;
 }
 
-/* Counts entries of so many bytes. If they are to be written: where to; else, or without memory,
- * NULL. */
+/* Counts entries that have `size` bytes in all. In the second walk it returns where to write them.
+ * It returns NULL in the first walk, and without memory. */
 static uint8_t *add_entries(struct snapshot_writer *writer, uint32_t count, size_t size)
 {
     uint8_t *room = NULL;
@@ -281,7 +281,7 @@ static void add_record(struct snapshot_writer *writer, const struct record *reco
         writer->header.record_count++;
 }
 
-/* The next record of the snapshot's time; false: there is none. */
+/* Reads the next record that existed when the snapshot began. Returns false at the end. */
 static bool next_record(struct snapshot_writer *writer, struct record *ret_record,
                         uint64_t *ret_position)
 {
@@ -435,7 +435,7 @@ void snapshot_writer_free(struct snapshot_writer *writer)
     free(writer);
 }
 
-/* The header is the first that is read. */
+/* Begins the second walk, whose first bytes are the header. */
 static void begin_reading(struct snapshot_writer *writer)
 {
     uint8_t *data = chunk_room(&writer->chunk, SNAPSHOT_HEADER_BYTES);

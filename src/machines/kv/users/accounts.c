@@ -4,7 +4,7 @@
 
 #include "index_leaf.h"
 
-#define GRANT_BYTES 64u /* that a grant counts beside its keys and names */
+#define GRANT_BYTES 64u /* A grant counts as this many bytes in addition to its keys and names. */
 
 static const struct kv_bytes ROOT = {(const uint8_t *)"root", 4};
 

@@ -66,7 +66,7 @@ bool kv_role_at(const struct kv *kv, size_t index, struct kv_role *ret_role)
 
 /* ---- the rights of a user that is not root ---- */
 
-/* Of the user's intervals that hold the key: the one that ends last, or NULL. */
+/* Returns the interval that ends last among the user's intervals that hold the key, or NULL. */
 static const struct key_interval *longest_around(const struct account *user,
                                                  enum auth_access access, struct kv_bytes key)
 {

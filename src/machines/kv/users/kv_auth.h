@@ -15,10 +15,11 @@
 /* Changes of users are accepted under the NOSPACE alarm, so they have limits of their own. The limits
  * decide the results of commands: members with other limits would diverge. */
 #define AUTH_HASH_BYTES_MAX 256u
-#define AUTH_NAMES_MAX 10000u /* users, and as many roles */
+#define AUTH_NAMES_MAX 10000u /* This limits the users, and also the roles. */
 #define AUTH_USER_ROLES_MAX 256u
 #define AUTH_ROLE_PERMISSIONS_MAX 10000u
-/* Of all permissions of roles and all roles of users. Each counts its keys, its names, and 64 bytes. */
+/* This limits the size of all permissions of roles and all roles of users together. Each counts its
+ * keys, its names, and 64 bytes. */
 #define AUTH_GRANTS_BYTES_MAX ((size_t)8 << 20)
 
 struct kv_user {
