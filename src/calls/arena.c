@@ -8,7 +8,8 @@
 #include <stdlib.h>
 
 #define BLOCK_BYTES (64u * 1024)
-#define SMALL_BLOCK_BYTES 992u /* with its head, what malloc has at hand */
+/* With its head, a block of this size is one that malloc() has ready. */
+#define SMALL_BLOCK_BYTES 992u
 #define ALIGNMENT alignof(max_align_t)
 
 struct arena_block {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
 /* arena.h -- memory for one decoded message, given back all at once.
  *
- * protobuf-c asks for many small pieces and frees each; an arena hands them out one behind the
- * other and frees nothing until the reset. The first block stays for the next message. bytes_max
- * bounds what a hostile message, small on the wire and large in memory, can ask for: past it there
- * is no memory.
+ * protobuf-c asks for many small pieces and frees each; an arena hands them out one after the other
+ * and frees nothing until the reset. The first block stays for the next message. bytes_max bounds
+ * what a hostile message, small on the wire and large in memory, can ask for: beyond it,
+ * allocations fail.
  */
 #ifndef DECREE_CALLS_ARENA_H
 #define DECREE_CALLS_ARENA_H
@@ -17,23 +17,24 @@ struct arena_block;
 
 struct arena {
     ProtobufCAllocator allocator; /* to be given to protobuf-c */
-    struct arena_block *blocks;   /* the one in use first, the one that stays last */
-    size_t bytes, bytes_max;      /* of all blocks */
+    /* The block in use is first, and the one that survives a reset is last. */
+    struct arena_block *blocks;
+    size_t bytes, bytes_max; /* the size of all blocks, and its limit */
     size_t first_block_bytes;
-    bool exhausted; /* since the last reset, something was not to be had */
+    bool exhausted; /* An allocation has failed since the last reset. */
 };
 
 void arena_init(struct arena *arena, size_t bytes_max);
 
-/* For one of many arenas, each with little in it most of the time: the first block is small. */
+/* Makes an arena whose first block is small. That suits many arenas that mostly hold little. */
 void arena_init_small(struct arena *arena, size_t bytes_max);
 
 void arena_release(struct arena *arena);
 
-/* Aligned for anything; not zeroed; NULL when there is none. */
+/* Returns memory that is aligned for any type and not zeroed, or NULL. */
 void *arena_alloc(struct arena *arena, size_t size);
 
-/* Everything handed out is gone. */
+/* Frees all allocations at once. */
 void arena_reset(struct arena *arena);
 
 #endif

@@ -12,8 +12,9 @@
 #define REQUEST_TIMEOUT_MS 7000u
 #define STREAM_UNSENT_BYTES_MAX ((size_t)1024 * 1024)
 #define DECODED_BYTES_MAX (64u * 1024 * 1024)
-#define CLOCK_STEPS_MS 2u /* the clock is coarse, and rounded down */
-#define DRIFT_PARTS 1024u /* the clocks of two machines may differ by one in so many */
+/* A client's deadline gets this margin, because the clock is coarse and rounded down. */
+#define CLOCK_STEPS_MS 2u
+#define DRIFT_PARTS 1024u /* The clocks of two machines may drift apart by one part in this many. */
 
 /* Another thread may raise the number. */
 static uint64_t server_spoils(const struct grpc_server *server)

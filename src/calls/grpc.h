@@ -7,7 +7,7 @@
  *
  * A handler answers at once with grpc_reply_end() or grpc_fail(), or keeps the call with
  * grpc_keep() and answers later. In between the client may go away or the deadline pass;
- * grpc_resume() tells.
+ * grpc_resume() reports that.
  *
  * A method whose requests or answers are a stream has a struct grpc_stream_handler instead. Messages
  * go both ways at any time:
@@ -29,11 +29,11 @@
 #include "grpc_status.h"
 #include "tasks.h"
 
-#define GRPC_STATE_BYTES 160u     /* of a service, in each call */
-#define GRPC_ADMISSION_BYTES 304u /* of admit(), likewise */
+#define GRPC_STATE_BYTES 160u     /* Each call has this much room for the state of its service. */
+#define GRPC_ADMISSION_BYTES 304u /* Each call has this much room for the state of admit(). */
 #define GRPC_TOKEN_BYTES_MAX 4096u
 #define GRPC_PATH_BYTES_MAX 127u
-#define GRPC_ROOM_BYTES 5u /* of a message's prefix */
+#define GRPC_ROOM_BYTES 5u /* the size of a message's prefix */
 
 struct grpc_server;
 struct grpc_head;
@@ -42,44 +42,47 @@ struct grpc_token;
 struct grpc_wire;
 
 struct grpc_call {
-    const struct grpc_wire *wire; /* that carries it */
+    const struct grpc_wire *wire; /* the wire that carries the call */
     struct grpc_server *server;
-    void *context;                    /* of the services */
-    struct byte_buffer *in, *out;     /* the wire's: the request, and the answer */
-    const struct grpc_method *method; /* NULL: there is none of this path */
+    void *context;                    /* the context of the services */
+    struct byte_buffer *in, *out;     /* the wire's buffers for the request and the answer */
+    const struct grpc_method *method; /* NULL if no method has this path */
     size_t method_index;              /* set when the call is counted as started */
     struct deadline deadline;
-    void (*answer)(struct grpc_call *call); /* waits for the client to read; NULL: nothing does */
-    void (*then)(void);                     /* for the services: any function, while it is kept */
-    bool is_local;                          /* it comes from inside the process */
-    bool own_deadline;                      /* the deadline is the server's own, not the client's */
+    /* This function waits until the client reads. It is NULL if nothing waits. */
+    void (*answer)(struct grpc_call *call);
+    void (*then)(void); /* The services may store any function here while the call is kept. */
+    bool is_local;      /* it comes from inside the process */
+    bool own_deadline;  /* the deadline is the server's own, not the client's */
     bool has_token;
-    bool counted; /* as started, and not yet as handled */
+    bool counted; /* The call is counted as started, but not yet as handled. */
     bool is_over; /* it is answered, or its client has gone */
     bool has_timeout;
-    bool is_taken;     /* its handler has not returned FULL */
-    bool was_full;     /* ... but has done so before */
+    bool is_taken;     /* Its handler has taken the request, and has not returned FULL. */
+    bool was_full;     /* Its handler has returned FULL before. */
     bool has_proposed; /* set by a handler: the call may change the store */
     bool is_once_only; /* set by a handler: see grpc_fail_unknown() */
     bool requires_leader;
-    bool is_of_decree;            /* its user-agent is that of the program decree */
-    bool has_admission;           /* set by admit() when it first writes to admission */
-    uint8_t waits;                /* for the services, when they offer the call again; 0 at first */
-    bool is_own;                  /* the server makes it for itself, not for a client */
-    bool bad_version;             /* what the client says of his version is no text */
-    uint8_t version;              /* that the client says he speaks, see grpc_counters.h */
-    bool opened;                  /* a stream: its handler knows of it */
-    bool has_message;             /* ... and has taken a message */
-    bool half_closed;             /* ... and that the client has said all */
-    bool wants_writable;          /* ... and waits for room */
+    bool is_of_decree;  /* its user-agent is that of the program decree */
+    bool has_admission; /* set by admit() when it first writes to admission */
+    uint8_t waits;    /* The services use this when they offer the call again. It is 0 at first. */
+    bool is_own;      /* the server makes it for itself, not for a client */
+    bool bad_version; /* The API version that the client names is not valid text. */
+    uint8_t version;  /* the API version that the client names; see grpc_counters.h */
+    bool opened;      /* The handler of this stream knows of it. */
+    bool has_message; /* That handler has taken a message. */
+    bool half_closed; /* That handler knows that the client has sent everything. */
+    bool wants_writable;          /* That handler waits for room to send. */
     struct list_link stream_link; /* the server's open streams */
-    uint64_t spoils;              /* of the server, when the call began */
+    uint64_t spoils;              /* the value of grpc_options.spoils when the call began */
     uint64_t timeout_ms;
     uint64_t started_ms;
-    uint64_t ends_ms; /* if has_timeout: not before the client's own timer runs out */
+    /* If has_timeout is set, the call ends at this time, which is not before the client's own timer
+     * runs out. */
+    uint64_t ends_ms;
     struct grpc_token *token;
     uint64_t received_bytes, sent_bytes; /* see grpc_meter.h */
-    struct grpc_head *head;              /* of a request that the wire has dropped; may be NULL */
+    struct grpc_head *head; /* the beginning of a request that the wire has dropped; may be NULL */
     _Alignas(16) uint8_t state[GRPC_STATE_BYTES];
     union {
         char path[GRPC_PATH_BYTES_MAX + 1]; /* only if method is NULL; shortened */
@@ -93,36 +96,43 @@ typedef int grpc_handle(struct grpc_call *call, const uint8_t *message, size_t s
 
 /* How a stream is served. The call lives until gone. */
 struct grpc_stream_handler {
-    /* The method is none of a stream, but takes one message and gives one: it waits for as long as the
-     * client likes, and has to know when he is gone. */
+    /* The method is no real stream: it takes one message and answers with one. It has a stream
+     * handler because it waits for as long as the client likes, and must learn when the client has
+     * gone. */
     bool answers_once;
     /* The client has called, and the call's state is all zero. May answer, and end the call at once. May
      * be NULL. */
     void (*open)(struct grpc_call *call);
-    /* The next message, borrowed for the call. FULL: it was not taken, nothing more is to come until
-     * grpc_stream_resume(), which offers it again; otherwise 0. */
+    /* Takes the next message, which is borrowed for the call. Returns 0, or FULL if it has not
+     * taken the message. After FULL nothing more arrives until grpc_stream_resume(), which offers
+     * the message again. */
     int (*message)(struct grpc_call *call, const uint8_t *message, size_t size);
-    /* The client has sent all that it has to send. NULL: that is an error unless it has sent a message. */
+    /* The client has sent everything. If this is NULL, that is an error unless the client has sent
+     * a message. */
     void (*half_close)(struct grpc_call *call);
-    /* There is room again, after grpc_stream_send() was FULL. NULL if that is not waited for. */
+    /* The stream has room again after grpc_stream_send() has returned FULL. May be NULL if the
+     * handler never waits for that. */
     void (*writable)(struct grpc_call *call);
-    /* It is over, for whatever reason, ended by us or not; always the last. Nothing may be done with
-     * the call any more. May be NULL. */
+    /* The call is over, for whatever reason and whoever has ended it. This is always the last
+     * event, and the call must not be used afterwards. May be NULL. */
     void (*gone)(struct grpc_call *call);
 };
 
 struct grpc_route {
     const char *path;    /* "/package.Service/Method", of one of the services */
-    grpc_handle *handle; /* this or the next */
+    grpc_handle *handle; /* A route has either this handler or the next one. */
     const struct grpc_stream_handler *stream;
 };
 
-struct grpc_options { /* what they point to is borrowed until grpc_server_free() */
-    void *context;    /* of the services: grpc_context() */
-    const ProtobufCServiceDescriptor *const *services; /* all that the port knows; ends with NULL */
-    const struct grpc_route *routes; /* what there is of them; ends with a NULL path */
-    /* Every call passes here before its handler: when it is whole, a stream when it opens. False: it
-     * was answered, or is kept until grpc_offer_again(). A call may pass more than once. */
+/* All pointers are borrowed until grpc_server_free(). */
+struct grpc_options {
+    void *context; /* the context of the services; see grpc_context() */
+    /* all services of the port; ends with NULL */
+    const ProtobufCServiceDescriptor *const *services;
+    const struct grpc_route *routes; /* the methods that are implemented; ends with a NULL path */
+    /* Every call passes here before its handler: a unary call when it is complete, and a stream
+     * when it opens. Returns false if the call was answered, or is kept until grpc_offer_again(). A
+     * call may pass more than once. */
     bool (*admit)(struct grpc_call *call);
     /* Called once for a call with has_admission, when the call is over for its client. */
     void (*dismiss)(struct grpc_call *call);
@@ -130,16 +140,18 @@ struct grpc_options { /* what they point to is borrowed until grpc_server_free()
      * may be NULL. */
     const uint64_t *spoils;
     void (*spoil)(struct grpc_call *call);
-    uint32_t message_bytes_max;     /* of a request; default 2 MiB */
-    uint32_t request_timeout_ms;    /* the server's own deadline, not of streams; default 7000 */
-    size_t stream_unsent_bytes_max; /* of a stream's messages; default 1 MiB; one may be larger */
+    uint32_t message_bytes_max;  /* the largest request; default 2 MiB */
+    uint32_t request_timeout_ms; /* the server's own deadline, except for streams; default 7000 */
+    /* This limits the unsent messages of a stream, to 1 MiB by default. A single message may be
+     * larger. */
+    size_t stream_unsent_bytes_max;
 };
 
 /* tasks is borrowed. Errors: NOMEM, INVALID (a route that no service has). */
 int grpc_server_new(struct grpc_server **ret_server, struct tasks *tasks,
                     const struct grpc_options *options);
 
-/* No call is left, also none that is kept. Does nothing with NULL. */
+/* No call may be left, not even a kept one. Does nothing with NULL. */
 void grpc_server_free(struct grpc_server *server);
 
 /* Ends all open streams, because the server stops. */
@@ -168,7 +180,7 @@ const struct channel_peer *grpc_call_peer(const struct grpc_call *call);
  * reaches its handler again, in a later turn. */
 void grpc_offer_again(struct grpc_call *call);
 
-/* Is its method a stream, and not one that answers once? */
+/* Returns true if the call's method is a stream, and not one that answers once. */
 bool grpc_is_stream(const struct grpc_call *call);
 
 /* Visits the calls that are streams and were not ended yet. visit may end them. */
@@ -190,11 +202,13 @@ void grpc_end_detour(struct grpc_call *call);
 /* As grpc_each_stream(), with those that answer once, and without those on a detour. */
 void grpc_each_undiverted(struct grpc_server *server, void (*visit)(struct grpc_call *call));
 
-/* What a method takes and gives. NULL: no service has it. */
+/* Returns the descriptor of a method's request and response, or NULL if no service has the
+ * method. */
 const ProtobufCMethodDescriptor *grpc_method_descriptor(const struct grpc_server *server,
                                                         const char *path);
 
-/* Is it served as a stream without being one? See grpc_stream_handler. */
+/* Returns true if the method has a stream handler without being a stream; see
+ * grpc_stream_handler. */
 bool grpc_method_answers_once(const struct grpc_server *server, const char *path);
 
 /* ---- for handlers ---- */
@@ -204,7 +218,7 @@ static inline void *grpc_context(const struct grpc_call *call)
     return call->context;
 }
 
-/* All that the port knows, ends with NULL. */
+/* Returns all services of the port. The list ends with NULL. */
 const ProtobufCServiceDescriptor *const *grpc_services(const struct grpc_call *call);
 
 /* Begins a reply: append the message to the buffer that is returned, then call grpc_reply_end(). */
@@ -226,8 +240,8 @@ void grpc_fail_unknown(struct grpc_call *call, const char *reason);
 /* Logs that the call is refused for lack of room, at a bounded rate. */
 void grpc_log_refused(const struct grpc_call *call, const char *reason);
 
-/* Decodes the message; it lives until the handler returns. NULL: it was malformed or too costly,
- * and the call is answered. */
+/* Decodes the message, which is valid until the handler returns. Returns NULL, after it has
+ * answered the call, if the message is malformed or needs too much memory. */
 void *grpc_decode(struct grpc_call *call, const ProtobufCMessageDescriptor *descriptor,
                   const uint8_t *message, size_t size);
 
@@ -260,12 +274,13 @@ bool grpc_may_answer(const struct grpc_call *call);
  * grpc_reply_begin(). */
 void grpc_reply_whole(struct grpc_call *call, struct byte_buffer *reply);
 
-/* Ends a grpc_keep(). True: somebody still waits, answer now. False: forget the call. */
+/* Ends a grpc_keep(). Returns true if the client still waits, and the caller must answer now. After
+ * false, the caller must forget the call. */
 bool grpc_resume(struct grpc_call *call);
 
-/* For answers that are large and made from what is kept anyway: calls answer() now, or as soon as the
- * client has read enough of the answers before this one. It is not called if he goes away before, or
- * if the deadline passes. */
+/* Calls answer() now, or as soon as the client has read enough of the earlier answers. This is for
+ * large answers that are made from data that are kept anyway. answer() is not called if the client
+ * goes away first, or if the deadline passes. */
 void grpc_answer_in_turn(struct grpc_call *call, void (*answer)(struct grpc_call *call));
 
 /* ---- messages in pieces, for streams and for kept calls ---- */
@@ -277,7 +292,7 @@ struct grpc_piece { /* of a message */
 
 bool grpc_takes_pieces(const struct grpc_call *call);
 
-/* Of the answers of all connections. */
+/* Returns the unsent bytes of the answers on all connections. */
 size_t grpc_unsent_bytes(const struct grpc_call *call);
 
 /* Sends the next piece, which is copied; no other message may come between two pieces. A call that is no
@@ -290,9 +305,10 @@ void grpc_reply_pieces_end(struct grpc_call *call);
 
 /* ---- for handlers of streams ---- */
 
-/* Sends a message, which is copied. FULL: the client does not read, and nothing was taken; writable
- * comes when half of what is unsent is gone. NOMEM: likewise, and writable does not come. CLOSED: the
- * call was ended, or is about to be gone. */
+/* Sends a copy of the message. FULL means that the client does not read and nothing was taken;
+ * writable() is called when half of the unsent bytes have left. After NOMEM nothing was taken
+ * either, but writable() is not called. CLOSED means that the call was ended, or is about to be
+ * gone. */
 int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size);
 int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message);
 

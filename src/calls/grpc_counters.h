@@ -3,7 +3,8 @@
  *
  * A call counts as started when its headers are read and its method is known, and as handled once,
  * with its status, when the answer is given; one whose client went away before is CANCELLED. Times
- * are by the coarse clock of the tasks, in milliseconds, so short ones are 0 or 1: rightly so on average.
+ * are by the coarse clock of the tasks, in milliseconds, so a short one is 0 or 1, which is right on
+ * average.
  */
 #ifndef DECREE_CALLS_GRPC_COUNTERS_H
 #define DECREE_CALLS_GRPC_COUNTERS_H
@@ -23,7 +24,7 @@ struct grpc_server;
 struct grpc_method_counters {
     const char *path; /* "/package.Service/Method" */
     bool is_stream;
-    uint64_t started, received, sent; /* calls, messages, messages */
+    uint64_t started, received, sent; /* started calls, received messages, and sent messages */
     uint64_t handled[GRPC_STATUSES];  /* by status */
     struct histogram handling_ms;
     struct histogram failed_ms; /* the part of those whose status is not OK */
@@ -31,9 +32,10 @@ struct grpc_method_counters {
 
 /* The version of the API that clients say they speak, in the header client-api-version. */
 struct grpc_version_counters {
-    char version
-        [GRPC_VERSION_BYTES]; /* "unknown" for those who say nothing, "other" for more than fit */
-    uint64_t unary, stream;   /* calls */
+    /* This is "unknown" for clients that name no version, and "other" for the versions that do not
+     * fit into the table. */
+    char version[GRPC_VERSION_BYTES];
+    uint64_t unary, stream; /* calls */
 };
 
 /* Of the method at index from 0, borrowed until grpc_server_free(); NULL past the last. */

@@ -25,19 +25,20 @@ struct grpc_local {
     struct list_link link; /* in the server's locals */
     uint32_t refs;         /* one until the end is reported, and one for each keep */
     struct byte_buffer in, out;
-    size_t out_taken;                       /* by the caller */
+    size_t out_taken;                       /* the bytes of `out` that the caller has taken */
     grpc_local_done *done;                  /* of a call that is no stream */
     const struct grpc_local_events *events; /* of a stream */
     grpc_local_piece *piece;
-    size_t piece_bytes; /* of a stream, since it last waited for the next turn */
+    /* the bytes that a stream has sent since it last waited for the next turn */
+    size_t piece_bytes;
     void *context;
-    struct byte_buffer *answer; /* of grpc_local_request, like the next */
+    struct byte_buffer *answer; /* This field and the next are those of grpc_local_request. */
     char *hint;
     enum grpc_status status; /* of the answer */
     char text[GRPC_ERROR_TEXT_BYTES_MAX];
     struct channel_peer peer;
-    bool has_said_all; /* a stream: its caller sends no more */
-    bool waits;        /* ... for its admission, or for room in its handler */
+    bool has_said_all; /* The caller of a stream sends nothing more. */
+    bool waits;        /* A stream waits for its admission, or for room in its handler. */
     bool blocked;      /* the caller has no room for the next answer */
 };
 

@@ -24,17 +24,20 @@ void grpc_local_piece_writable(struct grpc_call *call);
 
 struct grpc_local_request {
     const char *path;    /* "/etcdserverpb.KV/Put"; borrowed for the call */
-    const void *message; /* likewise */
+    const void *message; /* also borrowed for the call */
     size_t size;
     const char *token;               /* as the metadata; copied. NULL: none */
     const struct channel_peer *peer; /* copied without its common name. NULL: none */
     uint64_t timeout_ms;             /* the client's deadline; 0: it has none */
     bool requires_leader, is_own;
-    bool stays_open;            /* a stream has no message yet; see grpc_local_send() */
-    grpc_local_done *done;      /* of a call that is no stream */
-    void *context;              /* of done, or of the events */
-    struct byte_buffer *answer; /* not NULL: done() finds the message there, and may keep it */
-    char *hint; /* not NULL: GRPC_HINT_BYTES, where done() may find the hint of an error */
+    bool stays_open;       /* The stream begins without a message; see grpc_local_send(). */
+    grpc_local_done *done; /* for a call that is no stream */
+    void *context;         /* the context of done(), or of the events */
+    /* If this is not NULL, done() finds the message there, and may keep it. */
+    struct byte_buffer *answer;
+    /* If this is not NULL, it has room for GRPC_HINT_BYTES, and done() may find the hint of an
+     * error there. */
+    char *hint;
     grpc_local_piece *piece; /* NULL: all messages come whole */
 };
 
@@ -50,7 +53,7 @@ struct grpc_local_events { /* these may send, but not cancel their stream */
     /* A message of the stream. FULL: it was not taken, and comes again after grpc_local_writable();
      * otherwise 0. */
     int (*message)(void *context, const uint8_t *message, size_t size);
-    /* It is over; the last. */
+    /* The stream is over. This is the last event. */
     void (*ended)(void *context, enum grpc_status status, const char *text);
 };
 
@@ -68,7 +71,8 @@ void grpc_local_half_close(struct grpc_local *local);
 
 void grpc_local_writable(struct grpc_local *local);
 
-/* The caller goes away: no callback comes any more. Not after done or ended. */
+/* Cancels the call, so that no further callback comes. It must not be called after done() or
+ * ended(). */
 void grpc_local_cancel(struct grpc_local *local);
 
 /* Ends all local calls with UNAVAILABLE, and reports that before it returns. Unread messages are lost. */

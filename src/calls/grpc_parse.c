@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_parse.c -- see grpc_parse.h. What comes in may be anything. */
+/* grpc_parse.c -- see grpc_parse.h. The input is untrusted. */
 #include "grpc_parse.h"
 
 #include <assert.h>

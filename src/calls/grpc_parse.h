@@ -7,9 +7,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GRPC_PREFIX_BYTES 5u /* compressed or not, then the length */
+/* A prefix has a byte that says whether the message is compressed, and then the length. */
+#define GRPC_PREFIX_BYTES 5u
 
-/* "100m", "5S": at most eight digits and a unit of H M S m u n, to milliseconds, rounded up. */
+/* Parses a timeout such as "100m" or "5S" into milliseconds, rounded up. It has at most eight
+ * digits, and one of the units H, M, S, m, u and n. */
 bool grpc_parse_timeout(const uint8_t *text, size_t size, uint64_t *ret_ms);
 
 /* "application/grpc", or that with a "+proto" or ";..." behind it. */

@@ -32,7 +32,7 @@ enum grpc_status {
 /* The name for people; never NULL. */
 const char *grpc_status_name(enum grpc_status code);
 
-/* What a peer wrote in grpc-status; UNKNOWN for what is no code. */
+/* Parses the value of the header grpc-status. Returns UNKNOWN for a text that is no code. */
 enum grpc_status grpc_status_parse(const char *text);
 
 /* The code that stands for an HTTP answer without a grpc-status, by gRPC's own table. */

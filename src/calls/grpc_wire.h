@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_wire.h -- between the calls of grpc.h and what carries them: grpc_port.c and grpc_local.c. No
- * handler includes it. */
+/* grpc_wire.h -- the interface between the calls of grpc.h and the wires that carry them,
+ * grpc_port.c and grpc_local.c. No handler includes it. */
 #ifndef DECREE_CALLS_GRPC_WIRE_H
 #define DECREE_CALLS_GRPC_WIRE_H
 
@@ -11,7 +11,7 @@
 #include "grpc_methods.h"
 #include "grpc_parse.h"
 
-#define GRPC_ERROR_TEXT_BYTES_MAX 1024u /* escaped */
+#define GRPC_ERROR_TEXT_BYTES_MAX 1024u /* after escaping */
 
 /* The first two may be called at any time, the next two until the call is closed, the rest until it is
  * over. */
@@ -31,7 +31,8 @@ struct grpc_wire {
     void (*more)(struct grpc_call *call, size_t size);
     /* Sends a message with its prefix, if it can take the buffer over. May be NULL. */
     bool (*take)(struct grpc_call *call, struct byte_buffer *buffer);
-    bool (*takes_pieces)(const struct grpc_call *call); /* NULL: it does */
+    /* If this is NULL, the wire takes pieces. */
+    bool (*takes_pieces)(const struct grpc_call *call);
     int (*piece)(struct grpc_call *call, const struct grpc_piece *piece);
 };
 
