@@ -41,10 +41,11 @@ struct backend {
     const struct backend_ops *ops;
     uint64_t cluster_id; /* see backend_cluster_id(); neither changes */
     uint64_t member_id;
-    enum backend_role role;                 /* of this member, as of the last turn */
-    const char *client_url;                 /* the first one of this member; NULL: it has none */
-    uint64_t repairs;                       /* of this member */
-    uint64_t promotions, promotions_failed; /* that MemberPromote has asked for here */
+    enum backend_role role; /* this member's role, as of the last turn */
+    const char *client_url; /* the first one of this member; NULL: it has none */
+    uint64_t repairs;       /* how often this member has been repaired */
+    /* the promotions that MemberPromote has asked for at this member */
+    uint64_t promotions, promotions_failed;
     /* Called for each lease that a command is about, after it was applied; there may be no such
      * lease. May be NULL. */
     void (*on_lease_event)(void *context, int64_t id, enum lease_event event);
@@ -58,8 +59,8 @@ struct backend {
     /* Likewise for each command about leases or users, for the streams of backups. May be NULL. */
     void (*on_side_command)(void *context, const struct command *command);
     void *side_context;
-    /* How often another store, with a later revision, has taken the place of the store. Services that
-     * keep revisions or leases between turns compare it. */
+    /* Counts how often another store, with a later revision, has replaced the store. Services that
+     * keep revisions or leases between turns check it for a change. */
     uint64_t store_changes;
     uint64_t leases_granted, leases_revoked, leases_expired; /* expired ones are revoked too */
     const struct annex_source
@@ -80,26 +81,28 @@ struct backend_status {
     uint64_t storage_in_use_bytes; /* the part of these that records need */
     int64_t storage_quota_bytes;   /* writes fail when more are in use; negative: unlimited */
     uint64_t journal_bytes, checkpoint_bytes; /* on disk */
-    bool is_disk_low;                         /* so it refuses writes that add data */
-    bool is_disk_full;                        /* so it votes for nothing */
-    /* Without a leader: why there may be none, for people; borrowed until the next status. NULL:
-     * unknown. */
+    bool is_disk_low;  /* The disk is low on space, so the member refuses writes that add data. */
+    bool is_disk_full; /* The disk is full, so the member votes for nothing. */
+    /* Without a leader, this text for people names a possible reason, or is NULL. It is borrowed
+     * until the next status. */
     const char *leaderless_reason;
-    const char
-        *catching_up; /* how far a checkpoint of another member has come, for people; NULL: this
-                              * member needs none */
-    const char
-        *stall; /* a leader is known, but commands are not decided; for people. NULL: they are */
-    const char
-        *trouble; /* a problem, for people; borrowed until the next turn; NULL: all is well */
+    /* This text for people says how much of another member's checkpoint has arrived. It is NULL if
+     * this member needs none. */
+    const char *catching_up;
+    /* This text for people says that a leader is known, but commands are not decided. Otherwise it
+     * is NULL. */
+    const char *stall;
+    /* This text for people describes a problem, or is NULL. It is borrowed until the next turn. */
+    const char *trouble;
 };
 
 /* Called once; reply is borrowed for the call. error: 0, or LOST, and then reply is NULL. */
 typedef void backend_replied(void *argument, int error,
                              const struct decree_register_message *reply);
 
-#define BACKEND_NO_SPACE 1    /* of callers that ask room() first; all other errors are negative */
-#define BACKEND_MEMORY_FULL 3 /* likewise, of those that ask member_memory.is_full */
+/* Callers that ask room() first use this error. The backend's own errors are negative. */
+#define BACKEND_NO_SPACE 1
+#define BACKEND_MEMORY_FULL 3 /* Callers that check member_memory.is_full first use this error. */
 
 struct backend_ops {
     /* Orders a command of machines/kv/command.h. command is borrowed; the adapter takes its own reference.
@@ -119,7 +122,8 @@ struct backend_ops {
      * next of these calls, or the next turn. */
     const struct kv_result *(*query)(struct backend *backend, const struct decree_value *command);
 
-    /* The round of the leader's ballot: cheap, asked for with every response. */
+    /* Returns the round of the leader's ballot. It must be cheap, because every response needs
+     * it. */
     uint64_t (*term)(struct backend *backend);
 
     void (*status)(struct backend *backend, struct backend_status *ret_status);
@@ -138,11 +142,13 @@ struct backend_ops {
      * be called before propose. */
     bool (*room)(struct backend *backend, size_t size);
 
-    /* Whether a command that adds so many bytes may be proposed now; it then counts. NULL: always. */
+    /* Returns true if a command that adds this many bytes may be proposed now, and then counts it.
+     * If this is NULL, the answer is always yes. */
     bool (*is_in_pace)(struct backend *backend, uint32_t size);
 
-    /* Whether the disk has room now for a register's value of this size, beside so many bytes of other such values that are
-     * under way. If not, the write waits. NULL: always. */
+    /* Returns true if the disk has room now for a register's value of this size, in addition to
+     * other_bytes of such values that are under way. If not, the write waits. If this is NULL, the
+     * answer is always yes. */
     bool (*has_disk_room)(struct backend *backend, uint32_t size, uint64_t other_bytes);
 
     /* Asks another member to lead, if this one does. The message may be lost. */

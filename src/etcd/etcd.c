@@ -22,10 +22,12 @@
 
 #define LEASE_SECONDS_MIN 2u
 #define REQUEST_TIMEOUT_MS 7000u
-#define LEADERLESS_ELECTIONS 3u /* without a leader; they end the streams that require one */
-#define LEADERLESS_CHECKS 10u   /* in that time */
+/* After this many election timeouts without a leader, the streams that require one are ended. */
+#define LEADERLESS_ELECTIONS 3u
+#define LEADERLESS_CHECKS 10u /* The member checks for a leader this many times in that period. */
 #define LEADERLESS_LOG_MS 60000u
-#define MESSAGE_OVERHEAD_BYTES ((size_t)512 * 1024) /* as etcd: beyond the limit of a request */
+/* As in etcd, a message may exceed the limit of a request by this much. */
+#define MESSAGE_OVERHEAD_BYTES ((size_t)512 * 1024)
 
 struct etcd {
     struct services services;
@@ -42,9 +44,9 @@ struct etcd {
     struct publisher publisher;
     struct auto_compactor compactor;
     struct task leader_check;
-    uint32_t leaderless_ms;        /* that end streams */
+    uint32_t leaderless_ms;        /* the time without a leader that ends streams */
     uint64_t leaderless_since_ms;  /* the first check without a leader; 0: a leader is known */
-    uint64_t leaderless_logged_ms; /* when the log last had it; 0: never */
+    uint64_t leaderless_logged_ms; /* when the lack of a leader was last logged; 0: never */
     bool is_draining;
 };
 

@@ -34,19 +34,20 @@
 struct etcd;
 struct services;
 
-struct etcd_options { /* copied; what they point to is borrowed until etcd_free() */
+/* The options are copied. Their pointers are borrowed until etcd_free(). */
+struct etcd_options {
     struct backend *backend;
     struct etcd_ports ports;
     /* For each feature, what it needs of the driver, or NULL. These are borrowed only for etcd_new(). */
     const void *feature_ports[SERVICE_FEATURES_MAX];
-    struct settings
-        settings; /* begins as {SETTINGS_DEFAULTS}; the files that it names are the driver's matter */
-    const struct logger *logger;    /* NULL: silent */
-    uint32_t request_timeout_ms;    /* 0: 7000, etcd's with its default election timeout */
-    uint32_t lease_seconds_min;     /* 0: 2, etcd's with its default election timeout */
-    uint32_t snapshot_timeout_ms;   /* 0: two minutes; see snapshot_service.h */
-    uint32_t turn_steps_max;        /* see tasks_init() */
-    size_t watch_fragment_bytes;    /* 0: 2 MiB, as etcd */
+    /* Start from {SETTINGS_DEFAULTS}. The driver handles the files that the settings name. */
+    struct settings settings;
+    const struct logger *logger;  /* NULL: silent */
+    uint32_t request_timeout_ms;  /* 0 selects 7000, as in etcd with its default election timeout */
+    uint32_t lease_seconds_min;   /* 0 selects 2, as in etcd with its default election timeout */
+    uint32_t snapshot_timeout_ms; /* 0: two minutes; see snapshot_service.h */
+    uint32_t turn_steps_max;      /* see tasks_init() */
+    size_t watch_fragment_bytes;  /* 0: 2 MiB, as etcd */
     size_t stream_unsent_bytes_max; /* 0: 1 MiB */
     /* The flags that a new member needs to be like this one, each after a space. NULL: none.
      * If the text ends with a slash, the name of the new member completes that path. */
@@ -71,7 +72,7 @@ const struct services *etcd_services(const struct etcd *etcd);
  * to leases. */
 void etcd_follow(struct etcd *etcd);
 
-/* Follows, and runs tasks until the budget of a turn is used. */
+/* Calls etcd_follow(), and then runs tasks until the budget of a turn is used. */
 void etcd_turn(struct etcd *etcd);
 
 /* When the next turn has to come, by the ports' clock; 0: at once. */
@@ -82,8 +83,9 @@ void etcd_drain(struct etcd *etcd);
 
 enum etcd_stopping {
     ETCD_STOP_GENTLY =
-        1,            /* a leader first saves the time of its leases, in half a second of turns */
-    ETCD_STOP_AT_ONCE /* as in a crash: the backend is asked for nothing; may follow the other */
+        1, /* a leader first saves the time of its leases, in half a second of turns */
+    /* This stop is like a crash: the backend is asked for nothing. It may follow a gentle stop. */
+    ETCD_STOP_AT_ONCE
 };
 
 /* Ends all local calls as grpc_locals_end_all() does; a port has ended its calls before. No call may
@@ -91,7 +93,8 @@ enum etcd_stopping {
 void etcd_stop(struct etcd *etcd, enum etcd_stopping how);
 bool etcd_has_stopped(const struct etcd *etcd);
 
-/* It has stopped, and neither the backend nor a worker has anything of it. Does nothing with NULL. */
+/* The services must have stopped, and neither the backend nor a worker may still hold anything of
+ * them. Does nothing with NULL. */
 void etcd_free(struct etcd *etcd);
 
 #endif

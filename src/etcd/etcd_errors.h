@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_errors.h -- the errors that clients of etcd know, by code and by text: some match the one,
- * some the other. */
+/* etcd_errors.h -- the errors that etcd's clients know. Some clients match the code and others the
+ * text, so both are etcd's. */
 #ifndef DECREE_ETCD_ETCD_ERRORS_H
 #define DECREE_ETCD_ETCD_ERRORS_H
 
@@ -129,8 +129,8 @@ enum etcd_error etcd_error_of_kv(enum kv_error error);
 /* Answers the call with the error, which is not ETCD_OK. */
 void etcd_fail(struct grpc_call *call, enum etcd_error error);
 
-/* The same for services that in etcd are clients of the others, and pass their errors on as bare
- * text: as UNKNOWN, unless it is worth a second try. */
+/* The same for services that are clients of the other services in etcd. They pass errors on as bare
+ * text, with the code UNKNOWN unless a retry is worthwhile. */
 void etcd_fail_bare(struct grpc_call *call, enum etcd_error error);
 
 #endif

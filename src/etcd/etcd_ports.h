@@ -36,8 +36,9 @@ struct password_work {
 struct etcd_crypto {
     struct sha256 *(*sum_new)(void); /* NULL: no memory */
     void (*sum_add)(struct sha256 *sum, const void *data, size_t size);
-    void (*sum_end)(struct sha256 *sum, uint8_t ret_sum[SHA256_BYTES]); /* once */
-    void (*sum_free)(struct sha256 *sum);                               /* NULL is fine */
+    /* may be called only once */
+    void (*sum_end)(struct sha256 *sum, uint8_t ret_sum[SHA256_BYTES]);
+    void (*sum_free)(struct sha256 *sum); /* NULL is fine */
     /* HMAC with SHA-256. Returns false if out of memory. */
     bool (*mac)(const uint8_t key[SHA256_BYTES], const void *data, size_t size,
                 uint8_t ret_mac[SHA256_BYTES]);
@@ -78,7 +79,7 @@ enum auth_job_outcome {
 };
 
 struct auth_job {
-    struct list_link link; /* this and the round are for the workers */
+    struct list_link link; /* Only the workers use this link and the round. */
     uint64_t round;
     uint64_t lane; /* equal for the jobs of one client's host */
     void *data;    /* run() may get a copy, which is copied back */
@@ -113,7 +114,8 @@ struct audit_entry {
 struct etcd_ports {
     struct task_clock clock;
     void *context;
-    uint64_t (*wall_ms)(void *context); /* since 1970; it may jump. Only tokens depend on it */
+    /* Returns the time since 1970, which may jump. Only tokens depend on it. */
+    uint64_t (*wall_ms)(void *context);
     /* Fills bytes that nobody can guess. Returns false if there are none. */
     bool (*random)(void *context, void *bytes, size_t size);
     /* Jobs that are left after etcd_has_stopped() have to end before etcd_free(). */

@@ -12,8 +12,8 @@
 
 #include "etcd_errors.h"
 
-/* In place of an error of the backend: the operation was not offered, because the caller lacks a right.
- * The call is not kept for it, and needs no answer from the handler. */
+/* This replaces an error of the backend if the operation was not offered, because the caller lacks
+ * a right. The call is not kept for it, and needs no answer from the handler. */
 #define KEPT_CALL_UNPERMITTED 2
 
 /* What the backend did with the operation that it was offered for a kept call. */
@@ -37,8 +37,9 @@ int kept_call_offered(struct grpc_call *call, int error);
  * end in a time-out. */
 int kept_call_offered_change(struct grpc_call *call, int error);
 
-/* Keeps the call until the store shows all that was decided before. then answers it, and is not called
- * after an error, or if the client has gone. Returns what the handler has to return: 0, or FULL. */
+/* Keeps the call until the store shows all that was decided before. The function `then` answers it. It
+ * is not called after an error, or if the client has gone. Returns what the handler has to return: 0,
+ * or FULL. */
 typedef void kept_call_then(struct grpc_call *call);
 int kept_call_read(struct grpc_call *call, kept_call_then *then);
 
@@ -73,7 +74,7 @@ enum etcd_error etcd_error_of_backend(int error);
 
 enum deferred_state {
     DEFERRED_WORKS = 1, /* the next step comes in the next round of tasks */
-    DEFERRED_WAITS,     /* ... after TASKS_POLL_MS */
+    DEFERRED_WAITS,     /* the next step comes after TASKS_POLL_MS */
     DEFERRED_DONE       /* the call is answered, or handed on */
 };
 
@@ -81,8 +82,8 @@ enum deferred_state {
 struct deferred_call {
     struct task task;
     struct grpc_call *call; /* kept */
-    /* Does a bounded piece of work. stop: nobody waits for the answer any more, or the server closes.
-     * This is then the last step, and returns DEFERRED_DONE. */
+    /* Does a bounded piece of work. stop means that nobody waits for the answer, or that the server
+     * closes. The step is then the last one, and must return DEFERRED_DONE. */
     enum deferred_state (*step)(struct deferred_call *deferred, bool stop);
     bool is_bulk; /* see tasks_note_bulk() */
 };
@@ -91,8 +92,8 @@ struct deferred_call {
  * with stop. */
 void deferred_call_add(struct deferred_call *deferred);
 
-/* For the last step. Returns true if the step has to answer the call now. late: the client, if it
- * still waits, gets etcd's timeout instead. */
+/* The last step calls this. Returns true if the step has to answer the call now. If `late` is set,
+ * a client that still waits gets etcd's timeout instead. */
 bool deferred_call_resume(struct deferred_call *deferred, bool late);
 
 #endif

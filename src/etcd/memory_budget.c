@@ -7,14 +7,16 @@
 
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
-#define PROGRAM_BYTES (16 * MIB) /* the cores' tables, the journal's buffers, a transfer, TLS */
-#define LIBRARY_BYTES (48 * MIB) /* of the address space: code, and mappings of the C library */
+/* This is reserved for the cores' tables, the journal's buffers, a transfer, and TLS. */
+#define PROGRAM_BYTES (16 * MIB)
+/* This much address space is reserved for code, and for the mappings of the C library. */
+#define LIBRARY_BYTES (48 * MIB)
 #define SHARED_BYTES_MIN (32 * MIB)
 #define STREAM_BYTES 1280u
-#define STREAMS_MIN 8192u /* as many as one connection may open */
+#define STREAMS_MIN 8192u /* One connection may open this many streams. */
 #define STREAMS_MAX 262144u
 #define JOURNAL_FACTOR 4u /* OUTBOX_WAITING_FACTOR of the core */
-#define WHOLE_ANSWERS 4u  /* that are written at a time */
+#define WHOLE_ANSWERS 4u  /* This many whole answers are written at a time. */
 
 static uint64_t budget_between(uint64_t bytes, uint64_t least, uint64_t most)
 {

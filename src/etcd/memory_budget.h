@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* memory_budget.h -- divides a member's limit of memory among all that take memory; pure.
  *
- * Each buffer gets a part of the limit, up to a size from which more brings nothing. The state gets the
- * rest: the index of the store, leases, users, registers and the ordered log. Some parts count twice,
- * because a buffer that grows by doubling may be half empty.
+ * Each buffer gets a part of the limit, up to a size beyond which more would not help. The state gets
+ * the rest: the index of the store, leases, users, registers and the ordered log. Some parts count
+ * twice, because a buffer that grows by doubling may be half empty.
  *
  * No command's result depends on these numbers, so members may have different limits.
  */
@@ -25,27 +25,30 @@ struct memory_supply {
     uint64_t message_bytes; /* the largest request of a client */
 };
 
-struct memory_budget { /* bytes */
+/* All amounts are bytes, except for `streams`. */
+struct memory_budget {
     /* The store: */
-    uint64_t state;  /* above it, writes are refused */
-    uint64_t mapped; /* of files, likewise; UINT64_MAX: no bound */
-    uint64_t slabs;  /* in memory; above it, the store waits for their files */
+    uint64_t state; /* Above this size of the state, writes are refused. */
+    /* Above this size of mapped files, writes are refused too. UINT64_MAX means no bound. */
+    uint64_t mapped;
+    uint64_t slabs;  /* Above this size of slabs in memory, the store waits for their files. */
     uint64_t jobs;   /* buffers and plans of the work on slab files */
     uint64_t cached; /* pages of files that stay mapped; the kernel can free them */
-    uint64_t heap;   /* of all stores; above it, they continue in files */
+    uint64_t heap;   /* Above this size, the heap of all stores continues in files. */
     /* The node: */
-    uint64_t proposals; /* undecided; four times as much may wait for the journal */
-    uint64_t votes;     /* for slots that are not applied yet */
+    uint64_t proposals; /* undecided proposals; four times as much may wait for the journal */
+    uint64_t votes;     /* votes for slots that are not applied yet */
     uint64_t log;       /* decided values that are kept for peers */
     uint64_t link;      /* messages that wait for one peer */
     /* Clients: */
-    uint64_t requests;                    /* that have come, and are not answered */
-    uint64_t answers, connection_answers; /* unsent */
-    uint64_t stream_answers;              /* unsent, of one stream */
-    uint64_t whole_answer;                /* a larger one is sent while it is read */
+    uint64_t requests;                    /* requests that have arrived, and are not answered */
+    uint64_t answers, connection_answers; /* unsent answers: in all, and of one connection */
+    uint64_t stream_answers;              /* unsent answers of one stream */
+    uint64_t whole_answer;                /* A larger answer is sent while it is being read. */
     uint64_t whole_event;                 /* the same for a response of a watch */
-    uint32_t streams;                     /* a number: calls that are open */
-    uint64_t spools; /* answers that wait, and ranges being sorted; then files */
+    uint32_t streams;                     /* the number of open calls */
+    /* This is for answers that wait, and ranges being sorted. Beyond it they use files. */
+    uint64_t spools;
 };
 
 struct memory_budget memory_budget_divide(struct memory_supply supply);
@@ -66,7 +69,7 @@ struct member_memory {
     struct spill_heap *stores, *spools;
     struct allocator spool_heap; /* takes blocks from spools; it may fail */
     const struct logger *logger;
-    uint64_t other_bytes; /* of the state beside the store; the owner sets it */
+    uint64_t other_bytes; /* the size of the state outside the store; the owner sets it */
     uint64_t state_bytes; /* as of the last member_memory_follow(), like the next two */
     bool is_full, is_in_danger;
 };
@@ -77,7 +80,7 @@ static inline bool member_memory_is_full(const struct member_memory *memory)
     return memory != NULL && memory->is_full;
 }
 
-/* Acts as realloc(), or as free() if size is 0. If heap is NULL, it is just these. */
+/* Acts as realloc(), or as free() if size is 0. If heap is NULL, it uses the C library. */
 void *spool_heap_resize(const struct allocator *heap, void *block, size_t size);
 
 #endif

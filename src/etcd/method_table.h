@@ -46,7 +46,7 @@ enum rights_wait {
     RIGHTS_WAIT_OR_ALONE, /* goes on after a second, unless there are signs that this member lags */
 };
 
-/* Of a refusal. etcd's services differ in it. */
+/* The wording of a refusal, in which etcd's services differ. */
 enum rights_wording {
     RIGHTS_CODED = 0,
     RIGHTS_BARE, /* see etcd_fail_bare() */
@@ -103,7 +103,8 @@ struct method {
     enum method_login login;
     enum method_timed timed;
     bool copies_store; /* it answers with all of this member's store */
-    bool observes; /* tools call it to see the load, so only a flood of calls is a part of that */
+    /* Tools call this method to observe the load, so its calls count as load only in a flood. */
+    bool observes;
     const char *audit;        /* its event in the audit log; NULL: it has none */
     const char *request_type; /* its label in etcd's metrics of requests; NULL: they leave it out */
 };

@@ -2,7 +2,8 @@
 /* spool.h -- bytes of a large answer that wait for their client, in blocks of a heap that continues in files
  * (spill_heap.h). So a client that reads slowly, or not at all, takes next to no memory.
  *
- * Running out of memory and disk makes the spool failed: later bytes are dropped, and the owner asks once.
+ * If both memory and disk run out, the spool is marked as failed, and drops later bytes. So the owner needs
+ * to check only once.
  */
 #ifndef DECREE_ETCD_SPOOL_H
 #define DECREE_ETCD_SPOOL_H

@@ -65,7 +65,7 @@ static bool is_text(struct kv_bytes bytes, const char *text)
     return bytes.size == strlen(text) && memcmp(bytes.data, text, bytes.size) == 0;
 }
 
-/* What is behind "scope." in the symbol; NULL: it is not in there. */
+/* Returns the part of the symbol after "scope.", or NULL if the symbol is not in that scope. */
 static const char *within(const char *symbol, struct kv_bytes scope)
 {
     if (scope.size == 0)
@@ -87,7 +87,8 @@ static bool has_value(struct kv_bytes descriptor, const char *symbol)
     return false;
 }
 
-/* What the symbol is in a descriptor of this kind; as deep as our messages are nested. */
+/* Returns what the symbol is in a descriptor of this kind. The recursion is only as deep as
+ * decree's messages are nested. */
 static enum declared find_in(struct kv_bytes descriptor, enum declared kind, const char *symbol)
 {
     struct reader reader;

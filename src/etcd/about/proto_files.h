@@ -17,13 +17,13 @@
 
 #include "protobuf_wire.h"
 
-#define PROTO_FILES_MAX 64u /* so a set of files is a number of 64 bits */
+#define PROTO_FILES_MAX 64u /* With this limit, a set of files fits into 64 bits. */
 
 /* The file itself, a FileDescriptorProto; false past the last. */
 bool proto_file(unsigned index, struct kv_bytes *ret_file);
 
-/* The files of this name, or that declare the symbol, such as "package.Service.Method"; negative:
- * none. */
+/* These return the index of the file with this name, and of the file that declares a symbol such as
+ * "package.Service.Method". The result is negative if no such file exists. */
 int proto_file_named(const char *name);
 int proto_file_declaring(const char *symbol);
 
@@ -36,7 +36,7 @@ enum proto_method { PROTO_UNARY = 1, PROTO_CLIENT_STREAM, PROTO_SERVER_STREAM, P
 /* Of the method "/package.Service/Method"; UNARY if there is none. */
 enum proto_method proto_method_of(const char *path);
 
-/* All that the file imports, itself and what these import included, as bits. */
+/* Returns the file itself and all files that it imports, directly or not, as bits. */
 uint64_t proto_file_imports(unsigned index);
 
 #endif

@@ -7,7 +7,7 @@
 #include "etcd_history.h"
 #include "kv_build.h"
 
-#define ALARMS_MAX 2048u /* clients may raise half of these, and members add their own */
+#define ALARMS_MAX 2048u /* Clients may raise half this many alarms, and members add their own. */
 
 struct annex_walk {
     struct annex_reader *reader;

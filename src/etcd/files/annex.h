@@ -8,8 +8,8 @@
  *     decreeLog         8 bytes number, from 0 without gaps -> the next bytes of the ordered log (machines/log/log_state.h)
  *     decreeRegisters   likewise -> the next bytes of the registers (member/cores/register_backup.h)
  *
- * etcd's own places for the first two do harm. With remaining seconds in its bucket `lease`, etcd renews a lease only to that
- * time, for ever. And its alarms would name members that no longer exist.
+ * etcd's own places for the first two do harm. If its bucket `lease` has remaining seconds, etcd from then on renews the
+ * lease only to that time. And its alarms would name members that no longer exist.
  *
  * etcd renews leases and raises alarms without a change to these buckets. So the first two count only while `meta` has no
  * "consistent_index", which etcd's restore adds. The other two stay as they were when decree wrote them.
@@ -32,7 +32,7 @@ enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS }; /* indexes 
 /* ---- for the writer: a member's log and registers ---- */
 
 #define ANNEX_MORE 1
-#define ANNEX_WAITS 2 /* for other members; ask again in some milliseconds */
+#define ANNEX_WAITS 2 /* The stream waits for other members. Ask again in some milliseconds. */
 
 struct annex_source {
     void *context;
@@ -48,7 +48,8 @@ struct annex_source {
 /* ---- reading; the bytes may be anything ---- */
 
 struct annex_reader {
-    struct kv *kv; /* has the file's leases, and gets their times and the alarms; may be NULL */
+    /* This store has the file's leases, and receives their times and the alarms. May be NULL. */
+    struct kv *kv;
     void *context;
     /* Gets the next bytes of a stream. An error ends the reading. */
     int (*take)(void *context, enum annex_stream stream, struct kv_bytes bytes);
@@ -56,7 +57,7 @@ struct annex_reader {
     /* Results: */
     bool has_run_in_etcd;
     uint64_t alarm_count;
-    const char *reason; /* of CORRUPT, unless take has returned it */
+    const char *reason; /* the reason for CORRUPT, unless take() has returned that error */
     uint64_t reason_at; /* the byte where the page begins */
 };
 

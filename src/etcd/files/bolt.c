@@ -22,7 +22,7 @@
 #define PAGE_BYTES_MAX (16u << 20)
 #define KEY_BYTES_MAX 32768u
 #define NEAR_PAGES 64u
-#define DEPTH_MAX 48u /* a branch has two children or more */
+#define DEPTH_MAX 48u /* No valid tree is deeper, because each branch has at least two children. */
 
 enum { KIND_BRANCH = 1, KIND_LEAF = 2 };
 

@@ -52,9 +52,9 @@ struct bolt {
     struct bolt_file file;
     uint32_t page_bytes;
     uint64_t page_count, root;
-    uint64_t at;         /* the byte where the page begins that was read last */
+    uint64_t at;         /* the offset of the page that was read last */
     const uint8_t *page; /* while an entry is visited: its copy of the file from that byte on */
-    const char *reason;  /* of CORRUPT and VERSION */
+    const char *reason;  /* the reason for CORRUPT or VERSION */
     /* The walk will soon read at this byte, far from the page before. Gets the file's context. NULL after bolt_open(). */
     void (*expect)(void *context, uint64_t at);
 };

@@ -11,11 +11,13 @@
 #define KEY_BYTES_MAX BOLT_WRITTEN_KEY_BYTES_MAX
 #define FIRST_PAGE 3u
 #define FREE_LIST_PAGE 2u
-#define LEVELS_MAX 10u /* of branches; 12 children of the longest keys fit into one */
+/* A tree has at most this many levels of branches. Even with the longest keys, 12 children fit into
+ * a branch. */
+#define LEVELS_MAX 10u
 #define CHILDREN_MAX (PAGE_BYTES / (HEAD_BYTES + 1) + 1)
 #define ENTRIES_MAX (BOLT_LEAF_BYTES / (HEAD_BYTES + 1))
-#define UNUSED_PARTS \
-    8u /* a leaf takes further pages while more than this part of it would be unused */
+/* A leaf takes further pages while more than 1 / UNUSED_PARTS of it would be unused. */
+#define UNUSED_PARTS 8u
 #define BUCKET_BYTES 16u
 #define META_SUMMED_BYTES 56u
 

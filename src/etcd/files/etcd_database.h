@@ -34,7 +34,7 @@ struct etcd_database {
     /* What `etcdutl snapshot status` prints, in the version that has written the file. Only etcd_database_check() gives
      * hash and key_count. */
     uint32_t hash;
-    int64_t last_revision; /* of the last change that the file has; 0: it has none */
+    int64_t last_revision; /* the revision of the file's last change, or 0 */
     uint64_t key_count;    /* entries of all buckets; since 3.6, the keys that exist */
     uint64_t bytes;
     char version[ETCD_DATABASE_VERSION_BYTES]; /* empty before 3.6 */

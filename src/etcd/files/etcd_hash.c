@@ -14,7 +14,7 @@ struct etcd_hasher {
     struct etcd_history history;
     struct kv_walk search;
     bool is_searching, has_key, is_over;
-    size_t left; /* bytes of the present entry that are not hashed yet */
+    size_t left; /* the bytes of the present entry that are not hashed yet */
     struct crc32c crc;
 };
 

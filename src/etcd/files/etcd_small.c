@@ -45,7 +45,7 @@ static void small_begin(struct byte_buffer *copy, const char *bucket)
     small_put(copy, (struct kv_bytes){NULL, 0}, bucket, strlen(bucket) + 1);
 }
 
-/* Of a message within another, which is written even if it is empty. */
+/* Returns the size of a nested message, which is written even if it is empty. */
 static size_t inner_size(size_t size)
 {
     return 1 + wire_varint_size(size) + size;
@@ -76,7 +76,7 @@ static void copy_role(struct byte_buffer *copy, const struct kv_role *role)
     }
 }
 
-/* etcd searches a user's roles by halves, so they stay sorted. */
+/* etcd finds a user's roles by binary search, so they must stay sorted. */
 static void copy_user(struct byte_buffer *copy, const struct kv_user *user)
 {
     size_t options = wire_int_size(user->no_password);

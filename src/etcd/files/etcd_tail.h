@@ -2,8 +2,8 @@
 /* etcd_tail.h -- counts the writes that the log of an etcd has and its database lacks.
  *
  * The log has requests, not results. Many of them change nothing: logins, txns whose compares fail, puts with a lease that has
- * ended. And etcd 3.4 notes its position only with changes of keys and users. So after a clean stop, too, the log goes on behind
- * that position.
+ * ended. And etcd 3.4 notes its position only with changes of keys and users. So even after a clean stop, the log continues
+ * beyond that position.
  *
  * A database is the state after some entry. So the first write that it lacks is one that would change just this state, and each
  * request is tried on the store, without an effect. From the first write on, the state is unknown, and all requests count that

@@ -9,9 +9,10 @@
 #include "etcd_small.h"
 #include "protobuf_wire.h"
 
-#define WORK_PER_CALL 512u /* entries */
-#define NUMBER_BYTES 8u    /* of the keys in all buckets but the small ones and `key` */
-#define CHUNK_BYTES (BOLT_LEAF_BYTES - 2 * BOLT_HEAD_BYTES - NUMBER_BYTES) /* fills a leaf */
+#define WORK_PER_CALL 512u /* One call writes at most this many entries. */
+#define NUMBER_BYTES 8u    /* the size of the keys in all buckets except the small ones and `key` */
+/* A chunk of this size fills one leaf. */
+#define CHUNK_BYTES (BOLT_LEAF_BYTES - 2 * BOLT_HEAD_BYTES - NUMBER_BYTES)
 #define CHUNK_WORK 256u
 
 /* The registers come last, because the member may wait for its peers to confirm them. */

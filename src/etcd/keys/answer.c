@@ -19,11 +19,12 @@
 #include "spool.h"
 
 #define LENGTH_BYTES 5u
-#define LARGE_ANSWERS_MAX 4u /* written at a time */
+#define LARGE_ANSWERS_MAX 4u /* At most this many large answers are written at a time. */
 #define COMPACTION_WAITS_MS 5000u
-#define UNREAD_MS 60000u /* that a client may hold up a compaction without reading */
-#define STALLED_MS 200u  /* without reading, after which an answer keeps no other one waiting */
-#define FRAME_BYTES ((size_t)256 << 10) /* of out, from which on pairs become parts */
+#define UNREAD_MS 60000u /* A client that does not read may delay a compaction for this long. */
+/* An answer whose client has not read for this long lets other answers pass. */
+#define STALLED_MS 200u
+#define FRAME_BYTES ((size_t)256 << 10) /* Once `out` has this size, further pairs become parts. */
 
 enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
 
@@ -299,17 +300,18 @@ void answer_fail(struct answer *answer, enum kv_error error)
 
 /* ---- putting together ---- */
 
-struct large_answer { /* of a kept call */
+/* The large answer of a kept call. */
+struct large_answer {
     struct deferred_call deferred;
     struct answer answer;
     struct byte_buffer frame; /* answer.out: all but the parts */
     struct byte_buffer whole;
-    size_t part, copied; /* parts that are whole; bytes of the frame */
+    size_t part, copied; /* the parts that are complete, and the copied bytes of the frame */
     const struct kv *kv;
     bool is_measured;     /* it is too large: the first reading only counts its bytes */
     struct spool spool;   /* while it is sent in pieces */
-    size_t size;          /* of the message, likewise; else 0 */
-    size_t counted_bytes; /* in large_answers.spooled_bytes */
+    size_t size;          /* the size of the message while it is sent in pieces; else 0 */
+    size_t counted_bytes; /* its share of large_answers.spooled_bytes */
     uint64_t read_ms;     /* when the client last took a piece */
 };
 
@@ -454,7 +456,8 @@ static enum deferred_state sending_step(struct deferred_call *deferred, bool sto
     if (result == DECREE_FULL && !holds_up_compaction(large, now_ms))
         return DEFERRED_WAITS;
     assert(result != 0 || large->spool.sent == large->size);
-    release(&large->answer, large->kv); /* first: the call may be gone after the next line */
+    /* This comes first, because the call may be gone after the next line. */
+    release(&large->answer, large->kv);
     if (deferred_call_resume(deferred, stop)) {
         if (result == 0)
             grpc_reply_pieces_end(call);
@@ -536,7 +539,8 @@ static enum deferred_state large_answer_step(struct deferred_call *deferred, boo
         begin_sending(large);
         return DEFERRED_WORKS;
     }
-    release(&large->answer, large->kv); /* first: the call may be gone after the next line */
+    /* This comes first, because the call may be gone after the next line. */
+    release(&large->answer, large->kv);
     if (deferred_call_resume(deferred, stop))
         grpc_reply_whole(call, &large->whole);
     large_answer_free(large);
@@ -587,7 +591,8 @@ static void answer_later(struct answer *answer)
 
 /* ---- waiting for room ---- */
 
-struct late_answer { /* of a kept call */
+/* The late answer of a kept call. */
+struct late_answer {
     struct deferred_call deferred;
     void (*again)(struct grpc_call *call);
     bool has_parts;

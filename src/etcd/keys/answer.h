@@ -21,16 +21,18 @@
 struct answer_part;
 
 struct large_answers {       /* of a member; all zero at first */
-    unsigned count;          /* being written now */
-    uint64_t spooled_bytes;  /* of answers whose clients are reading them */
-    uint32_t pins;           /* of the store, by answers */
-    uint64_t waits_since_ms; /* how long compaction has waited for them */
-    bool compaction_first;   /* too long: it gets its turn before other large answers */
+    unsigned count;          /* the large answers that are being written now */
+    uint64_t spooled_bytes;  /* the spooled bytes of answers that clients are reading */
+    uint32_t pins;           /* how often answers pin the store */
+    uint64_t waits_since_ms; /* since when compaction has waited for these answers */
+    /* Compaction has waited too long, so it gets its turn before other large answers. */
+    bool compaction_first;
     struct page_counts page_counts;
 };
 
-struct answer_length { /* of a message with parts in it: five bytes that are written at the end */
-    size_t at, end;    /* in out: these bytes, and the end of the message */
+/* The length of a message that contains parts. It has five bytes, which are written at the end. */
+struct answer_length {
+    size_t at, end; /* the offsets in `out` of these bytes, and of the message's end */
 };
 
 struct answer {

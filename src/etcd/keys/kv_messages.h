@@ -46,7 +46,7 @@ struct response_header {
     uint64_t term;
 };
 
-/* False: malformed. */
+/* These return false if the message is malformed. */
 bool range_request_read(const uint8_t *message, size_t size, struct range_request *ret_request);
 bool put_request_read(const uint8_t *message, size_t size, struct put_request *ret_request);
 bool delete_range_request_read(const uint8_t *message, size_t size,
@@ -63,8 +63,8 @@ void pair_write(struct byte_buffer *out, uint32_t field, const struct kv_pair *p
                 bool keys_only);
 size_t pair_written_size(const struct kv_pair *pair, bool keys_only);
 
-/* A message within the message, of a field numbered 1 to 15: what is appended between the two calls
- * is its body. The first returns what the second is given. */
+/* These write a nested message for a field with a number from 1 to 15. Its body is whatever is
+ * appended between the two calls. Pass the result of the first to the second. */
 size_t message_begin(struct byte_buffer *out, uint32_t field);
 void message_end(struct byte_buffer *out, size_t begun);
 

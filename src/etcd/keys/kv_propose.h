@@ -25,8 +25,9 @@ int kv_offer(struct backend *backend, const struct command *command, decree_done
  * kept_call_offered(). */
 int kv_ask(struct grpc_call *call, const struct command *command, decree_done *done);
 
-/* Keeps the call and proposes the command. then answers it, and is not called after an error, or if the
- * client has gone; NULL: the answer is a header alone. Returns what the handler has to return: 0, or FULL. */
+/* Keeps the call and proposes the command. The function `then` answers it, but is not called after an
+ * error, or if the client has gone. If it is NULL, the answer is a header alone. Returns what the handler
+ * has to return: 0, or FULL. */
 typedef void kv_applied(struct grpc_call *call, const struct kv_result *outcome);
 int kv_propose(struct grpc_call *call, const struct command *command, kv_applied *then);
 

@@ -13,9 +13,9 @@
 #include "kv.h"
 
 #define PAGE_COUNTS_MAX 32u
-#define PAGE_COUNT_KEY_BYTES \
-    512u                     /* of both ends of the range together; a longer one is counted anew */
-#define PAGE_COUNT_MIN 1000u /* a smaller count is not worth a place */
+/* This is the room for both ends of a range together. A longer range is counted each time. */
+#define PAGE_COUNT_KEY_BYTES 512u
+#define PAGE_COUNT_MIN 1000u /* A smaller count is not worth remembering. */
 
 struct page_count {
     uint64_t store;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* protobuf_wire.c -- see protobuf_wire.h. What is read may be anything. */
+/* protobuf_wire.c -- see protobuf_wire.h. The input is untrusted. */
 #include "protobuf_wire.h"
 
 enum { KIND_VARINT = 0, KIND_64 = 1, KIND_BYTES = 2, KIND_32 = 5 };

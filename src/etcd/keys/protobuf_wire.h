@@ -16,7 +16,8 @@
 
 enum wire_kind { WIRE_BYTES = 1, WIRE_INT64, WIRE_INT32, WIRE_BOOL };
 
-struct wire_field { /* the line at index n is for field n + 1 */
+/* The entry at index n describes field n + 1. */
+struct wire_field {
     enum wire_kind kind;
     size_t offset; /* of a struct kv_bytes, int64_t, int32_t or bool in the struct */
 };
@@ -33,14 +34,14 @@ struct wire_item {
     uint64_t number;
 };
 
-/* The next field of the message that the reader is over; false at its end, or, with the reader
- * failed, if it is malformed. */
+/* Reads the next field of the message. Returns false at its end. If the message is malformed, it
+ * also returns false, and the reader is marked as failed. */
 bool wire_next(struct reader *reader, struct wire_item *ret_item);
 
 /* Sizes and writing of fields, as proto3: zero and empty are left out. */
 size_t wire_varint_size(uint64_t number);
-size_t wire_int_size(uint64_t number); /* of a field numbered 1 to 15 */
-size_t wire_bytes_size(size_t size);   /* likewise */
+size_t wire_int_size(uint64_t number); /* for a field with a number from 1 to 15 */
+size_t wire_bytes_size(size_t size);   /* for the same fields */
 void wire_write_int(struct writer *writer, uint32_t field, uint64_t number);
 void wire_write_bytes(struct writer *writer, uint32_t field, struct kv_bytes bytes);
 

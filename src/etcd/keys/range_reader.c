@@ -6,8 +6,9 @@
 #include "arithmetic.h"
 
 #define VISITS_PER_STEP 1024u
-#define BYTES_PER_STEP \
-    ((size_t)128 << 10) /* a write waits for a step at each of its passes through the loop */
+/* A step is kept this small because a write waits for one at each of its passes through the
+ * loop. */
+#define BYTES_PER_STEP ((size_t)128 << 10)
 #define SHORT_BYTES ((size_t)1 << 20)
 
 static struct kv_pair pair_in_store(const void *context, uint64_t place)

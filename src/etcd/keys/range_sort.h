@@ -14,8 +14,8 @@
 
 struct range_item {
     uint64_t place;
-    uint64_t rank;   /* the target of the order as a number; of a value, its first bytes */
-    uint64_t number; /* in the order of keys */
+    uint64_t rank;   /* This is the sort target as a number. For a value, it is the first bytes. */
+    uint64_t number; /* the item's place in the order of keys */
 };
 
 struct range_source {
@@ -38,11 +38,11 @@ struct range_sort {
     struct range_item *merged; /* while merging: where the pairs go */
     size_t run;                /* the size of sorted runs */
     size_t at;                 /* pairs that this pass has sorted or merged */
-    size_t left, middle, right,
-        end; /* of two runs: what is left of them is [left, middle), [right, end) */
+    /* The rests of the two runs that are being merged are [left, middle) and [right, end). */
+    size_t left, middle, right, end;
 };
 
-/* True if the request needs this: kv_range() alone cannot answer it. */
+/* Returns true if the request needs a range_sort, because kv_range() alone cannot answer it. */
 bool range_is_sorted(const struct range_request *request);
 
 /* How many pairs the store is to be asked for, by key; 0: all of the range. */

@@ -12,20 +12,21 @@
 #include "rights.h"
 #include "spool.h"
 
-#define FIRST_CHUNK_KEYS 10u /* as in etcd, so that the client begins early */
+/* The first chunk is small, as in etcd, so that the client can begin early. */
+#define FIRST_CHUNK_KEYS 10u
 #define CHUNK_BYTES_MAX ((size_t)256 << 10)
 
 enum { FIELD_RESPONSE = 1, FIELD_PAIRS, FIELD_MORE, FIELD_COUNT };
 
 struct range_stream {
     struct deferred_call deferred;
-    struct byte_buffer key, range_end; /* of the part that is not read yet */
+    struct byte_buffer key, range_end; /* the part of the range that is not read yet */
     int64_t revision, header_revision;
     uint64_t left;  /* pairs that the limit still allows */
     uint64_t count; /* keys before that part */
     uint64_t shown; /* pairs in all chunks so far */
     bool keys_only, count_only, has_begun, is_read;
-    struct spool chunk; /* what the client has not taken of the last one */
+    struct spool chunk; /* the rest of the last chunk, which the client has not taken yet */
 };
 
 struct chunk {

@@ -89,8 +89,9 @@ static void read_compare_item(struct command_compare *compare, const struct wire
         compare->key = item->bytes;
     else if (item->field == COMPARE_FIELD_RANGE_END)
         compare->range_end = item->bytes;
+    /* The last field of a oneof counts. */
     else if (item->field >= COMPARE_FIELD_VERSION && item->field <= COMPARE_FIELD_LEASE)
-        *set = *item; /* of a oneof the last one counts */
+        *set = *item;
 }
 
 static void read_compare(struct reading *reading, struct kv_bytes message,

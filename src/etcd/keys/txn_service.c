@@ -161,12 +161,14 @@ static void txn_response_write(struct answer *answer, const struct txn_request *
 
 #define TXN_ARENA_BYTES_MAX (16u << 20)
 
-struct pending { /* in the state of a call that writes */
+/* A call that writes keeps this in its state. */
+struct pending {
     struct arena *arena;
     struct txn_request *txn;
 };
 
-struct request { /* in the state of a call that only reads; borrowed until it is answered */
+/* A call that only reads keeps this in its state. The request is borrowed until it is answered. */
+struct request {
     const uint8_t *message;
     size_t size;
 };
@@ -324,7 +326,8 @@ int kv_txn_call(struct grpc_call *call, const uint8_t *message, size_t size)
 
 /* ---- Compact ---- */
 
-struct compaction { /* in the state of a call that waits until the store is tidy */
+/* A call keeps this in its state while it waits until the store is tidy. */
+struct compaction {
     struct deferred_call deferred;
     int64_t revision;
 };

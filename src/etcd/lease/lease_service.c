@@ -73,7 +73,8 @@ int lease_revoke_call(struct grpc_call *call, const uint8_t *message, size_t siz
 
 /* ---- LeaseTimeToLive ---- */
 
-struct question { /* in the state of the call */
+/* The call keeps this in its state. */
+struct question {
     int64_t id;
     bool with_keys;
 };
@@ -224,7 +225,8 @@ static void reply_leases(struct grpc_call *call, const struct listed *list, size
     grpc_reply_end(call);
 }
 
-struct listing { /* in the state of the call */
+/* The call keeps this in its state. */
+struct listing {
     struct deferred_call deferred;
     struct listed *list; /* the permitted leases move to its front */
     size_t count, judged, permitted;
@@ -273,7 +275,8 @@ static void listing_begin(struct grpc_call *call, struct listed *list, size_t co
 
 static void leases_done(struct grpc_call *call)
 {
-    const struct kv_bytes zero = {(const uint8_t *)"", 1}; /* as key and end: all keys */
+    /* As both key and end, this means all keys. */
+    const struct kv_bytes zero = {(const uint8_t *)"", 1};
     struct listed *list;
     size_t count;
 
@@ -309,17 +312,18 @@ int lease_leases_call(struct grpc_call *call, const uint8_t *message, size_t siz
  * stream needs a valid token: a short lease could end while its client logs in again.
  */
 
-#define RENEWALS_MAX 1024u /* of a stream, at a time */
+#define RENEWALS_MAX 1024u /* A stream has at most this many renewals at a time. */
 
 struct keep_alive {
     struct lease_renewal renewal;
     struct list_link link;  /* in the stream's under_way or answers */
     struct grpc_call *call; /* NULL: the call has ended */
-    int64_t revision;       /* of the store, before the renewal */
+    int64_t revision;       /* the revision of the store before the renewal */
     int64_t seconds;        /* granted; 0: there is no such lease */
 };
 
-struct lease_stream { /* in the state of the call */
+/* The call keeps this in its state. */
+struct lease_stream {
     struct list_link under_way, answers;
     uint32_t count;
     bool request_waits, half_closed;

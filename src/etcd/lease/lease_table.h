@@ -14,8 +14,8 @@
 
 struct lease_entry {
     struct lease_entry *next; /* in the same bucket */
-    /* The next check of the lease. On the wheel, or, once the lease has ended, in the list of
-     * those. */
+    /* This deadline is the next check of the lease. It is on the wheel or, once the lease has
+     * ended, in the list of ended leases. */
     struct deadline deadline;
     int64_t id;
     uint64_t ends_ms;
@@ -23,7 +23,7 @@ struct lease_entry {
         last_event; /* the number of the latest event of the log about it, see lessor.event_count */
     bool has_question; /* a call of this member waits for the next event */
     bool has_ended;    /* its time is up */
-    bool is_revoked;   /* ... and the command that revokes it was proposed */
+    bool is_revoked;   /* The command that revokes the ended lease was proposed. */
 };
 
 struct lease_table { /* empty if all but the seed is zero */

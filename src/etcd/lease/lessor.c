@@ -175,8 +175,10 @@ static void lessor_update_state(struct lessor *lessor)
  *     the proof arrives --> renewals are done, ended leases are revoked by the log
  */
 
-#define PROOF_SHARED_MS 50u    /* how long a proof serves later renewals */
-#define EXPIRIES_OPEN_MAX 256u /* so that turns stay short, and writes of clients come between */
+#define PROOF_SHARED_MS 50u /* how long a proof serves later renewals */
+/* At most this many expiries are under way, so that turns stay short, and the writes of clients
+ * come between them. */
+#define EXPIRIES_OPEN_MAX 256u
 
 /* ---- the wheel ---- */
 

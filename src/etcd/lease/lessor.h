@@ -50,43 +50,48 @@
 
 struct lessor;
 
-struct lease_renewal { /* the caller's memory, until done is called */
+/* The caller owns this struct, and keeps it until done() is called. */
+struct lease_renewal {
     struct list_link link, age_link;
     struct lessor *lessor;
     uint64_t since_ms;
     int64_t id;
-    /* Called once, later. error: 0, NOMEM, TOO_LARGE or LOST. seconds: granted; 0: there is no such
-     * lease. */
+    /* This is called once, later, with the error 0, NOMEM, TOO_LARGE or LOST. seconds is the
+     * granted time, or 0 if the lease does not exist. */
     void (*done)(struct lease_renewal *renewal, int error, int64_t seconds);
     /* Called at most once, when it takes longer than a request may; done is still called later. */
     void (*late)(struct lease_renewal *renewal);
 };
 
-#define LESSOR_LATE 1 /* beside the errors below zero: it takes longer than a request may */
+/* This error means that the request has taken too long. All other errors are negative. */
+#define LESSOR_LATE 1
 
-/* How much time does a lease have left? The caller's memory, until done is called. */
+/* A question for the time that a lease has left. The caller owns this struct, and keeps it until
+ * done() is called. */
 struct lease_question {
     struct list_link link;
     int64_t id;
     uint64_t since_ms;
     uint64_t asked_ms;    /* when it was last put into the log; 0: never */
     uint64_t event_count; /* the lessor's, at that time */
-    /* Called once, later. error: 0, LATE or LOST. seconds: -1: there is no such lease. */
+    /* This is called once, later, with the error 0, LESSOR_LATE or LOST. seconds is -1 if the lease
+     * does not exist. */
     void (*done)(struct lease_question *question, int error, int64_t seconds);
 };
 
-/* The backend and the tasks are borrowed; the backend reports leases to it from now on. seed: of its table.
- * late_ms: how long a request may take. Returns NULL when out of memory. */
+/* The backend and the tasks are borrowed, and the backend reports leases to the lessor from now on.
+ * seed is for its hash table, and late_ms is how long a request may take. Returns NULL when out of
+ * memory. */
 struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
                           uint32_t late_ms);
 
 /* Does what is due. To be called after a turn of the backend, not in its completions. */
 void lessor_turn(struct lessor *lessor);
 
-/* id, done and late are set. */
+/* The caller has set id, done and late. */
 void lessor_renew(struct lessor *lessor, struct lease_renewal *renewal);
 
-/* id and done are set. If the lessor is closing, done is called at once. */
+/* The caller has set id and done. If the lessor is closing, done is called at once. */
 void lessor_ask(struct lessor *lessor, struct lease_question *question);
 
 /* Begins to write checkpoints of all leases, before another member is to lead. Does nothing unless
@@ -108,7 +113,8 @@ uint64_t lessor_ends_ms(const struct lessor *lessor, int64_t id);
 void lessor_close(struct lessor *lessor, bool may_wait);
 bool lessor_is_closed(const struct lessor *lessor);
 
-/* It is closed or has had no request, and the backend has completed all that it was asked. Does nothing with NULL. */
+/* The lessor must be closed or have had no request, and the backend must have completed all its
+ * operations. Does nothing with NULL. */
 void lessor_free(struct lessor *lessor);
 
 #endif

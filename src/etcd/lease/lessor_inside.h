@@ -16,21 +16,24 @@
 
 #define LESSOR_SECOND_MS 1000u
 #define LESSOR_TICK_MS 100u
-#define LESSOR_BUCKETS_PER_TURN 16384u /* of the table, when all leases are visited */
+/* When all leases are visited, one turn covers this many buckets of the table. */
+#define LESSOR_BUCKETS_PER_TURN 16384u
 
 /* How old a proof that this member leads may be when it renews a lease without the log. A new
  * leader gives leases as much time beyond their own. */
 #define LESSOR_PROOF_MS_MAX 250u
 
-#define LESSOR_CHECKPOINTS_MAX 1024u      /* leases in one command */
-#define LESSOR_CHECKPOINTS_PER_TICK 8u    /* commands */
-#define LESSOR_CHECKPOINT_EVERY_MS 60000u /* at least, of a lease that nobody renews */
+/* One command has the checkpoints of at most this many leases. */
+#define LESSOR_CHECKPOINTS_MAX 1024u
+#define LESSOR_CHECKPOINTS_PER_TICK 8u /* One tick proposes at most this many such commands. */
+/* A lease that nobody renews gets a checkpoint at least this often. */
+#define LESSOR_CHECKPOINT_EVERY_MS 60000u
 
 /* See lessor.c. */
 enum lessor_state { LESSOR_FOLLOWS, LESSOR_BEGINS, LESSOR_ARMS, LESSOR_LEADS };
 
-/* Of the proof that this member leads: not asked for; the read is under way; it has completed since
- * the last turn. */
+/* The state of the proof that this member leads: it was not asked for, its read is under way, or
+ * the read has completed since the last turn. */
 enum lessor_proof { LESSOR_PROOF_NONE, LESSOR_PROOF_ASKED, LESSOR_PROOF_ARRIVED };
 
 struct lessor {
@@ -38,20 +41,24 @@ struct lessor {
     struct task turn, tick; /* the first is queued while the next turn has work */
     struct task room;       /* queued after the backend had no room for an expiry */
     struct backend *backend;
-    bool has_work;     /* besides new renewals */
-    uint64_t clock_ms; /* the machine's */
+    bool has_work;     /* The lessor has work other than new renewals. */
+    uint64_t clock_ms; /* the machine's clock */
     uint64_t now_ms;   /* the clock of leases, see lessor_advance_clock() */
     uint32_t late_ms;
 
     /* ---- the state ---- */
     enum lessor_state state;
-    uint64_t term;  /* in which this member begins or leads */
-    uint64_t stamp; /* of its beginning; the store has a later one when another member has begun */
-    uint64_t led_since_ms;  /* by the clock of leases */
-    size_t next_bucket;     /* of the table: where arming, or checkpointing all, goes on */
-    bool must_begin_again;  /* a step that may not fail has failed */
-    bool entries_missing;   /* some leases have none: the store was restored, or memory was short */
-    uint64_t store_changes; /* of the backend, that the lessor has seen */
+    uint64_t term; /* the term in which this member begins or leads */
+    /* This is the stamp of its beginning. The store has a later one if another member has begun
+     * since. */
+    uint64_t stamp;
+    uint64_t led_since_ms; /* by the clock of leases */
+    /* the bucket of the table at which arming, or checkpointing all leases, continues */
+    size_t next_bucket;
+    bool must_begin_again; /* a step that may not fail has failed */
+    /* Some leases have no entry, because the store was restored or memory was short. */
+    bool entries_missing;
+    uint64_t store_changes; /* the backend's store_changes that the lessor has seen */
 
     /* ---- leases ---- */
     struct lease_table table;
@@ -68,17 +75,19 @@ struct lessor {
     struct list_link new_renewals;
     struct list_link unproven_renewals; /* wait for the proof under way */
     struct list_link log_renewals;      /* for the next batch */
-    bool has_batch;                     /* one is under way */
+    bool has_batch;                     /* A batch is under way. */
     struct list_link renewals_by_age;   /* all that are not late, the oldest first */
 
     /* ---- checkpoints ---- */
     int64_t checkpoint_ids[LESSOR_CHECKPOINTS_MAX]; /* leases for the next command */
     size_t checkpoint_count;
-    unsigned checkpoints_left;      /* commands in this tick */
-    unsigned checkpoints_under_way; /* likewise */
+    unsigned checkpoints_left;      /* the commands that this tick may still propose */
+    unsigned checkpoints_under_way; /* the commands that are under way */
     size_t postponed_count;         /* leases of this turn that found no room in checkpoint_ids */
     bool checkpointing_all;
-    int64_t slack_seconds; /* of a record that needs no checkpoint then */
+    /* While checkpointing_all is set, a lease needs no checkpoint if its record is at most this
+     * much too high. */
+    int64_t slack_seconds;
 
     /* ---- questions ---- */
     struct list_link questions;
@@ -119,8 +128,8 @@ void lessor_tick(struct lessor *lessor);
 
 /* ---- lessor_requests.c ---- */
 
-/* Renews all in the list: by their deadlines, now that this member is proven to lead; or later, by
- * the log. */
+/* These renew all leases in the list. The first moves their deadlines, now that this member is
+ * proven to lead. The second renews them later, through the log. */
 void lessor_renew_here(struct lessor *lessor, struct list_link *renewals);
 void lessor_renew_by_log(struct lessor *lessor, struct list_link *renewals);
 

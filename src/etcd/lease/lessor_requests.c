@@ -40,7 +40,7 @@ struct renewal_batch {
     int64_t ids[];
 };
 
-/* The store shows what the command did: a lease that is there was renewed. */
+/* The store shows what the command did: each lease that exists was renewed. */
 static void finish_batch(struct renewal_batch *batch, int error)
 {
     struct lessor *lessor = batch->lessor;
@@ -119,7 +119,7 @@ void lessor_propose_renewals(struct lessor *lessor)
 static void renew_one_by_log(struct lessor *lessor, struct lease_renewal *renewal)
 {
     list_remove(&renewal->link);
-    if (renewal->id == 0) /* which no lease has */
+    if (renewal->id == 0) /* No lease has the id 0. */
         finish_renewal(renewal, 0, 0);
     else
         list_append(&lessor->log_renewals, &renewal->link);

@@ -30,13 +30,13 @@ struct observer {
     struct grpc_call *call; /* NULL: the call has ended */
     enum observer_state state;
     bool was_permitted;
-    bool is_reading;        /* the backend has a read of it */
+    bool is_reading;        /* The backend has a read of this observer. */
     bool is_watching;       /* stream is open */
     bool ignores_watch;     /* the next step comes from its task */
     int64_t sent_revision;  /* of the value that was sent last */
-    struct byte_buffer key; /* FOLLOWING: the leader's */
-    int64_t from;           /* ... and the revision from which on it is watched */
-    bool has_no_key;        /* ... because there was no memory for it */
+    struct byte_buffer key; /* the leader's key, while FOLLOWING */
+    int64_t from;           /* the revision from which that key is watched */
+    bool has_no_key;        /* Memory ran out for that key. */
     struct watch_stream stream;
     struct byte_buffer out;
     struct lock_prefix prefix;

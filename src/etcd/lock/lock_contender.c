@@ -20,7 +20,7 @@
 #include "services.h"
 #include "watch_hub.h"
 
-#define GRANTED_SECONDS 60u /* as etcd's sessions have by default */
+#define GRANTED_SECONDS 60u /* etcd's sessions have this time by default. */
 
 enum contender_state {
     GRANTING = 1,

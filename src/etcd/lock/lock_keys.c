@@ -148,7 +148,8 @@ static struct command *change_if_made(struct lock_command *parts, struct kv_byte
     return &parts->txn;
 }
 
-/* if not there: put; else: get, and unless it has the value, put */
+/* The txn puts the key if it does not exist. Otherwise it gets the key, and puts it unless it
+ * already has the value. */
 struct command *lock_enter(struct lock_command *parts, const struct lock_entry *entry)
 {
     struct command *command = change_if_made(parts, entry->key, 0);

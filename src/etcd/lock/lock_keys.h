@@ -4,8 +4,9 @@
  *     name/         the prefix under which all who want it have a key
  *     name/7e3f     one of them: his lease, in hex, with a minus sign if it is negative
  *
- * Whose key was made first has it. A key that was made before another can only go: so who looks into
- * the store as it was at his own key's making, or later, sees all who are before him.
+ * The contender whose key was made first holds the lock. Keys that are older than a given key can
+ * only be deleted, never added. So a contender that reads the store as of its own key's creation, or
+ * later, sees all contenders ahead of it.
  */
 #ifndef DECREE_ETCD_LOCK_KEYS_H
 #define DECREE_ETCD_LOCK_KEYS_H
@@ -13,36 +14,38 @@
 #include "backend.h"
 #include "caller.h"
 
-/* name/ and name0, the first key past all that begin so: size is that of the name, and one. */
+/* begin is "name/". end is "name0", the first key after all keys with that prefix. size is the size
+ * of the name plus one. */
 struct lock_prefix {
     const uint8_t *begin, *end;
     size_t size;
 };
 
-#define LOCK_LEASE_DIGITS 17u /* a sign, and 64 bits */
+#define LOCK_LEASE_DIGITS 17u /* a sign, and 64 bits in hex */
 
-/* Writes the prefix to bytes, which has room for twice the name's size and two. */
+/* Writes the prefix to bytes, which must have room for 2 * (name.size + 1) bytes. */
 struct lock_prefix lock_prefix_write(uint8_t *bytes, struct kv_bytes name);
 
 /* Judges whether the caller may read all keys under the prefix. */
 enum etcd_error lock_prefix_judge(const struct lock_prefix *prefix, const struct kv *kv,
                                   const struct caller *caller);
 
-/* Writes a lease as in a key; returns how many of LOCK_LEASE_DIGITS there are. */
+/* Writes a lease id as it appears in a key. Returns the number of characters, at most
+ * LOCK_LEASE_DIGITS. */
 size_t lock_lease_write(char *digits, int64_t lease);
 
-/* The key under the prefix that was made first; false: there is none. Borrowed until the store
- * changes. */
+/* Finds the oldest key under the prefix, and returns false if no key exists. The pair is borrowed
+ * until the store changes. */
 bool lock_first(const struct kv *kv, const struct lock_prefix *prefix, struct kv_pair *ret_pair);
 
-/* The last one of those made before the revision. Without its value. */
+/* Finds the newest key that was made before the revision, without its value. */
 bool lock_before(const struct kv *kv, const struct lock_prefix *prefix, int64_t revision,
                  struct kv_pair *ret_pair);
 
-/* Is there one key under the prefix, and no other? Quick, however many there are. */
+/* Returns true if exactly one key is under the prefix. It is quick, however many keys exist. */
 bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix);
 
-/* Is the key there, and is it the one that was made at the revision? */
+/* Returns true if the key exists, and was made at this revision. */
 bool lock_is_there(const struct kv *kv, struct kv_bytes key, int64_t revision);
 
 /* Commands. Each function fills the parts, and returns the command in them, without a caller. */
@@ -55,20 +58,21 @@ struct lock_command {
 struct lock_entry {
     struct kv_bytes key, value;
     int64_t lease;
-    bool sets_value; /* a key that is there gets the value too */
+    bool sets_value; /* An existing key gets the value too. */
 };
 
 /* Makes the key, unless the lease has it already; see lock_entered(). */
 struct command *lock_enter(struct lock_command *parts, const struct lock_entry *entry);
 
-/* From its outcome: the revision at which the key was made, and whether this was now. */
+/* Takes the outcome of lock_enter(). Returns the revision at which the key was made, and sets
+ * ret_made if this command has made it. */
 int64_t lock_entered(const struct kv_result *outcome, bool *ret_made);
 
 /* Deletes the key if it is the one that was made at the revision. */
 struct command *lock_release(struct lock_command *parts, struct kv_bytes key, int64_t revision);
 
-/* Sets the value of the key if it is the one that was made at the revision: outcome->succeeded. Lease 0
- * leaves it the lease that it has. */
+/* Sets the value of the key if the key was made at this revision; outcome->succeeded shows that.
+ * With lease 0, the key keeps its lease. */
 struct command *lock_proclaim(struct lock_command *parts, const struct lock_entry *entry,
                               int64_t revision);
 

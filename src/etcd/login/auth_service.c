@@ -485,7 +485,7 @@ static enum deferred_state auth_login_begin(struct auth_task *task)
  * judges the command; the checks here keep strangers from causing hashes and log entries.
  */
 
-#define IMPORTED_COST_MAX 14u /* about a second for each login */
+#define IMPORTED_COST_MAX 14u /* At this cost, each login takes about a second. */
 #define ADMINISTRATORS_LANE 0u
 
 static void change_on_applied(void *argument, int error, decree_slot slot, void *result)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* auto_compaction.h -- up to which revision the past is to be given up, and when: the rules of etcd,
- * as a function of a clock that is handed in.
+/* auto_compaction.h -- decides when to compact, and up to which revision. These are etcd's rules, as
+ * pure functions of a time that the caller passes in.
  *
  *     periodic   keeps what was read within the last period. The store's revision is noted ten times
  *                a period, and ten times an hour if the period is longer. Once the period is over,
@@ -8,8 +8,7 @@
  *                the notes of one period is given up. What failed is tried again at the next note.
  *     revision   keeps the last so many revisions. Looked at every five minutes.
  *
- * Every member takes notes, so that one that comes to lead knows what to do; only who leads
- * compacts.
+ * Every member takes notes, so that a new leader knows what to do. Only the leader compacts.
  */
 #ifndef DECREE_ETCD_AUTO_COMPACTION_H
 #define DECREE_ETCD_AUTO_COMPACTION_H
@@ -36,8 +35,8 @@ struct auto_compaction {
     struct auto_compaction_options options;
     int64_t *notes; /* a ring, the oldest at first */
     size_t note_count, note_first, notes_max;
-    uint64_t done_ms; /* when the last one was done, or all began */
-    uint64_t wait_ms; /* from then to the next */
+    uint64_t done_ms; /* when the last compaction was done, or else the start */
+    uint64_t wait_ms; /* the time from then to the next one */
     int64_t done;     /* the revision of the last one */
 };
 
@@ -49,12 +48,12 @@ int auto_compaction_init(struct auto_compaction *compaction,
 /* How often auto_compaction_tick() is to be called. */
 uint64_t auto_compaction_interval_ms(const struct auto_compaction *compaction);
 
-/* Takes note of the store's revision. Returns the revision to compact at, 0 for none; what became of
- * it is to be told with auto_compaction_done() if it was done. */
+/* Notes the store's revision. Returns the revision to compact at, or 0. If that compaction
+ * succeeds, the caller calls auto_compaction_done(). */
 int64_t auto_compaction_tick(struct auto_compaction *compaction, uint64_t now_ms, int64_t revision,
                              bool leads);
 
-/* All before this revision is gone, whoever did it. */
+/* Notes that the store is compacted up to this revision, no matter who has compacted it. */
 void auto_compaction_done(struct auto_compaction *compaction, uint64_t now_ms, int64_t revision);
 
 void auto_compaction_release(struct auto_compaction *compaction);

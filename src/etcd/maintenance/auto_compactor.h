@@ -15,8 +15,8 @@ struct auto_compactor {
     struct auto_compaction compaction;
     struct backend *backend;
     const struct logger *logger;
-    int64_t revision;    /* of the compaction under way; 0: none is */
-    uint64_t started_ms; /* ... and when it was proposed */
+    int64_t revision;    /* the revision of the compaction under way, or 0 */
+    uint64_t started_ms; /* when that compaction was proposed */
     bool is_open;
 };
 

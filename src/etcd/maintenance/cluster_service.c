@@ -181,7 +181,8 @@ static void cluster_listing_init(struct cluster_listing *listing, struct backend
               cluster_listing_compare);
 }
 
-#define LEADER_STEPS_MAX 30u  /* of 10 ms */
+/* The response waits for a leader for at most this many steps of 10 ms. */
+#define LEADER_STEPS_MAX 30u
 #define ANSWER_MARGIN_MS 100u /* a change ends so long before its call, for the reason to arrive */
 #define MS_NS UINT64_C(1000000)
 
@@ -245,7 +246,7 @@ struct change_call {
     struct roster_member added;
 };
 
-/* ETCD_OK: etcd has no such refusal. */
+/* Returns ETCD_OK if etcd has no such refusal. */
 static enum etcd_error etcd_error_of_refusal(enum roster_refusal refusal)
 {
     static const enum etcd_error errors[] = {
@@ -263,7 +264,7 @@ static enum etcd_error etcd_error_of_refusal(enum roster_refusal refusal)
     return refusal < sizeof(errors) / sizeof(errors[0]) ? errors[refusal] : ETCD_OK;
 }
 
-/* outcome NULL: it is unknown. */
+/* outcome is NULL if the outcome is unknown. */
 static void change_fail(struct grpc_call *call, const struct roster_outcome *outcome)
 {
     char text[ROSTER_TEXT_BYTES + 16];

@@ -22,8 +22,8 @@
 /* Reported as the version of the stored data. */
 #define STORAGE_VERSION "3.6.0"
 #define ALARM_TEXT_BYTES 64u
-#define STATUS_ALARMS_MAX 16u /* in the response of Status */
-#define ALARMS_MAX 1024u      /* that clients can raise */
+#define STATUS_ALARMS_MAX 16u /* The response of Status names at most this many alarms. */
+#define ALARMS_MAX 1024u      /* Clients can raise at most this many alarms. */
 
 static Etcdserverpb__ResponseHeader maintenance_header(struct grpc_call *call)
 {
@@ -214,9 +214,9 @@ int maintenance_defragment_call(struct grpc_call *call, const uint8_t *message, 
 
 struct hashing {
     struct deferred_call deferred;
-    struct kv_hasher *native; /* this or the next */
+    struct kv_hasher *native; /* A call uses this hasher or the next one. */
     struct etcd_hasher *as_etcd;
-    int64_t revision, compacted; /* of the store that is hashed */
+    int64_t revision, compacted; /* the revisions of the store that is hashed */
     bool all;                    /* Hash, not HashKV */
 };
 
@@ -304,7 +304,8 @@ int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, siz
  * call is answered when this member sees the other one lead.
  */
 
-#define WRITE_STEPS_MAX 100u /* of 10 ms */
+/* A move waits for the checkpoints of the leases for at most this many steps of 10 ms. */
+#define WRITE_STEPS_MAX 100u
 #define ASK_AGAIN_STEPS 50u
 
 struct move { /* in the state of the call */
@@ -312,7 +313,7 @@ struct move { /* in the state of the call */
     struct backend *backend;
     struct lessor *lessor;
     uint64_t target;
-    bool has_checkpoints; /* of all leases */
+    bool has_checkpoints; /* All leases have their checkpoints. */
     unsigned steps;       /* until has_checkpoints, and then since that */
 };
 

@@ -20,7 +20,8 @@
 
 #define CLIENT_URLS_MAX 8u
 #define CLIENT_PORT_DEFAULT 2379
-#define COMMAND_PEERS_MAX 5u /* one that runs is enough */
+/* The command for a new member names at most this many peers. One running peer is enough. */
+#define COMMAND_PEERS_MAX 5u
 #define COMMAND_BYTES 8192u
 
 struct report_row {
@@ -152,7 +153,7 @@ static long report_client_port(const struct report *report, const struct roster_
     return shares_host ? 0 : CLIENT_PORT_DEFAULT;
 }
 
-/* What does not fit is cut off. */
+/* Appends to the command, and cuts off text that does not fit. */
 __attribute__((format(printf, 2, 3))) static void command_add(struct report_row *row,
                                                               const char *format, ...)
 {
@@ -238,8 +239,9 @@ static Decree__V1__MembersReport *members_report_new(const struct services *serv
 }
 
 #define REPORT_INTERVAL_NS UINT64_C(200000000)
-#define CHANGE_TIMEOUT_NS \
-    UINT64_C(4500000000) /* a refusal arrives before a client's default deadline */
+/* A change times out after this time, so that its refusal arrives before a client's default
+ * deadline. */
+#define CHANGE_TIMEOUT_NS UINT64_C(4500000000)
 
 /* NULL: the call is answered. */
 static const struct roster *members_roster(struct grpc_call *call)

@@ -10,7 +10,8 @@
 #include "services.h"
 
 #define CHECK_MS 1000u
-#define FIRST_CHECK_MS 50u /* until the member serves requests */
+/* The checks come at this shorter interval until the member serves requests. */
+#define FIRST_CHECK_MS 50u
 #define URLS_MAX 64u
 
 const struct kv_member *publisher_find(const struct kv *kv, uint64_t member_id)

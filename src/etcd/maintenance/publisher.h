@@ -27,8 +27,8 @@ struct publisher {
     size_t url_count;
     const struct logger *logger;
     bool is_open;
-    bool under_way;  /* the backend has a command or a read of it */
-    bool is_serving; /* ... was logged */
+    bool under_way;  /* The backend has a command or a read of the publisher. */
+    bool is_serving; /* The line that the member serves requests was logged. */
 };
 
 /* urls: url_count strings, one behind the other. All is borrowed until it is closed and the backend

@@ -27,25 +27,29 @@
 #define SNAPSHOT_BLOB_BYTES (32u << 10)
 #define STREAMS_MAX 8u
 #define TIMEOUT_MS (2u * 60 * 1000)
-#define BYTES_PER_TIMEOUT ((uint64_t)8 << 20) /* a snapshot gets one more for each */
+/* A snapshot may take one more timeout for each this many bytes. */
+#define BYTES_PER_TIMEOUT ((uint64_t)8 << 20)
 #define GROWTH_BYTES_MIN ((uint64_t)256 << 20)
 #define CHECK_MS_MAX 1000u
 #define PAUSE_MS 2u
 #define SLICES_PER_TURN 3u
-#define LEASES_MS_MAX 1000u /* for which a leader waits until the log has the times of its leases */
+/* A leader waits at most this long until the log has the remaining times of its leases. */
+#define LEASES_MS_MAX 1000u
 
 /* ---- a stream ---- */
 
 struct snapshot_stream { /* the state of its call */
     struct list_link link;
-    struct snapshot_pump *pump;     /* NULL: it has ended, or has not begun */
-    struct snapshot_writer *native; /* this or the next; none while the leases are being recorded */
+    struct snapshot_pump *pump; /* NULL: it has ended, or has not begun */
+    /* A stream has this writer or the next one. It has neither while the leases are being
+     * recorded. */
+    struct snapshot_writer *native;
     struct etcd_writer *writer;
     struct sha256 *sum;
     uint8_t *blob;
     size_t blob_size;
     uint64_t begun_ms, waiting_since_ms;
-    uint64_t time_ms; /* that it may take, once it is measured */
+    uint64_t time_ms; /* the time that the snapshot may take, once it is measured */
     bool measured, summed;
 };
 

@@ -23,15 +23,17 @@
 
 struct snapshot_pump {
     struct tasks *tasks;
-    struct task work, poll,
-        check; /* queued while a stream works, while one pauses, and while there are streams */
+    /* `work` is queued while a stream works, `poll` while one pauses, and `check` while any stream
+     * exists. */
+    struct task work, poll, check;
     const struct etcd_crypto *crypto;
     struct backend *backend;
     struct list_link working, waiting; /* streams; a waiting one's client does not read */
     struct list_link pausing; /* streams that wait for other members, for some seconds at most */
     uint32_t count;
     uint64_t timeout_ms;
-    uint64_t pinned_bytes; /* of records, when the first of those under way began */
+    /* the size of the records when the first of the present snapshots began */
+    uint64_t pinned_bytes;
     uint64_t growth_max;
 };
 

@@ -6,7 +6,9 @@
 
 #include "checksum.h"
 
-#define ROUND_PARTS 256u /* a run of sets has up to 256 versions and 256 KiB */
+/* A round trip counts as this many parts, because a run of sets has up to 256 versions and 256
+ * KiB. */
+#define ROUND_PARTS 256u
 #define PART_BYTES 1024u
 #define KEY_ROUNDS_MAX 32u
 #define LOAD_BYTES_MAX (UINT64_C(32) << 20)

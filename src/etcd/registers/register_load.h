@@ -15,9 +15,10 @@
 
 #define REGISTER_LOAD_BUCKETS 4096u
 
-struct register_load {                     /* all zero at first */
-    uint32_t parts[REGISTER_LOAD_BUCKETS]; /* of round trips, by the hash of the key */
-    uint64_t bytes;                        /* of all values */
+struct register_load { /* all zero at first */
+    /* the load in parts of a round trip, by the hash of the key */
+    uint32_t parts[REGISTER_LOAD_BUCKETS];
+    uint64_t bytes; /* the size of all values */
 };
 
 /* The share of one request. */

@@ -13,7 +13,7 @@
 #include "setting_table.h"
 
 struct auth_state {
-    struct backend *backend; /* the owner sets these six, and zeros the rest */
+    struct backend *backend; /* The owner sets the first six fields, and zeroes the rest. */
     struct tasks *tasks;
     const struct etcd_ports *ports;
     const struct settings *settings;

@@ -8,7 +8,8 @@
 #define SIMPLE_TOKENS_MAX 131072u
 #define ALONE_TOKENS_MAX 1024u
 #define CACHED_JWTS_MAX 32768u
-#define WASTED_NS_MAX UINT64_C(100000000) /* in a second */
+/* A member spends at most this much of each second on invalid JWTs. */
+#define WASTED_NS_MAX UINT64_C(100000000)
 
 static uint64_t tokens_uptime_ms(const struct auth_tokens *tokens)
 {

@@ -17,9 +17,9 @@ struct auth_tokens {
         alone; /* simple tokens of logins without a quorum, which no other member knows */
     const struct etcd_ports *ports;
     struct backend *backend;
-    uint64_t life_ms; /* of simple tokens */
+    uint64_t life_ms; /* the lifetime of simple tokens */
     uint64_t started_ns;
-    uint64_t store_changes;            /* of the backend, when the table was last used */
+    uint64_t store_changes; /* the backend's store_changes when the table was last used */
     uint64_t wasted_ns, wasted_second; /* time spent on invalid JWTs in this second of the uptime */
 };
 

@@ -10,7 +10,7 @@
 /* A user that has proved its name. It is a plain value, so long calls keep a copy. */
 struct caller {
     enum command_caller_kind kind;
-    uint64_t revision; /* of the users, when the proof was checked or, for a JWT, issued */
+    uint64_t revision; /* the auth revision at which the proof was checked, or a JWT was issued */
     bool is_outdated;  /* a JWT that was older than the users' revision when the call came */
     size_t name_size;
     uint8_t name[AUTH_NAME_BYTES_MAX];

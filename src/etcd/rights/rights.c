@@ -34,7 +34,8 @@ enum etcd_error rights_on_keys(const struct grpc_call *call, enum auth_access ac
     const struct kv *kv = call_kv(call);
     struct command_caller caller;
 
-    if (!kv_auth_is_enabled(kv) || call->is_own) /* which may have begun while it was off */
+    /* The server's own call may have begun while authentication was off. */
+    if (!kv_auth_is_enabled(kv) || call->is_own)
         return ETCD_OK;
     caller = caller_for_command(call_caller(call));
     return etcd_error_of_kv(kv_permits_keys(kv, &caller, access, key, range_end));

@@ -50,7 +50,7 @@ bool rights_postpone(struct grpc_call *call, enum etcd_error verdict);
 /* Returns true for ETCD_OK, and otherwise answers the call as etcd refuses its method. */
 bool rights_enforce(struct grpc_call *call, enum etcd_error verdict);
 
-/* Both: returns true if the handler goes on. */
+/* Combines rights_postpone() and rights_enforce(). Returns true if the handler may continue. */
 bool rights_pass(struct grpc_call *call, enum etcd_error verdict);
 
 /* After a linearizable read: judges the method again. Returns false if the call was refused. */

@@ -10,7 +10,8 @@
 #include "services.h"
 
 #define BRIEF_MS 1000u
-#define REGISTER_WAITERS_MAX 4096u /* as many as the registers take; later ones are a flood */
+/* The registers take no more requests than this, so further waiters are a flood. */
+#define REGISTER_WAITERS_MAX 4096u
 
 /* grpc_call.waits has a bit for each kind of wait that the request has passed, and this one. */
 #define IS_WAITING 1u

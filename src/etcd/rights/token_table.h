@@ -26,7 +26,7 @@ struct known_token {
     struct list_link link;
     struct user_account *account;
     uint64_t key;        /* evenly spread, and not chosen by clients */
-    uint64_t revision;   /* of the users, at the login */
+    uint64_t revision;   /* the auth revision at the login */
     uint64_t expires_ms; /* by the clock that token_table_sweep() is given */
     uint8_t digest[TOKEN_DIGEST_BYTES];
     size_t text_size; /* 0 until the token was verified here */

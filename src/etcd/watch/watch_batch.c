@@ -7,11 +7,12 @@
 
 #define CHANGES_MAX 4096u
 #define HITS_MAX (64u * 1024)
-/* Of events; large ones may be as many as etcd would send at once while few watchers get them. */
+/* A batch ends after this many bytes of events. But while few watchers get them, it may have as
+ * many large events as etcd would send at once. */
 #define EVENT_BYTES_MAX (256u * 1024)
 #define LARGE_EVENTS_MAX 16u
 #define HIT_BYTES_MAX (16u * 1024 * 1024)
-#define KEPT_BYTES (1024u * 1024) /* of memory, from one batch to the next */
+#define KEPT_BYTES (1024u * 1024) /* This much memory is kept from one batch to the next. */
 
 static void reset(struct watch_batch *batch)
 {
@@ -32,7 +33,7 @@ static void reset(struct watch_batch *batch)
     batch->touched_end = &batch->touched;
 }
 
-/* Room for one element more. False: no memory. */
+/* Makes room for one more element. Returns false without memory. */
 static bool grow(void **array, size_t count, size_t *capacity, size_t element_size)
 {
     size_t more = *capacity == 0 ? 64 : 2 * *capacity;

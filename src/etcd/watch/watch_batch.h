@@ -4,8 +4,8 @@
  *     collect -> for each watcher touched: walk its hits, ask for their bytes
  *
  * A batch ends between two revisions, when it has become large, or at the store's last revision.
- * Bytes of events are made when they are first asked for, once with what was there before and once
- * without, and shared by all who get them. Everything is good until the store changes.
+ * An event is encoded when it is first asked for, once with the previous value and once without,
+ * and all its watchers share these bytes. Everything is valid until the store changes.
  */
 #ifndef DECREE_ETCD_WATCH_BATCH_H
 #define DECREE_ETCD_WATCH_BATCH_H
@@ -18,34 +18,38 @@ struct watch_event {
     size_t begin[2], end[2]; /* in watch_batch.bytes, without and with prev_kv; 0: not made yet */
 };
 
-struct watch_hit { /* an event that a watcher gets, and the next of his */
+/* An event that a watcher gets, and the index of that watcher's next hit. */
+struct watch_hit {
     uint32_t event, next;
 };
 
 struct watch_batch {
     const struct kv *kv;
     int64_t first, last;     /* the revisions in it */
-    struct watcher *touched; /* those who are concerned, by touched_next, the first first */
+    struct watcher *touched; /* the watchers that get events, in a list through touched_next */
     struct watcher **touched_end;
     struct watch_event *events;
     size_t event_count, event_capacity;
-    struct watch_hit *hits; /* from 1; 0 is nobody's */
+    struct watch_hit *hits; /* indexed from 1; 0 means no hit */
     size_t hit_count, hit_capacity;
-    size_t seen_count; /* changes looked at */
-    size_t seen_bytes; /* of these, of those that somebody gets */
-    size_t hit_bytes;  /* likewise, as often as somebody gets them */
-    size_t bytes_max;  /* of seen_bytes; the owner sets it. Some times as much of bytes is kept */
+    size_t seen_count; /* the changes that were examined */
+    size_t seen_bytes; /* the size of those that some watcher gets */
+    size_t hit_bytes;  /* the same, counted once for each watcher */
+    /* The owner sets this limit for seen_bytes. A few times as much of `bytes` is kept between
+     * batches. */
+    size_t bytes_max;
     struct byte_buffer bytes;
-    const struct watch_set *set; /* while it is collected */
-    uint32_t event;              /* likewise, the number of the change's event */
+    const struct watch_set *set; /* valid only while the batch is collected */
+    uint32_t event; /* the number of the present change's event, while the batch is collected */
 };
 
-/* Fills the batch with the changes from first to last, of which there is at least one, as far as it has
- * room. Watchers who got more than memory is there for are marked as missed, except the first. */
+/* Fills the batch with the changes from first to last, as far as it has room. At least one such
+ * change must exist. If memory runs out for a watcher's hits, that watcher is marked as missed,
+ * unless it is the first. */
 void watch_batch_collect(struct watch_batch *batch, const struct kv *kv,
                          const struct watch_set *set, int64_t first, int64_t last);
 
-/* An event, with what was there before it if prev_kv is set. */
+/* Writes an event, with the previous pair if prev_kv is set. */
 void watch_event_write_whole(struct byte_buffer *out, const struct kv *kv,
                              const struct kv_change *change, bool prev_kv);
 

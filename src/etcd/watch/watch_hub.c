@@ -12,7 +12,8 @@
 
 /* ---- the requests of a stream, and their answers ---- */
 
-#define INVALID_ID (-1) /* of a watch that could not be made, and of progress of a whole stream */
+/* This id answers a watch that could not be made, and marks the progress of a whole stream. */
+#define INVALID_ID (-1)
 
 /* A response without events. Errors as watch_sink.send. */
 static int hub_respond(struct watch_stream *stream, const struct watch_response *response)
@@ -200,8 +201,10 @@ void watch_stream_close(struct watch_stream *stream)
     list_remove(&stream->hub_link);
 }
 
-#define FRAGMENT_BYTES (2u * 1024 * 1024) /* as etcd: its limit of a request, and half a MiB */
-#define KEPT_BYTES (2u * 1024 * 1024)     /* of the response buffer, between two responses */
+/* As in etcd, this is the limit of a request plus half a MiB. */
+#define FRAGMENT_BYTES (2u * 1024 * 1024)
+/* The response buffer keeps this much memory between two responses. */
+#define KEPT_BYTES (2u * 1024 * 1024)
 
 static const struct kv *hub_kv(struct watch_hub *hub)
 {

@@ -30,8 +30,8 @@ struct watch_hub;
 struct spool;
 
 struct watch_sink {
-    /* An etcdserverpb.WatchResponse, to be copied. FULL: not now, watch_stream_writable() is called
-     * when there is room. Other errors end the stream. */
+    /* Sends a copy of an etcdserverpb.WatchResponse. After FULL, the owner calls
+     * watch_stream_writable() when it has room. Other errors end the stream. */
     int (*send)(struct watch_stream *stream, const uint8_t *response, size_t size);
     /* Ends the stream, as an error; watch_stream_close() is called some time later. */
     void (*fail)(struct watch_stream *stream, enum etcd_error error);
@@ -54,11 +54,11 @@ struct watch_stream { /* the owner's memory */
     struct list_link blocked;  /* by place_link */
     struct watcher_ids ids;
     int64_t next_id;
-    bool request_waits; /* the last one was FULL */
+    bool request_waits; /* The last request has returned FULL. */
 };
 
-/* seed: of its tables. progress_ms: how often a watch that asked for progress notifications, and got no
- * event, gets one. Returns NULL when out of memory. */
+/* seed is for the hub's hash tables. progress_ms is how often a watch without events gets a
+ * progress notification, if it has asked for these. Returns NULL when out of memory. */
 struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
                                 uint32_t progress_ms);
 

@@ -23,19 +23,20 @@ struct watch_group {
 
 /* Revisions with very many changes; see watch_large.c. */
 struct watch_large {
-    struct watch_group *group; /* whose watchers are looked for; NULL: none */
-    int64_t revision;          /* in which the group waits */
-    uint64_t place;            /* in its changes, as for kv_changes_some() */
+    struct watch_group *group; /* the group whose watchers are being searched, or NULL */
+    int64_t revision;          /* the revision at which that group waits */
+    uint64_t place;            /* the place in its changes, as for kv_changes_some() */
     uint64_t slice_place;      /* where the present slice began */
-    struct list_link watchers; /* found, by place_link; next is the revision of each */
-    struct watcher *served;    /* the first of them, if its response has been begun */
+    /* The watchers that were found, by place_link. The `next` of each is its revision. */
+    struct list_link watchers;
+    struct watcher *served; /* the first of them, if its response has been begun */
     uint64_t served_place;
     bool served_all; /* it gets no further event of this revision */
     struct byte_buffer out;
     struct spool spool;  /* the bytes of a very large response before those in out */
-    size_t event_count;  /* in out */
-    int64_t first_sub;   /* of the first of them */
-    const struct kv *kv; /* that they are read from, pinned; NULL: none */
+    size_t event_count;  /* the number of events in `out` */
+    int64_t first_sub;   /* the sub revision of the first of these events */
+    const struct kv *kv; /* the pinned store from which they are read, or NULL */
 };
 
 struct watch_hub {
@@ -44,14 +45,14 @@ struct watch_hub {
     struct task progress;
     uint32_t progress_ms;
     struct backend *backend;
-    struct allocator allocator; /* of the sets: hands out the spare block */
+    struct allocator allocator; /* The sets use this allocator, which hands out the spare block. */
     void *spare;                /* allocated before a set may need it, since a set cannot fail */
     size_t spare_size;
     struct watch_group synced, behind;
     struct list_link waiting; /* by place_link */
     struct watch_large large;
     struct list_link streams; /* by hub_link */
-    uint64_t store_changes;   /* of the backend, that the hub has seen */
+    uint64_t store_changes;   /* the backend's store_changes that the hub has seen */
     uint64_t rights_version;  /* at which the streams were last judged */
     size_t fragment_bytes;
     struct watch_batch batch;
@@ -85,7 +86,7 @@ void hub_enter_large(struct watch_hub *hub, struct watcher *watcher);
 /* Moves the members of the group to the synced ones. */
 void hub_promote(struct watch_hub *hub, struct watch_group *group);
 
-/* Moves all that wait to those behind, of which there are none. */
+/* Moves all waiting watchers to the group `behind`, which must be empty. */
 void hub_begin_sweep(struct watch_hub *hub);
 
 /* Ends the stream after an error of send(), which is not FULL. */

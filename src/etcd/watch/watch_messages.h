@@ -9,7 +9,7 @@
 
 #include "kv_messages.h"
 
-/* Of a response's fields those by which others than clients go. */
+/* The fields of a response that code other than clients has to recognise. */
 enum watch_response_field { WATCH_RESPONSE_CANCELLED = 4, WATCH_RESPONSE_EVENTS = 11 };
 
 enum watch_request_kind { WATCH_REQUEST_NONE, WATCH_CREATE, WATCH_CANCEL, WATCH_PROGRESS };
@@ -18,12 +18,13 @@ struct watch_request {
     enum watch_request_kind kind;
     struct kv_bytes key, range_end; /* create; borrowed from the message */
     int64_t start_revision;         /* 0: from now on */
-    int64_t id;                     /* create: 0 if the server is to choose; cancel */
+    int64_t id; /* the watch to cancel or to create; 0 lets the server choose a new id */
     bool progress_notify, prev_kv, fragment, no_put, no_delete;
     const char *refusal; /* create: set by the service if the caller lacks a right; NULL: none */
 };
 
-/* False: malformed. A request of none of the kinds that are known is NONE. */
+/* Returns false if the message is malformed. A request of an unknown kind becomes
+ * WATCH_REQUEST_NONE. */
 bool watch_request_read(const uint8_t *message, size_t size, struct watch_request *ret_request);
 
 /* A request without a key means the lowest key. */

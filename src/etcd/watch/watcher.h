@@ -25,14 +25,14 @@ struct watcher {
     struct watcher *next_of_bucket;
     struct watcher *touched_next;
     int64_t id;
-    /* It gets no change before this revision, nor of this revision before this one in order. */
+    /* The watcher gets no change before the revision <next, next_sub>. */
     int64_t next, next_sub;
     uint32_t first_hit, last_hit; /* its events in the batch under way */
     uint32_t key_size, range_end_size;
     enum watcher_place place;
     uint64_t large_place; /* LARGE: where its changes begin, as for kv_changes_some() */
     bool touched;         /* it gets events of the batch under way */
-    bool missed;          /* ... but there was no memory for all of them */
+    bool missed;          /* Memory ran out for some of those events. */
     bool progress_notify, prev_kv, fragment, no_put, no_delete;
     bool had_events; /* since the last progress notification */
     uint8_t bytes[];
