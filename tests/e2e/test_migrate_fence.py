@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: MIT
 """test_migrate_fence.py -- the fence of a migration takes rights and gives none, with whichever real etcd the tests have."""
+import json
+import subprocess
 import threading
+
+import pytest
 
 from nodes import DECREE
 from test_migrate import call, run, sides  # noqa: F401
@@ -109,3 +113,39 @@ def test_a_recovered_cluster_knows_its_fence(sides):
     sides.migrate("--back")
     sides.etcd_client.put(b"town", b"Bath")
     assert sides.etcd_client.range(b"city").kvs[0].value == b"Oslo"
+
+
+@pytest.mark.parametrize("has_users", [False, True])
+def test_etcd_serves_after_decree_is_lost_on_the_way_back(sides, has_users):
+    login = ROOT if has_users else ()
+    if has_users:
+        with_users(sides)
+    else:
+        sides.start().start_etcd()
+    sides.migrate("--from", sides.url, "--cut-over", *login)
+    assert "decree answers" in sides.migrate("--without", "decree", "--from", sides.url, *login, status=1)
+    revision = json.loads(sides.decree("put", "staff/b", "1", "-w", "json", *login).stdout)["header"]["revision"]
+    # No hand-over fits into this pause, so etcd stays locked for some tries.
+    with subprocess.Popen([DECREE, "migrate", "--back", "--max-pause", "1ms", "--endpoints", sides.cluster.endpoints, *login]) as back:
+        wait_until(lambda: (state := sides.state(*login))["phase"] == "returning" and state["equal_revision"] > 0, 60,
+                   "etcd is up to date")
+        sides.cluster.nodes[0].kill()
+        back.kill()
+    assert f"etcd serves, at revision {revision}." in sides.migrate("--without", "decree", "--from", sides.url, *login)
+    if has_users:
+        assert_etcd_is_as_before(sides)
+    else:
+        sides.etcd_client.put(b"city", b"Oslo")
+        assert sides.etcd("user", "list").stdout == ""
+
+
+def test_decree_serves_after_etcd_is_lost(sides):
+    sides.start().start_etcd()
+    sides.etcd_client.put(b"city", b"Rome")
+    sides.migrate("--from", sides.url)
+    sides.stop_etcd()
+    text = sides.migrate("--without", "etcd")
+    assert "decree serves." in text and "up to revision 2." in text
+    assert sides.client.put(b"city", b"Oslo").header.revision == 3
+    sides.start_etcd()
+    wait_until(lambda: "corrupt cluster" in sides.etcd("del", "nothing", status=None).stderr, 60, "etcd is fenced")

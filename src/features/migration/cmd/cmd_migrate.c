@@ -3,6 +3,7 @@
  *
  * The command keeps no state, and each order may be repeated. So running it again after any interruption only goes on waiting.
  */
+#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 
 #include "client_connection.h"
 #include "etcd_link.h"
+#include "etcd_rescue.h"
 #include "member_report.h"
 #include "migrate_arguments.h"
 #include "migrate_print.h"
@@ -20,7 +22,8 @@
 
 #define POLL_MS 50u
 #define LINE_MS 1000u
-#define LOST_MS 120000u /* without an answer of decree */
+#define TROUBLE_MS 20000u /* Within this time, the leader has reported that it cannot reach etcd. */
+#define LOST_MS 120000u   /* without an answer of decree */
 
 static const struct client_row CALLS[] = {
     CLIENT_ROW("/decree.v1.Migration/Order", decree__v1__migration_order,
@@ -252,8 +255,10 @@ static int give_order(struct run *run, Decree__V1__MigrationOrder__Kind kind)
     order.pause_ms = run->arguments.pause_ms;
     order.quiet_ms = run->arguments.quiet_ms;
     order.ignore_clients = run->arguments.ignores_clients;
+    order.force = run->arguments.is_forced;
     if (kind != DECREE__V1__MIGRATION_ORDER__KIND__CANCEL &&
-        kind != DECREE__V1__MIGRATION_ORDER__KIND__FINISH) {
+        kind != DECREE__V1__MIGRATION_ORDER__KIND__FINISH &&
+        kind != DECREE__V1__MIGRATION_ORDER__KIND__ABANDON) {
         (void)signal(SIGINT, on_interrupt);
         (void)signal(SIGTERM, on_interrupt);
     }
@@ -444,6 +449,82 @@ static int finish(struct run *run)
                          : "only a migration after which decree serves can be finished");
 }
 
+/* ---- the loss of a side ---- */
+
+static bool has_trouble(const struct run *run)
+{
+    return run->report->progress != NULL && run->report->progress->trouble[0] != '\0';
+}
+
+static int serve_without_etcd(struct run *run)
+{
+    uint64_t until_ms = now_ms() + TROUBLE_MS;
+    bool had_all = is_in(run, "none serving returning closed recalling");
+    int status = EXIT_OK;
+
+    while (status == EXIT_OK && !had_all && !run->arguments.is_forced && !has_trouble(run)) {
+        if (now_ms() > until_ms)
+            return refuse(
+                run,
+                "decree still reaches etcd; see --cut-over and --cancel, or insist with --force");
+        uv_sleep(POLL_MS);
+        status = ask_patiently(run, NULL);
+    }
+    if (status == EXIT_OK)
+        status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__ABANDON);
+    if (status != EXIT_OK)
+        return status;
+    if (!is_in(run, "serving none"))
+        return command_fail(
+            EXIT_FAILED, "decree migrate: nobody serves: %s\n",
+            run->report->has_whole_store
+                ? "decree has only a part of etcd's last revision; --force accepts that"
+                : "decree has no whole copy of etcd; restore a backup of etcd with `decree snapshot restore`");
+    if (!had_all)
+        fprintf(stderr,
+                "warning: decree has etcd's writes up to revision %" PRId64
+                ". Later ones are lost, so restart the clients "
+                "that keep a cache\n",
+                run->report->revision);
+    return show(run);
+}
+
+static int serve_without_decree(struct run *run)
+{
+    struct etcd_rescue rescue;
+
+    if (!run->arguments.is_forced && ask_status(run) == GRPC_OK && run->report->phase[0] != '\0' &&
+        !is_in(run, "none passing lifting"))
+        return refuse(run, "decree answers, and would fence etcd again; see --cancel and --back");
+    if (!etcd_rescue_run(&run->remote, &rescue)) {
+        migrate_print_line(stderr, "decree migrate: etcd may still be fenced: ", run->remote.text);
+        fprintf(stderr,
+                "Give the --etcd-user, --etcd-cert and --etcd-key that the migration had.\n");
+        return run->remote.status == GRPC_UNAVAILABLE ? EXIT_UNAVAILABLE : EXIT_FAILED;
+    }
+    if (rescue.lacks_record)
+        fprintf(
+            stderr,
+            "warning: if decree 0.3.0 has locked etcd, its users lack their roles; see `etcdctl user get`\n");
+    if (rescue.has_other_alarm)
+        return command_fail(
+            EXIT_FAILED,
+            "decree migrate: nobody serves: the fence is gone, but etcd has an alarm of its "
+            "own; see `etcdctl alarm list`\n");
+    if (run->arguments.client.format == OUTPUT_JSON)
+        printf("{\"serves\":\"etcd\",\"revision\":%" PRId64 ",\"was_fenced\":%s}\n",
+               rescue.revision, rescue.was_fenced ? "true" : "false");
+    else
+        printf("etcd serves, at revision %" PRId64
+               ".\n%sPoint all clients at etcd. Never start decree on its old folders, "
+               "because it would fence etcd again.\n",
+               rescue.revision,
+               rescue.was_fenced
+                   ? "It was fenced, so later writes that decree has taken are lost.\n"
+                   : "");
+    return output_finish();
+}
+
 static int keep_showing(struct run *run)
 {
     int status = EXIT_OK;
@@ -475,6 +556,8 @@ static int carry_out(struct run *run)
     if (run->remote.url_count > 1 && (arguments->to != NULL || !is_in(run, "none passing")) &&
         !urls_name_one_cluster(&run->remote))
         return refuse(run, "the addresses of etcd belong to different clusters");
+    if (arguments->lost_side != NULL)
+        return serve_without_etcd(run);
     if (arguments->from != NULL)
         return follow(run);
     return arguments->cuts_over   ? cut_over(run)
@@ -502,7 +585,9 @@ int cmd_migrate(int argc, char **argv)
     if (status == EXIT_OK)
         status = client_connect(&run.arguments.client, &run.client);
     if (status == EXIT_OK)
-        status = carry_out(&run);
+        status = run.arguments.lost_side != NULL && run.arguments.from != NULL
+                     ? serve_without_decree(&run)
+                     : carry_out(&run);
     if (status == EXIT_OK && run.arguments.follows)
         status = keep_showing(&run);
     etcd_link_free(link);

@@ -28,6 +28,9 @@ static const struct argp_option options[] = {
     {"to", FIELD(to), "URLS", 0,
      "With --back: another etcd, which is restored from a snapshot of decree", 1},
     {"cancel", FIELD(cancels), 0, 0, "Call off the move that is under way", 1},
+    {"without", FIELD(lost_side), "SIDE", 0,
+     "SIDE, which is etcd or decree, is lost for good: let the other one serve what it has. Without decree, --from names etcd",
+     1},
     {"finish", FIELD(finishes), 0, 0, "Forget etcd, and free the history that the way back needs",
      1},
     {"status", FIELD(shows_status), 0, 0, "Print which side serves, and the lag (the default)", 1},
@@ -46,7 +49,9 @@ static const struct argp_option options[] = {
      "So long no client may have called etcd directly (default 10s)", 3},
     {"ignore-clients", FIELD(ignores_clients), 0, 0,
      "Cut over although etcd has clients. They read old data until you stop etcd", 3},
-    {"force", FIELD(is_forced), 0, 0, "Begin although the checks find obstacles", 3},
+    {"force", FIELD(is_forced), 0, 0,
+     "Begin although the checks find obstacles; with --without, go on although that side answers",
+     3},
     {"data-dir", KEY_OF_V2, "DIR", OPTION_HIDDEN, 0, 0},
     {"wal-dir", KEY_OF_V2, "DIR", OPTION_HIDDEN, 0, 0},
     {"transformer", KEY_OF_V2, "FILE", OPTION_HIDDEN, 0, 0},
@@ -70,12 +75,21 @@ static const char doc[] =
 
 static void check_wishes(const struct migrate_arguments *arguments, struct argp_state *state)
 {
-    if ((arguments->from != NULL || arguments->cuts_over) + arguments->goes_back +
-            arguments->cancels + arguments->finishes + arguments->shows_status >
+    bool lacks_decree = arguments->lost_side != NULL && strcmp(arguments->lost_side, "decree") == 0;
+
+    if (arguments->lost_side != NULL && !lacks_decree && strcmp(arguments->lost_side, "etcd") != 0)
+        argp_error(state, "--without names the side that is lost: etcd or decree");
+    if (lacks_decree && (arguments->from == NULL || arguments->only_checks || arguments->follows))
+        argp_error(
+            state,
+            "--without decree needs --from with etcd's addresses, and neither --check nor --follow");
+    if (((arguments->from != NULL && !lacks_decree) || arguments->cuts_over) +
+            (arguments->lost_side != NULL) + arguments->goes_back + arguments->cancels +
+            arguments->finishes + arguments->shows_status >
         1)
         argp_error(
             state,
-            "choose one of --from, --cut-over, --back, --cancel, --finish and --status; only the first two go together");
+            "choose one of --from, --cut-over, --back, --cancel, --without, --finish and --status; only the first two go together");
     if (arguments->only_checks && (arguments->from == NULL || arguments->cuts_over))
         argp_error(state, "--check needs --from, and no --cut-over");
     if (arguments->to != NULL && !arguments->goes_back)

@@ -10,6 +10,7 @@
 struct migrate_arguments {
     struct client_settings client; /* of decree */
     const char *from, *to;
+    const char *lost_side; /* "etcd", "decree" or NULL */
     bool cuts_over, goes_back, cancels, finishes, shows_status, only_checks;
     bool follows, is_forced, ignores_clients;
     uint64_t quiet_ms, pause_ms;

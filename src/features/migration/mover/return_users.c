@@ -76,10 +76,12 @@ static bool plan_add(struct plan *plan, struct command_auth change)
     return true;
 }
 
-/* Passwords are set apart from the difference, so that all users of a kind go in one batch. */
+/* Passwords are set apart from the difference, so that all users of a kind go in one batch. So is the switch: root must have
+ * its password first, or the loss of decree could leave an etcd that nobody can enter. */
 static bool plan_difference(void *context, const struct command_auth *change)
 {
-    return change->action == AUTH_USER_SET_PASSWORD || plan_add(context, *change);
+    return change->action == AUTH_USER_SET_PASSWORD || change->action == AUTH_ENABLE ||
+           plan_add(context, *change);
 }
 
 static bool plan_send(struct plan *plan)
@@ -147,11 +149,22 @@ static bool plan_passwords(struct plan *plan, enum users_goal goal)
     return true;
 }
 
-/* The lock takes the role of the operator's user too, so the mover's own comes first. */
+static bool plan_switch(struct plan *plan)
+{
+    return kv_auth_is_enabled(plan->present) || !kv_auth_is_enabled(plan->wanted) ||
+           plan_add(plan, (struct command_auth){.action = AUTH_ENABLE});
+}
+
+/* The lock takes the role of the operator's user too, so the mover's own comes first. If it only needs another password,
+ * it gets that at the end, when root has its own. */
 static bool begin_lock(struct plan *plan)
 {
+    struct kv_user own;
+    bool is_in = plan->mover->remote.is_own_user && kv_auth_is_enabled(plan->present) &&
+                 kv_user(plan->present, OWN_USER, &own) && own.role_count > 0;
+
     if ((plan->lock.serial == 0 && !etcd_lock_record(&plan->lock, plan->present)) ||
-        !etcd_lock_add_own_user(&plan->lock, plan->present))
+        (!is_in && !etcd_lock_add_own_user(&plan->lock, plan->present)))
         return mover_fail_remote(plan->mover);
     ensure_root_role(plan->present, OWN_USER);
     return true;
@@ -218,13 +231,14 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
     if (!(goal == USERS_LOCKED ? begin_lock(plan) : give_root_back(plan)) ||
         !delete_changed_users(plan) ||
         !users_difference(plan->present, plan->wanted, plan_difference, plan) ||
-        !plan_passwords(plan, goal) || !plan_send(plan))
+        !plan_passwords(plan, goal) || !plan_switch(plan) || !plan_send(plan))
         return false;
     if (goal != USERS_LOCKED)
         return (etcd_lock_remove_record(&plan->lock) &&
                 etcd_lock_remove_own_user(&mover->remote)) ||
                mover_fail_remote(mover);
-    if (!etcd_lock_set_root(&plan->lock, true) || !etcd_lock_record(&plan->lock, plan->open))
+    if (!etcd_lock_add_own_user(&plan->lock, plan->present) ||
+        !etcd_lock_set_root(&plan->lock, true) || !etcd_lock_record(&plan->lock, plan->open))
         return mover_fail_remote(mover);
     estimate_opening(&mover->work, read_ms, users, grants);
     mover->work.locked_revision = read_users >= users

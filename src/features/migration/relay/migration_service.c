@@ -91,6 +91,7 @@ static void reply_report(struct grpc_call *call)
     report.revision = kv_revision(call_kv(call));
     report.keeps_history = migration->holds != 0 && migration_serves(migration);
     report.failure = failure;
+    report.has_whole_store = migration_has_whole_store(migration);
     report.owes_renewals = migration->owes_renewals != 0;
     report.progress = decree__v1__migration_progress__unpack(NULL, migration->note.size,
                                                              migration->note.data);
@@ -130,6 +131,17 @@ static bool source_is_usable(const Decree__V1__MigrationSource *source)
                MIGRATION_TEXT_BYTES_MAX - STAMP_BYTES;
 }
 
+static bool all_are_after_0_3(const struct grpc_call *call)
+{
+    struct kv_bytes bytes = kv_migration(call_kv(call))->source;
+    Decree__V1__MigrationSource *source = decree__v1__migration_source__unpack(NULL, bytes.size,
+                                                                               bytes.data);
+    bool were = source != NULL && source->is_after_0_3;
+
+    decree__v1__migration_source__free_unpacked(source, NULL);
+    return were || call_backend(call)->ops->all_are_after_0_3(call_backend(call));
+}
+
 /* Returns false if the call was answered. */
 static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder *order)
 {
@@ -137,7 +149,7 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
                   order->kind == DECREE__V1__MIGRATION_ORDER__KIND__BACK;
 
     if (order->kind < DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW ||
-        order->kind > DECREE__V1__MIGRATION_ORDER__KIND__FINISH)
+        order->kind > DECREE__V1__MIGRATION_ORDER__KIND__ABANDON)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "decree: the order has no known kind");
     else if (order->source != NULL ? !begins || !source_is_usable(order->source)
                                    : order->kind == DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW)
@@ -151,6 +163,10 @@ static bool admit_order(struct grpc_call *call, const Decree__V1__MigrationOrder
         grpc_fail(
             call, GRPC_FAILED_PRECONDITION,
             "decree: a member may run a release before 0.3.0, which cannot migrate; start or upgrade all members");
+    else if (order->kind == DECREE__V1__MIGRATION_ORDER__KIND__ABANDON && !all_are_after_0_3(call))
+        grpc_fail(
+            call, GRPC_FAILED_PRECONDITION,
+            "decree: a member may run the release 0.3.0, which lacks this order; start or upgrade all members");
     return grpc_is_awaited(call);
 }
 
@@ -196,6 +212,10 @@ int migration_order_call(struct grpc_call *call, const uint8_t *message, size_t 
     numbers[2] = order->ignore_clients != 0;
     if (order->kind == DECREE__V1__MIGRATION_ORDER__KIND__FOLLOW)
         numbers[0] = order->cluster_id;
+    if (order->kind == DECREE__V1__MIGRATION_ORDER__KIND__ABANDON) {
+        command.u.extension.kind = MIGRATION_ABANDON;
+        numbers[0] = order->force != 0;
+    }
     if (order->source != NULL)
         stamp_source(call, order->source, order->kind == DECREE__V1__MIGRATION_ORDER__KIND__BACK);
     bytes = order->source != NULL ? decree__v1__migration_source__get_packed_size(order->source)

@@ -227,13 +227,36 @@ static enum kv_error order_finish(struct kv *kv)
     return KV_OK;
 }
 
+/* The source stays, so that the mover fences an etcd that comes back. */
+static enum kv_error order_abandon(struct kv *kv, const struct command_extension *order)
+{
+    struct migration *migration = state_of(kv);
+
+    if (!migration_has_whole_store(migration) ||
+        (migration->is_partial != 0 && order->numbers[0] == 0))
+        return KV_OUT_OF_TURN;
+    if (is_in(kv, GIVES_COPIES))
+        begin_recall(kv);
+    if (is_in(kv, PHASE(NONE) | PHASE(SERVING)))
+        return KV_OK;
+    if (migration->phase != MIGRATION_RECALLING)
+        migration->passwords_revision = kv->accounts.revision;
+    migration->is_partial = migration->owes_renewals = false;
+    migration->touch = MIGRATION_UNTOUCHED;
+    end_trial(kv);
+    set_bytes(kv, &migration->note, (struct kv_bytes){0});
+    begin_attempt(kv, MIGRATION_SERVING);
+    return KV_OK;
+}
+
 static enum kv_error apply_order(struct kv *kv, const struct command_extension *order)
 {
     enum kv_error error = order->kind == MIGRATION_FOLLOW     ? order_follow(kv, order)
                           : order->kind == MIGRATION_CUT_OVER ? order_cut_over(kv, order)
                           : order->kind == MIGRATION_BACK     ? order_back(kv, order)
                           : order->kind == MIGRATION_CANCEL   ? order_cancel(kv)
-                                                              : order_finish(kv);
+                          : order->kind == MIGRATION_FINISH   ? order_finish(kv)
+                                                              : order_abandon(kv, order);
 
     if (error != KV_OK)
         return error;
@@ -367,6 +390,7 @@ static enum kv_error apply_step(struct kv *kv, const struct command_extension *s
     case MIGRATION_BACK:
     case MIGRATION_CANCEL:
     case MIGRATION_FINISH:
+    case MIGRATION_ABANDON:
         break;
     }
     return KV_MALFORMED;
@@ -376,10 +400,10 @@ static enum kv_error migration_apply(struct kv *kv, const struct command_extensi
 {
     bool has_items = command->kind >= MIGRATION_CHANGES && command->kind <= MIGRATION_USERS;
 
-    if (command->kind < MIGRATION_FOLLOW || command->kind > MIGRATION_NOTE ||
+    if (command->kind < MIGRATION_FOLLOW || command->kind > MIGRATION_ABANDON ||
         (!has_items && command->data.size > MIGRATION_TEXT_BYTES_MAX))
         return KV_MALFORMED;
-    if (command->kind < MIGRATION_ENTER)
+    if (command->kind < MIGRATION_ENTER || command->kind == MIGRATION_ABANDON)
         return apply_order(kv, command);
     if (command->attempt != state_of(kv)->attempt || state_of(kv)->phase == MIGRATION_NONE)
         return KV_OUT_OF_TURN;

@@ -5,7 +5,8 @@
  *                \-----------\------------\-> LIFTING -> PASSING    \---------\-> RECALLING -> SERVING
  *
  * The two double arrows are the commit points: only they pass the data to the other side. A new migration begins in NONE or
- * PASSING, and the way back also in NONE. docs/internals/migration.md has the argument.
+ * PASSING, and the way back also in NONE. The order ABANDON leads from any phase to SERVING, when etcd is lost.
+ * docs/internals/migration.md has the argument.
  *
  * An order comes from the operator. A step comes from a mover (mover.h), and names the attempt that its mover has
  * read. Each change of the phase begins a new attempt, so the steps of a mover that was replaced are void.
@@ -17,6 +18,7 @@
  *     CUT_OVER   pause_ms, quiet_ms, ignores_clients
  *     BACK       pause_ms, two random numbers                        the source, or nothing to keep it
  *     CANCEL, FINISH
+ *     ABANDON    1: also if the last revision may be incomplete
  *     ENTER      the phase; for a commit the revision; 1: gives up   why it gives up
  *     RENEW      etcd's compacted revision, plus 1
  *     CHANGES    1 if the last revision may go on                    CHANGEs (change_bytes.h)
@@ -69,7 +71,9 @@ enum migration_kind {
     MIGRATION_HOLD,
     MIGRATION_TOUCH,
     MIGRATION_OWE,
-    MIGRATION_NOTE
+    MIGRATION_NOTE,
+    /* The release 0.3.0 lacks the following kinds. */
+    MIGRATION_ABANDON /* This is an order. */
 };
 
 /* Whether the way back may have changed etcd, and how etcd's authentication was before. */
@@ -129,6 +133,13 @@ static inline bool migration_relays(const struct migration *migration)
     return migration->has_users != 0 &&
            (migration->phase == MIGRATION_COPYING || migration->phase == MIGRATION_FOLLOWING ||
             migration->phase == MIGRATION_PASSING || migration->phase == MIGRATION_LIFTING);
+}
+
+/* Returns true if the store is a whole copy of some revision. During a first copy it holds its history, and is not whole. */
+static inline bool migration_has_whole_store(const struct migration *migration)
+{
+    return migration_serves(migration) || migration->phase == MIGRATION_CLOSED ||
+           (migration->has_users != 0 && migration->holds == 0);
 }
 
 #endif
