@@ -167,8 +167,8 @@ def test_clients_of_etcd_prevent_the_cut_over(sides):
                           stdout=subprocess.PIPE) as watch:
         try:
             watch.stdout.readline()
-            assert "1 watches or renewals open" in sides.migrate("--from", sides.url, "--cut-over",
-                                                                 "--max-pause", "500ms", status=1)
+            text = sides.migrate("--from", sides.url, "--cut-over", "--max-pause", "500ms", status=1)
+            assert "1 watches or renewals open" in text and "pause:" not in text
         finally:
             watch.kill()
     with subprocess.Popen([DECREE, "migrate", "--cut-over", "--quiet-time", "2s", "--endpoints", sides.cluster.endpoints],

@@ -51,6 +51,12 @@ static void encode_entry(struct etcd_entry *entry)
     entry->bytes = (size_t)(writer.at - entry->own) + pair->key.size + pair->value.size;
 }
 
+void etcd_entry_init(struct etcd_entry *entry, const struct kv_change *change)
+{
+    entry->change = *change;
+    encode_entry(entry);
+}
+
 void etcd_history_again(const struct etcd_history *history, struct etcd_entry *ret_entry)
 {
     if (history->is_at_keyless)

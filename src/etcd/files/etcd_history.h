@@ -26,6 +26,9 @@ struct etcd_entry {
     uint8_t own[ETCD_REVISION_BYTES + 1 + 6 * (1 + VARINT_BYTES_MAX)];
 };
 
+/* Makes the entry of a change from elsewhere. */
+void etcd_entry_init(struct etcd_entry *entry, const struct kv_change *change);
+
 /* As kv_walk_next_head(), kv_walk_add_value() and kv_walk_again(). */
 bool etcd_history_next(struct etcd_history *history, struct etcd_entry *ret_entry);
 void etcd_history_add_value(const struct etcd_history *history, struct etcd_entry *entry);

@@ -280,6 +280,7 @@ void call_model(struct link_call *call, const char *token)
         (void)snprintf(call->text, LINK_TEXT_BYTES, "connection refused");
         return;
     }
+    world.hashes += strstr(call->path, "/HashKV") != NULL;
     if (world.is_stranger) {
         call->status = GRPC_INVALID_ARGUMENT;
         (void)snprintf(call->text, LINK_TEXT_BYTES, "etcdserver: %s",
@@ -538,6 +539,7 @@ static int member_propose(void *context, const struct command *command, enum kv_
     if ((phase() == MIGRATION_CLOSED || phase() == MIGRATION_OPENING) &&
         world.now_ms > world.closed_ms + world.longest_pause_ms)
         world.longest_pause_ms = world.now_ms - world.closed_ms;
+    world.pauses += phase() == MIGRATION_FENCED;
     *ret_error = apply_to(old, command);
     if (kv_migration(old)->needs_store) {
         world.decree = kv_new(NULL);

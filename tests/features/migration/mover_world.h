@@ -65,6 +65,8 @@ struct world {
     struct prng prng;
     uint64_t now_ms;
     enum fault fault;
+    unsigned pauses,
+        hashes; /* They count the steps in the phase FENCED, and the calls of HashKV. */
     unsigned calls, fault_at, writes;
     bool has_served, is_quiet;
     bool has_other_client, has_new_access, is_stranger;

@@ -60,8 +60,19 @@ static void a_silent_watcher_of_etcd_prevents_the_cut_over(void **state)
     for (unsigned steps = 0; kv_migration(world.decree)->wants_cut_over != 0; steps++)
         assert_true(steps < STEPS_MAX && mover_step(actor.mover));
     assert_int_equal(phase(), MIGRATION_FOLLOWING);
+    assert_int_equal(world.pauses, 0);
+    assert_true(migration_relays_streams(kv_migration(world.decree)));
     actor_release(&actor);
     assert_one_side_has_all();
+    world_release();
+}
+
+static void etcd_is_not_asked_for_a_hash_while_it_serves(void **state)
+{
+    (void)state;
+    world_init(FAULT_NONE, 0);
+    run_until(true);
+    assert_int_equal(world.hashes, 0);
     world_release();
 }
 
@@ -255,6 +266,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_late_call_changes_nothing),
+        cmocka_unit_test(etcd_is_not_asked_for_a_hash_while_it_serves),
         cmocka_unit_test(a_return_that_does_not_fit_into_the_pause_is_refused),
         cmocka_unit_test(a_new_access_remembers_that_etcd_was_changed),
         cmocka_unit_test(a_refusal_of_another_etcd_ends_no_recall),

@@ -201,33 +201,50 @@ static bool on_download(void *argument, uint64_t bytes, uint64_t total_bytes)
 
     mover->progress.done_bytes = bytes;
     mover->progress.total_bytes = total_bytes;
-    return mover_is_current(mover) && mover_note(mover, DOWNLOADING);
+    return mover_is_current(mover) && mover_note(mover, mover->progress.activity);
+}
+
+bool first_copy_download(struct mover *mover, struct bolt_file *ret_file)
+{
+    const struct link_port *link = &mover->remote.link;
+    char reason[LINK_TEXT_BYTES] = "";
+    int64_t revision;
+
+    /* After this read the token is fresh, and the member has all that the store has. */
+    if (!remote_revision(&mover->remote, &revision))
+        return mover_fail_remote(mover);
+    if (link->snapshot(link->context, mover->remote.token, on_download, mover, ret_file, reason)) {
+        mover->progress.total_bytes = ret_file->size;
+        return true;
+    }
+    if (reason[0] != '\0') {
+        (void)mover_fail(mover, MOVER_TRIES_AGAIN, "%s: Snapshot: %s",
+                         mover->remote.urls[mover->remote.at], reason);
+        remote_leave(&mover->remote);
+    }
+    return false;
+}
+
+void first_copy_drop_download(struct mover *mover)
+{
+    mover->remote.link.snapshot_close(mover->remote.link.context);
+    mover->progress.done_bytes = mover->progress.total_bytes = 0;
 }
 
 /* The mark is older than the snapshot, so a change in between only causes another one. */
 bool first_copy_run(struct mover *mover, bool takes_keys)
 {
-    const struct link_port *link = &mover->remote.link;
     struct copy copy = {.mover = mover};
     struct etcd_database database = {0};
-    char reason[LINK_TEXT_BYTES] = "";
     bool is_enabled = true, is_done;
     uint64_t mark;
 
     if (!remote_users_mark(&mover->remote, &mark, &is_enabled))
         return mover_fail_remote(mover);
-    is_done = link->snapshot(link->context, mover->remote.token, on_download, mover, &copy.file,
-                             reason);
-    if (!is_done && reason[0] != '\0') {
-        (void)mover_fail(mover, MOVER_TRIES_AGAIN, "%s: Snapshot: %s",
-                         mover->remote.urls[mover->remote.at], reason);
-        remote_leave(&mover->remote);
-    }
-    mover->progress.total_bytes = copy.file.size;
-    is_done = is_done && walk(&copy, false, &database) &&
+    is_done = mover_note(mover, DOWNLOADING) && first_copy_download(mover, &copy.file) &&
+              walk(&copy, false, &database) &&
               (takes_keys ? copy_all(&copy, mark, &database) : copy_users(&copy, mark));
-    link->snapshot_close(link->context);
+    first_copy_drop_download(mover);
     kv_free(copy.rest);
-    mover->progress.done_bytes = mover->progress.total_bytes = 0;
     return is_done;
 }

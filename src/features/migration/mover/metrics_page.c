@@ -74,6 +74,8 @@ static void read_calls(struct metrics_page *page, const char *line, int64_t valu
         page->foreign_calls = add_bounded(page->foreign_calls, -value);
     else if (is_for_data(line) && strstr(line, "grpc_type=\"unary\"") == NULL)
         page->open_streams = add_bounded(page->open_streams, sign * value);
+    if (strstr(line, "grpc_method=\"LeaseKeepAlive\"") != NULL)
+        page->open_renewals = add_bounded(page->open_renewals, sign * value);
 }
 
 static void read_line(struct metrics_page *page, const char *line)

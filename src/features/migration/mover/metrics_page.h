@@ -17,7 +17,8 @@ struct metrics_page {
     bool counts_clients;    /* it has the counters for the next two */
     int64_t
         foreign_calls; /* for keys, watches, leases and locks since its start, without those of decree */
-    int64_t open_streams; /* of watches, renewals and observers, with those of decree */
+    int64_t open_renewals; /* So many of the open streams renew leases. */
+    int64_t open_streams;  /* of watches, renewals and observers, with those of decree */
 };
 
 struct metrics_page metrics_page_read(struct kv_bytes text);

@@ -324,7 +324,10 @@ static bool open_etcd(struct mover *mover, uint64_t paused_since_ms)
 {
     if (!return_users_set(mover, USERS_OPEN) || !mover_enter(mover, MIGRATION_PASSING, 0))
         return false;
-    mover->progress.paused_ms = paused_since_ms != 0 ? mover_now_ms(mover) - paused_since_ms : 0;
+    if (paused_since_ms != 0)
+        mover_count_pause(mover, paused_since_ms);
+    else
+        mover->progress.paused_ms = 0; /* Nobody has timed the whole pause. */
     mover->work = (struct mover_work){0};
     return mover_note(mover, "");
 }
@@ -380,6 +383,7 @@ static bool hand_over(struct mover *mover)
     if (mover_enter(mover, MIGRATION_RETURNING, 0) && delay_ms > 0)
         (void)mover_propose(mover, MIGRATION_HOLD, mover->state.floor, delay_ms, 0,
                             (struct kv_bytes){0});
+    mover_count_pause(mover, began_ms);
     work->locked_revision = 0;
     work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
     return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);

@@ -13,6 +13,7 @@
 #define CHORES_MS 500u
 #define SILENCE_MS 5000u /* of a watch that owes changes */
 #define RETRY_MS 1000u
+#define GAP_ROUNDS_MAX 16u
 #define COPIES_MAX 3u /* without a proof in between */
 #define MISMATCHES_MAX 3u
 #define LEASES_ASKED_AGAIN_MAX 256u
@@ -248,7 +249,7 @@ static bool prove(struct mover *mover)
     uint64_t order = mover->state.order;
     struct store_hash there, here;
 
-    if (!mover_note(mover, "comparing the hashes") || !mover_hash_etcd(mover, &there) ||
+    if (!mover_note(mover, "comparing the hashes") || !snapshot_hash(mover, &there) ||
         !catch_up(mover, there.revision) || !compact_to(mover, there.compacted) ||
         !mover_hash_here(mover, there.revision, &here))
         return false;
@@ -328,8 +329,27 @@ static bool withdraw(struct mover *mover)
     bool is_unlocked;
 
     mover->progress.fenced_index = 0;
-    return (!mover->is_auth_enabled || fence_open_lock(mover, &is_unlocked)) &&
-           mover_enter(mover, MIGRATION_FOLLOWING, 0) && fence_lift_alarms(mover);
+    if ((mover->is_auth_enabled && !fence_open_lock(mover, &is_unlocked)) ||
+        !mover_enter(mover, MIGRATION_FOLLOWING, 0))
+        return false;
+    mover->work.has_lifted = fence_lift_alarms(mover);
+    if (mover->work.paused_since_ms != 0)
+        mover_count_pause(mover, mover->work.paused_since_ms);
+    mover->work.paused_since_ms = 0;
+    return mover->work.has_lifted;
+}
+
+/* What has gathered during a long step must not be left for the pause. */
+static bool close_the_gap(struct mover *mover)
+{
+    for (unsigned rounds = 1;; rounds++) {
+        uint64_t began_ms = mover_now_ms(mover);
+
+        if (!do_chores(mover, false))
+            return false;
+        if (mover_now_ms(mover) - began_ms <= mover->state.pause_ms / 8 || rounds == GAP_ROUNDS_MAX)
+            return true;
+    }
 }
 
 /* A locked etcd still ends leases. None must end before the members begin to tend them, or the way back is lost. */
@@ -340,21 +360,27 @@ static bool prepare_lock(struct mover *mover)
             mover, MOVER_DROPS_WISH,
             "an alarm would open this etcd to everybody, and a member of decree may run the release "
             "0.3.0, which has no other fence; start or upgrade all members");
-    return mover_call_for_leases(mover, LEASES_RENEW, &mover->leases) && do_chores(mover, false);
+    return mover_call_for_leases(mover, LEASES_RENEW, &mover->leases) && close_the_gap(mover);
 }
 
 static bool prepare_cut(struct mover *mover, struct cut *cut)
 {
     if (!mover_note(mover, "cutting over") || !fence_lift_alarms(mover) ||
         !check_alarms(mover, false) || !fence_finds_old_etcd(mover, &cut->is_old_etcd) ||
-        !do_chores(mover, false))
+        !close_the_gap(mover))
         return false;
     cut->locks = cut->is_old_etcd && mover->is_auth_enabled;
-    if (cut->locks && !prepare_lock(mover))
+    if ((cut->locks && !prepare_lock(mover)) || !other_clients_have_no_streams(mover))
         return false;
     cut->users_changed = mover->remote.users_changed;
     return cut->locks == (cut->is_old_etcd && mover->is_auth_enabled) ||
            mover_fail(mover, MOVER_TRIES_AGAIN, "etcd's users have changed at the last moment");
+}
+
+static bool release_streams(struct mover *mover)
+{
+    return mover->state.delay_ms == 0 ||
+           mover_propose(mover, MIGRATION_STREAMS, false, 0, 0, (struct kv_bytes){0});
 }
 
 static bool cut_over(struct mover *mover)
@@ -366,8 +392,13 @@ static bool cut_over(struct mover *mover)
     struct cut cut = {0};
     bool has_all;
 
-    if (!prepare_cut(mover, &cut))
-        return false;
+    if (!prepare_cut(mover, &cut)) {
+        verdict = mover->verdict;
+        memcpy(trouble, mover->trouble, sizeof(trouble));
+        (void)release_streams(mover);
+        work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
+        return mover_fail(mover, verdict, "%s", trouble);
+    }
     began_ms = mover_now_ms(mover);
     if (!mover_enter(mover, MIGRATION_FENCED, 0))
         return false;
@@ -375,7 +406,7 @@ static bool cut_over(struct mover *mover)
     has_all = take_the_rest(mover, &cut);
     mover->remote.deadline_ms = 0;
     if (has_all && mover_enter(mover, MIGRATION_SERVING, mover->progress.etcd_revision)) {
-        mover->progress.paused_ms = mover_now_ms(mover) - began_ms;
+        mover_count_pause(mover, began_ms);
         mover->progress.fenced_revision = mover->progress.etcd_revision;
         close_watch(mover);
         *work = (struct mover_work){0};
@@ -385,6 +416,7 @@ static bool cut_over(struct mover *mover)
                   ? MOVER_DROPS_WISH
                   : mover->verdict;
     memcpy(trouble, mover->trouble, sizeof(trouble));
+    work->paused_since_ms = began_ms;
     (void)withdraw(mover);
     work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
     return mover_fail(mover, verdict, "the cut-over was taken back: %s", trouble);
@@ -414,7 +446,7 @@ static bool follow(struct mover *mover)
     uint64_t began_ms;
     bool is_alone;
 
-    if (!work->has_own_attempt && !begin_own_attempt(mover))
+    if ((!work->has_own_attempt && !begin_own_attempt(mover)) || !release_streams(mover))
         return false;
     work->has_lifted = work->has_lifted || fence_lift_alarms(mover);
     if (!work->has_lifted || !pump(mover, PUMP_MS))
@@ -436,6 +468,7 @@ static bool follow(struct mover *mover)
     if (work->order != mover->state.order) {
         work->order = mover->state.order;
         work->tries = 0;
+        mover->progress.paused_ms = 0;
         work->clients = (struct other_clients){0};
     }
     if (!other_clients_are_gone(mover, &is_alone))

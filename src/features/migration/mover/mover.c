@@ -145,7 +145,8 @@ static void report_trouble(struct mover *mover)
     } else if (mover->verdict == MOVER_DROPS_WISH && phase != MIGRATION_COPYING) {
         (void)mover_propose(mover, MIGRATION_ENTER, MIGRATION_FOLLOWING, 0, true, text);
     } else {
-        if (mover->state.delay_ms > 0) /* no writer waits for an etcd that takes nothing */
+        if (phase == MIGRATION_RETURNING &&
+            mover->state.delay_ms > 0) /* No writer waits for an etcd that takes nothing. */
             (void)mover_propose(mover, MIGRATION_HOLD, mover->state.floor, 0, 0,
                                 (struct kv_bytes){0});
         (void)mover_note(mover, mover->progress.activity);

@@ -270,6 +270,14 @@ bool mover_note_proof(struct mover *mover, struct store_hash hash, uint64_t orde
     return mover_note(mover, mover->progress.activity);
 }
 
+void mover_count_pause(struct mover *mover, uint64_t began_ms)
+{
+    uint64_t paused_ms = mover_now_ms(mover) - began_ms;
+
+    if (paused_ms > mover->progress.paused_ms)
+        mover->progress.paused_ms = paused_ms;
+}
+
 /* ---- users ---- */
 
 static void look_at_users(void *argument, const struct member_view *view)

@@ -4,6 +4,7 @@
  *     mover.c           tell_users.c           what to do in each phase; tending; etcd's users for the relay
  *       move_in.c         move_back.c          following and the cut-over; returning
  *         first_copy.c      replay.c   return_users.c       the snapshot; decree's changes as txns; locking etcd
+ *         snapshot_hash.c                      the proof that stops no writer
  *         other_clients.c                      whether etcd has clients of its own
  *           fence.c                            which fence etcd gets; guarding it
  *             mover_leases.c   mover_base.c    lists of leases; the member, steps, hashes
@@ -71,7 +72,8 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     bool told_enabled;
 
     /* From etcd: */
-    bool has_lifted; /* It has lifted the alarms that `decree recover` may have left. */
+    bool has_lifted;          /* It has lifted the alarms that `decree recover` may have left. */
+    uint64_t paused_since_ms; /* A try that is being taken back began then; 0: there is none. */
     bool is_watching;
     uint64_t watched_member;
     int64_t watch_main, watch_sub; /* of the last event */
@@ -177,6 +179,8 @@ struct store_hash {
 /* A revision of 0 is the newest. */
 bool mover_hash_here(struct mover *mover, int64_t revision, struct store_hash *ret_hash);
 bool mover_hash_etcd(struct mover *mover, struct store_hash *ret_hash);
+/* Notes a pause that ends now. The longest of all tries is reported. */
+void mover_count_pause(struct mover *mover, uint64_t began_ms);
 bool mover_note_proof(struct mover *mover, struct store_hash hash, uint64_t order);
 
 /* Returns a store with a copy of the member's users, for kv_free(); or NULL. */
@@ -229,6 +233,15 @@ bool first_copy_leases(struct mover *mover, const struct lease_rows *rows);
 bool first_copy_run(struct mover *mover,
                     bool takes_keys); /* without keys, it takes only the users */
 
+/* first_copy_drop_download() has to follow, also after a failure. */
+bool first_copy_download(struct mover *mover, struct bolt_file *ret_file);
+void first_copy_drop_download(struct mover *mover);
+
+/* The result is that of mover_hash_etcd(), but no writer of etcd waits for it. */
+bool snapshot_hash(struct mover *mover, struct store_hash *ret_hash);
+
+/* It makes the members hold their streams back, and leaves them so. */
+bool other_clients_have_no_streams(struct mover *mover);
 bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone);
 bool other_clients_stay_away(struct mover *mover);
 

@@ -2,8 +2,8 @@
 /* other_clients.c -- finds out from etcd's metrics whether any client still talks to it directly; see mover_inside.h.
  *
  * A fenced etcd answers reads and renewals, so such a client would read old data, or believe in a lock that decree has ended.
- * Calls show in counters, which must stand still for a while. A watch can be silent, so it shows only under the fence, when
- * decree has closed the streams that it passes on.
+ * Calls show in counters, which must stand still for a while. A watch can be silent, so it shows only when decree has
+ * closed the streams that it passes on. It does that just before the pause, while writes go on.
  */
 #include <inttypes.h>
 
@@ -12,7 +12,15 @@
 #define LOOK_MS 250u
 #define BLIND_MS 15000u /* so long a member may run without showing its metrics */
 #define STREAMS_MS 20u
+#define FIND "; `ss -tnp` on that host shows their addresses"
 #define ADVICE "; point all clients at decree first, or accept the risk with --ignore-clients"
+#define CALLS                               \
+    "a client still calls %s directly" FIND \
+    ". Probes such as `etcdctl endpoint health` count too" ADVICE
+#define STREAMS                                                               \
+    "clients still have %" PRId64 " watches or renewals open at %s, %" PRId64 \
+    " of them renewals" FIND                                                  \
+    ". A Go client keeps its streams there after SetEndpoints(), until it is made anew" ADVICE
 
 static struct watched_member *watched(struct other_clients *clients, uint64_t id)
 {
@@ -104,7 +112,7 @@ bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone)
             mover->remote.text);
     clients->seen_all_ms = now_ms;
     if (busy != NULL && now_ms > clients->began_ms + mover->state.quiet_ms)
-        return mover_fail(mover, MOVER_DROPS_WISH, "a client still calls %s directly" ADVICE, busy);
+        return mover_fail(mover, MOVER_DROPS_WISH, CALLS, busy);
     if (busy != NULL)
         clients->quiet_since_ms = now_ms;
     *ret_are_gone = busy == NULL && now_ms > clients->began_ms &&
@@ -112,10 +120,9 @@ bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone)
     return true;
 }
 
-static bool await_silence(struct mover *mover, struct watched_member *member)
+static bool await_silence(struct mover *mover, struct watched_member *member, uint64_t until_ms)
 {
     const char *url = mover->remote.urls[member->url];
-    uint64_t margin_ms = mover->state.pause_ms / 2;
     struct metrics_page page;
     int64_t streams;
 
@@ -124,28 +131,39 @@ static bool await_silence(struct mover *mover, struct watched_member *member)
             return mover_fail_remote(mover);
         if (count_calls(member, &page) > 0) {
             mover->work.clients.quiet_since_ms = mover_now_ms(mover);
-            return mover_fail(mover, MOVER_TRIES_AGAIN, "a client still calls %s directly" ADVICE,
-                              url);
+            return mover_fail(mover, MOVER_TRIES_AGAIN, CALLS, url);
         }
         streams = page.open_streams - (member->id == mover->work.watched_member);
         if (streams <= 0)
             return true;
-        if (mover_now_ms(mover) + margin_ms >= mover->remote.deadline_ms ||
-            !mover_is_current(mover))
+        if (mover_now_ms(mover) >= until_ms || !mover_is_current(mover))
             break;
     }
-    mover->work.tries += MOVER_TRIES_MAX / 2; /* such a client seldom leaves by itself */
-    return mover_fail(mover, MOVER_TRIES_AGAIN,
-                      "clients still have %" PRId64 " watches or renewals open at %s" ADVICE,
-                      streams, url);
+    mover->work.tries += MOVER_TRIES_MAX / 2; /* Such a client seldom leaves by itself. */
+    return mover_fail(mover,
+                      mover->work.tries >= MOVER_TRIES_MAX ? MOVER_DROPS_WISH : MOVER_TRIES_AGAIN,
+                      STREAMS, streams, url, page.open_renewals);
 }
 
-bool other_clients_stay_away(struct mover *mover)
+static bool await_all(struct mover *mover, uint64_t until_ms)
 {
     struct other_clients *clients = &mover->work.clients;
 
     for (size_t i = 0; i < clients->count && mover->state.ignores_clients == 0; i++)
-        if (clients->members[i].runs && !await_silence(mover, &clients->members[i]))
+        if (clients->members[i].runs && !await_silence(mover, &clients->members[i], until_ms))
             return false;
     return true;
+}
+
+/* A member of the release 0.3.0 closes its streams only in the pause. */
+bool other_clients_have_no_streams(struct mover *mover)
+{
+    return mover->state.ignores_clients != 0 || !mover_has_new_peers(mover) ||
+           (mover_propose(mover, MIGRATION_STREAMS, true, 0, 0, (struct kv_bytes){0}) &&
+            await_all(mover, mover_now_ms(mover) + mover->state.pause_ms / 2));
+}
+
+bool other_clients_stay_away(struct mover *mover)
+{
+    return await_all(mover, mover->remote.deadline_ms - mover->state.pause_ms / 2);
 }

@@ -382,7 +382,7 @@ static void passage_depart(struct passage *passage)
         passage_fail(passage, ETCD_TIMEOUT);
     } else if (migration_serves(migration) || is_pausing(migration) ||
                (migration->wants_cut_over != 0 && changes_users(passage->call)) ||
-               (!passage->is_stream && !passage->has_request) ||
+               (passage->is_stream ? migration->delay_ms != 0 : !passage->has_request) ||
                (call_method(passage->call)->metric == METHOD_READS &&
                 !grpc_may_answer(passage->call))) {
         passage->is_confirmed = false;
@@ -664,7 +664,7 @@ static void passage_run(struct task *task)
         (void)passage_release(passage);
     else if (!passage->is_sent)
         passage_depart(passage);
-    else if (passage->is_stream && !migration_relays(migration))
+    else if (passage->is_stream && !migration_relays_streams(migration))
         passage_end(passage, GRPC_UNAVAILABLE, MOVED_TEXT);
     else if (passage->is_stream)
         passage_stream(passage);

@@ -382,6 +382,11 @@ static enum kv_error apply_step(struct kv *kv, const struct command_extension *s
     case MIGRATION_OWE:
         state_of(kv)->owes_renewals = step->numbers[0] != 0;
         return KV_OK;
+    case MIGRATION_STREAMS:
+        if (!is_in(kv, PHASE(FOLLOWING)))
+            return KV_OUT_OF_TURN;
+        kv->migration.delay_ms = step->numbers[0] != 0;
+        return KV_OK;
     case MIGRATION_NOTE:
         set_bytes(kv, &state_of(kv)->note, step->data);
         return KV_OK;
@@ -400,7 +405,7 @@ static enum kv_error migration_apply(struct kv *kv, const struct command_extensi
 {
     bool has_items = command->kind >= MIGRATION_CHANGES && command->kind <= MIGRATION_USERS;
 
-    if (command->kind < MIGRATION_FOLLOW || command->kind > MIGRATION_ABANDON ||
+    if (command->kind < MIGRATION_FOLLOW || command->kind > MIGRATION_STREAMS ||
         (!has_items && command->data.size > MIGRATION_TEXT_BYTES_MAX))
         return KV_MALFORMED;
     if (command->kind < MIGRATION_ENTER || command->kind == MIGRATION_ABANDON)

@@ -28,6 +28,7 @@
  *     HOLD       floor, plus 1; delay_ms; 1: holds no more
  *     TOUCH      enum migration_touch; passwords_revision; etcd's cluster id
  *     OWE        1: renewals are owed; 0: they were made
+ *     STREAMS    1: the members end the streams that they pass on, and let new ones wait; 0: streams pass again
  *     NOTE                                                           the note
  *
  * The state in an image: the numbers of MIGRATION_NUMBERS in their order, with 8 bytes each; then BYTES source, BYTES note,
@@ -73,7 +74,8 @@ enum migration_kind {
     MIGRATION_OWE,
     MIGRATION_NOTE,
     /* The release 0.3.0 lacks the following kinds. */
-    MIGRATION_ABANDON /* This is an order. */
+    MIGRATION_ABANDON, /* This is an order. */
+    MIGRATION_STREAMS
 };
 
 /* Whether the way back may have changed etcd, and how etcd's authentication was before. */
@@ -96,7 +98,7 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */ \
     X(holds)              /* compactions free nothing above the floor */                      \
     X(floor)              /* a revision, plus 1 */                                            \
-    X(delay_ms)           /* of each write, so that etcd catches up */                        \
+    X(delay_ms)           /* of writes in RETURNING; 1 in FOLLOWING: streams wait */          \
     X(touch)              /* enum migration_touch */                                          \
     X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \
     X(is_on_trial)        /* BACK has named the source, and no mover has used it yet */       \
@@ -133,6 +135,12 @@ static inline bool migration_relays(const struct migration *migration)
     return migration->has_users != 0 &&
            (migration->phase == MIGRATION_COPYING || migration->phase == MIGRATION_FOLLOWING ||
             migration->phase == MIGRATION_PASSING || migration->phase == MIGRATION_LIFTING);
+}
+
+/* While streams wait, etcd's count of open streams shows only those of other clients. */
+static inline bool migration_relays_streams(const struct migration *migration)
+{
+    return migration_relays(migration) && migration->delay_ms == 0;
 }
 
 /* Returns true if the store is a whole copy of some revision. During a first copy it holds its history, and is not whole. */
