@@ -566,6 +566,7 @@ void grpc_end_detour(struct grpc_call *call)
     else
         grpc_restore_own_deadline(call);
     call->opened = false;
+    call->was_detoured = true;
     grpc_offer_again(call);
 }
 

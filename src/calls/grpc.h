@@ -62,6 +62,7 @@ struct grpc_call {
     bool was_full;     /* Its handler has returned FULL before. */
     bool has_proposed; /* set by a handler: the call may change the store */
     bool is_once_only; /* set by a handler: see grpc_fail_unknown() */
+    bool was_detoured; /* It has come back from a detour. */
     bool requires_leader;
     bool is_of_decree;  /* its user-agent is that of the program decree */
     bool has_admission; /* set by admit() when it first writes to admission */

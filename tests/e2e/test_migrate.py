@@ -104,7 +104,8 @@ def test_checks_name_each_obstacle_and_change_nothing(sides):
     assert "name one with --to" in sides.migrate("--back", status=1)
     assert sides.state()["phase"] == "none" and sides.etcd_client.range(b"x").header.revision == 2
 
-    assert "has keys that decree has never had" in sides.migrate("--back", "--to", sides.url, status=1)
+    text = sides.migrate("--back", "--to", sides.url, status=1)
+    assert "has keys that decree has never had" in text and "etcdutl snapshot restore back.snapshot" in text
     assert len(call(sides.etcd_client, "Maintenance", "Alarm").alarms) == 1
     assert sides.state()["phase"] == "none" and sides.url not in sides.migrate("--status")
     sides.client.delete(b"mine")
@@ -241,6 +242,15 @@ def test_the_way_back_after_restarts_compactions_and_large_revisions(sides):
     assert sides.etcd("user", "list").stdout == ""
     late.client.put(b"city", b"Oslo")
     assert sides.etcd_client.range(b"city").header.revision == revision + 1
+
+
+def test_the_way_back_takes_a_put_near_the_limit(sides):
+    sides.start().start_etcd()
+    sides.migrate("--from", sides.url, "--cut-over")
+    for key in (b"a" * 2000, b"b" * 2000):
+        sides.client.put(key, b"x" * (1572864 - 2100))
+    sides.migrate("--back")
+    sides.assert_equal()
 
 
 def test_back_to_a_restored_etcd(sides):

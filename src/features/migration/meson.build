@@ -5,7 +5,7 @@ features_store += files(
   'store/migration.c', 'store/migration_copy.c', 'store/users_difference.c')
 features_services_rooms += include_directories('mover', 'relay')
 features_services += files(
-  'mover/alarm_fence.c', 'mover/etcd_lock.c', 'mover/etcd_rescue.c', 'mover/snapshot_hash.c', 'mover/fence.c', 'relay/relay_fence.c',
+  'mover/alarm_fence.c', 'mover/etcd_lock.c', 'mover/etcd_rescue.c', 'mover/pace.c', 'mover/snapshot_hash.c', 'mover/fence.c', 'relay/relay_fence.c',
   'mover/first_copy.c', 'mover/metrics_page.c', 'mover/migration_check.c', 'mover/move_back.c', 'mover/move_in.c',
   'mover/mover.c', 'mover/mover_base.c', 'mover/mover_leases.c', 'mover/other_clients.c', 'mover/remote.c',
   'mover/remote_users.c', 'mover/replay.c', 'mover/return_users.c', 'mover/tell_users.c',

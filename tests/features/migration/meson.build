@@ -7,3 +7,4 @@ test_mover = executable('test_mover', 'test_mover.c', dependencies: mover_world_
 test_mover_seeds = executable('test_mover_seeds', 'test_mover_seeds.c', dependencies: mover_world_dep)
 test('server-mover_seeds', test_mover_seeds, suite: 'server', timeout: 120)
 test('server-mover', test_mover, suite: 'server', timeout: 120)
+test('server-pace', executable('test_pace', 'test_pace.c', dependencies: [etcd_dep, cmocka_dep]), suite: 'server')

@@ -360,7 +360,7 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
     world.now_ms += count > 8 ? world.round_ms : 0;
     if (!calls_arrive(calls, count, terms))
         return;
-    if (early < count && !actor->is_dead)
+    if (early < count && !actor->is_dead && !world.delays_one)
         call_model(calls[early], terms->token);
     for (size_t i = 0; i < count; i++) {
         if (i != early && !actor->is_dead)
@@ -368,6 +368,8 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
         if (is_lost || actor->is_dead)
             calls[i]->status = GRPC_UNAVAILABLE;
     }
+    if (early < count && world.delays_one)
+        call_model(calls[early], terms->token);
 }
 
 static uint64_t now_ms(void *context)

@@ -71,6 +71,7 @@ struct world {
     bool has_served, is_quiet;
     bool has_other_client, has_new_access, is_stranger;
     bool is_old_etcd; /* It calls itself 3.5, so an alarm must never meet its users. */
+    bool delays_one;  /* One call of each exchange comes last instead of first. */
     bool has_users, is_decree_lost, is_etcd_lost;
     uint64_t identity, former_identity;
     enum migration_phase

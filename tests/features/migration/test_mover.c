@@ -100,6 +100,7 @@ static void a_commit_of_an_earlier_try_is_void(void **state)
 
 static void write_to_decree(struct command command)
 {
+    command.caller.kind = CALLER_SERVER;
     assert_true(apply_to(world.decree, &command) == KV_OK &&
                 apply_to(world.truth, &command) == KV_OK);
 }
@@ -166,6 +167,40 @@ static void renewals_that_are_owed_outlast_the_leader(void **state)
     assert_false(world.is_renewed[100]);
     restart_from_image();
     assert_leases_were_renewed();
+    world_release();
+}
+
+static void renewals_can_be_owed_with_users(void **state)
+{
+    (void)state;
+    world_init(FAULT_NONE, 0);
+    world_add_users();
+    run_until(true);
+    world.is_quiet = true;
+    grant_many_leases(30);
+    world.round_ms = 400;
+    run_until(false);
+    assert_leases_were_renewed();
+    assert_users_are_as_at_first();
+    world_release();
+}
+
+/* A copy that comes late must not make a revision again. */
+static void a_long_tail_arrives_in_order(void **state)
+{
+    char key[8];
+
+    (void)state;
+    world_init_serving();
+    for (unsigned i = 0; i < 1500; i++) {
+        (void)snprintf(key, sizeof(key), "t%u", (unsigned)prng_below(&world.prng, 300));
+        write_to_decree(i % 5 == 0 ? (struct command){.op = COMMAND_DELETE_RANGE,
+                                                      .u.delete_range.key = TEXT(key)}
+                                   : (struct command){.op = COMMAND_PUT, .u.put.key = TEXT(key)});
+    }
+    world.delays_one = true;
+    run_until(false);
+    assert_one_side_has_all();
     world_release();
 }
 
@@ -245,7 +280,7 @@ static void a_return_that_does_not_fit_into_the_pause_is_refused(void **state)
         if (has_users)
             add_many_users();
         else
-            grant_many_leases(60);
+            grant_many_leases(10);
         world.round_ms = 400;
         assert_int_equal(order(MIGRATION_BACK), KV_OK);
         actor_init(&actor);
@@ -266,6 +301,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_late_call_changes_nothing),
+        cmocka_unit_test(renewals_can_be_owed_with_users),
+        cmocka_unit_test(a_long_tail_arrives_in_order),
         cmocka_unit_test(etcd_is_not_asked_for_a_hash_while_it_serves),
         cmocka_unit_test(a_return_that_does_not_fit_into_the_pause_is_refused),
         cmocka_unit_test(a_new_access_remembers_that_etcd_was_changed),

@@ -18,12 +18,14 @@
 #include "migrate_print.h"
 #include "migration_check.h"
 #include "migration_command_rows.h"
+#include "mover.h"
 #include "output_finish.h"
 
 #define POLL_MS 50u
 #define LINE_MS 1000u
 #define TROUBLE_MS 20000u /* Within this time, the leader has reported that it cannot reach etcd. */
-#define LOST_MS 120000u   /* without an answer of decree */
+#define REPLAYED_REVISIONS_MAX 1000000 /* etcd takes about a quarter of an hour for so many. */
+#define LOST_MS 120000u                /* without an answer of decree */
 
 static const struct client_row CALLS[] = {
     CLIENT_ROW("/decree.v1.Migration/Order", decree__v1__migration_order,
@@ -400,7 +402,7 @@ static bool owes_renewals(const struct run *run)
     return run->report->owes_renewals;
 }
 
-static int go_back(struct run *run)
+static int order_back(struct run *run)
 {
     int status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__BACK);
 
@@ -419,6 +421,22 @@ static int go_back(struct run *run)
                : conclude(run, "passing",
                           is_in(run, "none") ? "decree knows no etcd; name one with --to"
                                              : "the way back was called off");
+}
+
+static int go_back(struct run *run)
+{
+    bool is_far = is_in(run, "serving") && run->report->tail_revisions > REPLAYED_REVISIONS_MAX &&
+                  run->arguments.to == NULL && !run->arguments.is_forced;
+    int status = is_far ? command_fail(EXIT_FAILED,
+                                       "decree migrate: the old etcd lacks %" PRId64
+                                       " revisions, and a snapshot is faster than "
+                                       "sending each; --force sends them anyway\n",
+                                       run->report->tail_revisions)
+                        : order_back(run);
+
+    if (is_far || (status == EXIT_FAILED && strstr(run->report->failure, MOVER_RESTORE) != NULL))
+        migrate_print_new_etcd(run->report, client_endpoint(run->client));
+    return status;
 }
 
 /* After a commit there is nothing to call off, and the side that serves is not the one that the operator expects. */

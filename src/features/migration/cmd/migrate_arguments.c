@@ -50,7 +50,7 @@ static const struct argp_option options[] = {
     {"ignore-clients", FIELD(ignores_clients), 0, 0,
      "Cut over although etcd has clients. They read old data until you stop etcd", 3},
     {"force", FIELD(is_forced), 0, 0,
-     "Begin although the checks find obstacles; with --without, go on although that side answers",
+     "Begin although the checks find obstacles; with --back, send any number of revisions; with --without, go on although that side answers",
      3},
     {"data-dir", KEY_OF_V2, "DIR", OPTION_HIDDEN, 0, 0},
     {"wal-dir", KEY_OF_V2, "DIR", OPTION_HIDDEN, 0, 0},

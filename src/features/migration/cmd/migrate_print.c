@@ -60,6 +60,48 @@ void migrate_print_line(FILE *stream, const char *prefix, const char *text)
     fputc('\n', stream);
 }
 
+static void describe_pace(const Decree__V1__MigrationReport *report, const char *activity,
+                          char *line)
+{
+    const Decree__V1__MigrationProgress *progress = progress_of(report);
+    uint64_t seconds = progress->left_ms / 1000 + 1;
+    char left[64] = "", limit[64] = "";
+
+    if (progress->left_ms > 0)
+        (void)snprintf(left, sizeof(left), ", about %" PRIu64 " %s left",
+                       seconds < 120 ? seconds : seconds / 60, seconds < 120 ? "s" : "min");
+    if (progress->limit_per_second > 0)
+        (void)snprintf(limit, sizeof(limit), ", writers limited to %" PRIu64 " a second",
+                       progress->limit_per_second);
+    (void)snprintf(line, MIGRATE_LINE_BYTES, "%s: revision %" PRId64 ", lag %" PRId64 "%s%s",
+                   activity, report->revision, lag_of(report), left, limit);
+}
+
+void migrate_print_new_etcd(const Decree__V1__MigrationReport *report, const char *endpoint)
+{
+    char urls[MIGRATE_LINE_BYTES] = "URLS";
+
+    for (size_t i = 0, at = 0; i < report->n_etcd_urls && at < sizeof(urls); i++)
+        at += (size_t)snprintf(urls + at, sizeof(urls) - at, "%s%s", i > 0 ? "," : "",
+                               report->etcd_urls[i]);
+    fprintf(
+        stderr,
+        "Go back to a new etcd; writers go on meanwhile. Add your options for TLS and users to these commands.\n"
+        "1. Stop the old etcd, and move its folders away.\n"
+        "2. Start this command, which waits for the new etcd:\n"
+        "     decree migrate --endpoints %s --back",
+        endpoint);
+    migrate_print_line(stderr, " --to ", urls);
+    fprintf(
+        stderr,
+        "3. Save a snapshot, and copy it to each member of etcd:\n"
+        "     decree snapshot save back.snapshot --endpoints %s\n"
+        "4. Restore it on each, with the values of that member's flags, and start etcd. In 3.4 the tool is etcdctl:\n"
+        "     etcdutl snapshot restore back.snapshot --data-dir DIR --name NAME --initial-cluster CLUSTER "
+        "--initial-advertise-peer-urls PEER_URL\n",
+        endpoint);
+}
+
 void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *line)
 {
     const Decree__V1__MigrationProgress *progress = progress_of(report);
@@ -73,6 +115,9 @@ void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *
                        progress->trouble);
     else if (progress->total_bytes > 0)
         (void)snprintf(line, MIGRATE_LINE_BYTES, "%s: %s of %s", activity, done, total);
+    else if (strcmp(report->phase, "returning") == 0 &&
+             (progress->left_ms > 0 || progress->limit_per_second > 0))
+        describe_pace(report, activity, line);
     else if (has_lag(report))
         (void)snprintf(line, MIGRATE_LINE_BYTES, "%s: revision %" PRId64 ", lag %" PRId64, activity,
                        report->revision, lag_of(report));
@@ -118,6 +163,9 @@ void migrate_print_status(const Decree__V1__MigrationReport *report)
                progress->equal_hash, progress->equal_revision);
     if (progress->paused_ms > 0)
         printf("pause:   %" PRIu64 " ms\n", progress->paused_ms);
+    if (progress->slowed_ms > 0)
+        printf("slowed:  while etcd caught up, each write waited up to %" PRIu64 " ms\n",
+               progress->slowed_ms);
     print_fence(progress);
     if (report->failure[0] != '\0')
         migrate_print_line(stdout, "failure: ", report->failure);
@@ -148,6 +196,8 @@ void migrate_print_json(const Decree__V1__MigrationReport *report)
     print_text("activity", progress->activity);
     print_text("trouble", progress->trouble[0] != '\0' ? progress->trouble : report->relay_trouble);
     print_text("failure", report->failure);
+    printf(",\"left_ms\":%" PRIu64 ",\"slowed_ms\":%" PRIu64, progress->left_ms,
+           progress->slowed_ms);
     printf(",\"fence_lifts\":%" PRIu64 ",\"stray_revisions\":%" PRId64 ",\"etcd_is_open\":%s",
            progress->fence_lifts, progress->stray_revisions,
            progress->etcd_is_open ? "true" : "false");

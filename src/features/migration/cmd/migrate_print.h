@@ -19,4 +19,7 @@ void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *
 void migrate_print_status(const Decree__V1__MigrationReport *report);
 void migrate_print_json(const Decree__V1__MigrationReport *report);
 
+/* Prints the steps of a way back by a snapshot to standard error. endpoint is an address of decree. */
+void migrate_print_new_etcd(const Decree__V1__MigrationReport *report, const char *endpoint);
+
 #endif

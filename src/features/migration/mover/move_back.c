@@ -6,6 +6,7 @@
  */
 #include <inttypes.h>
 
+#include "etcd_lock.h"
 #include "kv_walk.h"
 #include "mover_inside.h"
 
@@ -13,10 +14,9 @@
 #define SAMPLE_KEYS 16
 #define RETRY_MS 1000u
 #define MISMATCHES_MAX 3u
-#define SHORT_LEASE_SECONDS 60
+#define SHORT_LEASE_SECONDS 15
 #define LONG_LEASES_IN_PAUSE_MAX 256u
 #define REVOKED_MS 200u /* in which a former leader's revocations have failed at the fence */
-#define RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
 
 /* ---- is it an earlier state of this store? ---- */
 
@@ -81,8 +81,8 @@ static bool check_keys(struct mover *mover)
     }
     remote_free(response);
     return mover_is_current(mover) &&
-           (is_ours ||
-            mover_fail(mover, MOVER_GIVES_UP, "etcd has keys that decree has never had" RESTORE));
+           (is_ours || mover_fail(mover, MOVER_GIVES_UP,
+                                  "etcd has keys that decree has never had" MOVER_RESTORE));
 }
 
 static bool find_position(struct mover *mover)
@@ -100,12 +100,13 @@ static bool find_position(struct mover *mover)
                                                   : "this cluster of decree");
     if (work->position > mover->revision)
         return mover_fail(mover, MOVER_GIVES_UP,
-                          "etcd is at revision %" PRId64 ", which decree has not reached" RESTORE,
+                          "etcd is at revision %" PRId64
+                          ", which decree has not reached" MOVER_RESTORE,
                           work->position);
     if (work->position < mover->forgotten)
         return mover_fail(mover, MOVER_GIVES_UP,
                           "etcd is at revision %" PRId64
-                          ", and decree has compacted up to %" PRId64 RESTORE,
+                          ", and decree has compacted up to %" PRId64 MOVER_RESTORE,
                           work->position, mover->forgotten);
     work->is_proven = false; /* the last revisions may be somebody else's */
     work->knows_position = true;
@@ -266,7 +267,7 @@ static bool prove(struct mover *mover)
     return mover_fail(
         mover, ++mover->work.mismatches < MISMATCHES_MAX ? MOVER_TRIES_AGAIN : MOVER_GIVES_UP,
         "at revision %" PRId64 ", the hash is %" PRIu32 " in etcd and %" PRIu32
-        " in decree" RESTORE,
+        " in decree" MOVER_RESTORE,
         here.revision, there.hash, here.hash);
 }
 
@@ -291,14 +292,14 @@ static bool list_leases_by_length(struct mover *mover, struct lease_rows *short_
 }
 
 /* Clients count from their last renewal in decree, so etcd has to count from a later time. Tending has left each lease three
- * quarters of its time, so many long ones can wait until after the pause. With users they cannot: the own
- * user is gone by then, and the operator's may have lost its rights in decree. */
+ * quarters of its time, so many long ones can wait until after the pause. The own user stays in etcd until then,
+ * because the operator's may have lost its rights in decree. */
 static bool renew_in_pause(struct mover *mover)
 {
     struct lease_rows short_ones = {0}, long_ones = {0};
     bool is_done = list_leases_by_length(mover, &short_ones, &long_ones) &&
                    mover_call_for_leases(mover, LEASES_RENEW, &short_ones) &&
-                   (long_ones.count <= LONG_LEASES_IN_PAUSE_MAX || mover->is_auth_enabled
+                   (long_ones.count <= LONG_LEASES_IN_PAUSE_MAX
                         ? mover_call_for_leases(mover, LEASES_RENEW, &long_ones)
                         : mover_propose(mover, MIGRATION_OWE, true, 0, 0, (struct kv_bytes){0}));
 
@@ -307,13 +308,37 @@ static bool renew_in_pause(struct mover *mover)
     return is_done;
 }
 
+static int by_seconds(const void *one, const void *other)
+{
+    const struct lease_row *first = one, *second = other;
+
+    if (first->number != second->number)
+        return first->number < second->number ? -1 : 1;
+    return (first->id > second->id) - (first->id < second->id);
+}
+
+static bool leave_etcd(struct mover *mover)
+{
+    bool has_own_user;
+
+    return (etcd_lock_has_own_user(&mover->remote, &has_own_user) &&
+            (!has_own_user || etcd_lock_remove_own_user(&mover->remote))) ||
+           mover_fail_remote(mover);
+}
+
+/* The shortest leases go first. If the own user is gone, an earlier mover has done all of it. */
 bool move_back_renew_the_rest(struct mover *mover)
 {
     struct lease_rows short_ones = {0}, long_ones = {0};
     bool is_done = mover_note(mover, "renewing the leases in etcd") &&
-                   list_leases_by_length(mover, &short_ones, &long_ones) &&
-                   mover_call_for_leases(mover, LEASES_RENEW, &long_ones);
+                   list_leases_by_length(mover, &short_ones, &long_ones);
 
+    if (long_ones.count > 1)
+        qsort(long_ones.all, long_ones.count, sizeof(long_ones.all[0]), by_seconds);
+    mover->remote.lacks_own_user = false;
+    is_done = is_done &&
+              ((mover_call_for_leases(mover, LEASES_RENEW, &long_ones) && leave_etcd(mover)) ||
+               (mover->remote.status != GRPC_UNAVAILABLE && mover_own_user_is_gone(mover)));
     lease_rows_release(&short_ones);
     lease_rows_release(&long_ones);
     return is_done && mover_propose(mover, MIGRATION_OWE, false, 0, 0, (struct kv_bytes){0}) &&

@@ -15,6 +15,9 @@
 #include "logger.h"
 #include "mover_ports.h"
 
+/* A failure ends with these words if the way back needs a new etcd. The command then prints the steps. */
+#define MOVER_RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
+
 struct mover;
 
 /* The ports are copied. logger is borrowed, and may be NULL; only looks at the member write to it. Returns NULL when out of

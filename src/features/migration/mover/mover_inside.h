@@ -19,6 +19,7 @@
 #include "alarm_fence.h"
 #include "migration.h"
 #include "mover.h"
+#include "pace.h"
 #include "remote.h"
 
 #define MOVER_TEXT_BYTES 1000u
@@ -90,8 +91,9 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
         locked_revision; /* of decree's users, when etcd was locked; 0: it has to be locked again */
     uint64_t revocations, revocations_ms,
         opening_ms; /* of the lock; from these, the time that unlocking will take */
-    uint64_t paced_ms;
-    int64_t paced_position, paced_revision;
+    struct pace pace;
+    size_t extra_revisions; /* A window may be so much longer than a chain; see replay.c. */
+    int64_t bare_revision;  /* etcd has found this revision too large with its guards. */
 };
 
 struct mover {

@@ -9,6 +9,12 @@
  * Calls that are under way together reach etcd's log in any order. So the txns of a window of small revisions are chained by their
  * else branches, the latest first, and the chain is sent once for each of them. Each copy makes whichever revision is next.
  *
+ * A window may be longer than a chain. Each copy then has only the txns around its own place, so a copy that comes far too early or
+ * too late makes nothing, and the next window begins there. Such a window has no key that it creates and deletes again, because
+ * a late copy would create it once more.
+ *
+ * A revision that is too large with its guards goes alone and without them. remote_act() keeps it from coming twice.
+ *
  * etcd takes 128 ops in a txn, and 1.5 MiB. A larger revision has nested txns, and a large deletion is sent as what it was: the
  * deletion of a range, or the end of a lease.
  */
@@ -21,21 +27,23 @@
 #include "kv_walk.h"
 #include "mover_inside.h"
 
-#define REVISIONS_MAX 256u                  /* of a portion */
+#define REVISIONS_MAX 1024u                 /* of a portion */
 #define PORTION_BYTES ((size_t)1 << 20)     /* after which it ends with its revision */
 #define DELETED_BYTES_MAX ((size_t)2 << 20) /* of a revision; further deletions are only counted */
 #define REQUEST_BYTES ((size_t)1 << 20)     /* that etcd surely takes */
 #define CHANGES_PER_LOOK 1024u
 #define FLAT_OPS_MAX 120u
 #define NESTED_OPS 32u /* three levels of them stay below etcd's limit */
-#define WINDOW_REVISIONS 16u
+#define CHAIN_REVISIONS 16u
+#define WINDOW_GROWTH 8u
+#define CHAIN_AHEAD 5u /* A copy has so many txns after its own. */
+#define WINDOW_REVISIONS REMOTE_BATCH
 #define WINDOW_BYTES ((size_t)48 << 10) /* of a chain */
 #define COMPARES_MAX 3u
 #define RUN_MIN 64u
 #define STAND_IN_SECONDS 60 /* of a lease that has ended in decree by now */
-#define PACE_MS 500u
-#define DELAY_MS_MAX 512u
-#define RESTORE "; go back to an etcd that is restored from a new snapshot of decree"
+#define DELAY_MS_MAX \
+    512u /* It bounds the delay that members of the release 0.3.0 give each write. */
 
 /* ---- the changes of some revisions ---- */
 
@@ -154,7 +162,8 @@ static bool portion_read(struct mover *mover, struct portion *portion)
                           "a slab file of this member is damaged; see its log");
     if (portion->is_lost || portion->main == 0)
         return mover_fail(mover, MOVER_GIVES_UP,
-                          "decree has compacted the revision %" PRId64 ", which etcd lacks" RESTORE,
+                          "decree has compacted the revision %" PRId64
+                          ", which etcd lacks" MOVER_RESTORE,
                           portion->first);
     portion->last = portion->main;
     reader_init(&reader, portion->bytes.data, portion->bytes.size);
@@ -221,7 +230,6 @@ struct revision_txn {
     uint64_t skipped;
     Etcdserverpb__TxnRequest txn;
     Etcdserverpb__Compare compares[COMPARES_MAX], *compare_list[COMPARES_MAX];
-    Etcdserverpb__RequestOp earlier, *earlier_list; /* the else branch */
     Etcdserverpb__LeaseRevokeRequest revoke;
     const ProtobufCMessage *request;
 };
@@ -379,7 +387,7 @@ static bool make_revocation(struct mover *mover, struct revision_txn *txn)
     mover->work.is_proven = mover->work.is_proven && txn->revoke.id == 0;
     return txn->revoke.id != 0 || txn->skipped == 0 ||
            mover_fail(mover, MOVER_GIVES_UP,
-                      "the revision %" PRId64 " is too large for a txn of etcd" RESTORE,
+                      "the revision %" PRId64 " is too large for a txn of etcd" MOVER_RESTORE,
                       txn->changes[0].pair.mod_revision);
 }
 
@@ -406,8 +414,11 @@ static bool make_txn(struct mover *mover, struct portion *portion, struct revisi
     etcdserverpb__txn_request__init(&txn->txn);
     txn->txn.success = ops;
     txn->txn.n_success = nest(arena, ops, count);
-    add_guards(txn);
     txn->request = &txn->txn.base;
+    if (txn->changes[0].pair.mod_revision != mover->work.bare_revision)
+        add_guards(txn);
+    else if (txn->count == 1 && !txn->changes[0].deleted && ops[0] != NULL)
+        txn->request = &ops[0]->request_put->base;
     if (arena->exhausted)
         return mover_fail_memory(mover);
     if ((txn->skipped > 0 && (end.size == 0 || portion->is_too_large)) ||
@@ -434,39 +445,66 @@ static int64_t revision_made(const ProtobufCMessage *message, int64_t last)
     return last;
 }
 
-/* last is the window's last revision. */
-static bool judge_answer(struct mover *mover, const struct remote_call *call, int64_t last)
+static bool says_too_large(const char *text)
+{
+    return strstr(text, "too large") != NULL || strstr(text, "larger than max") != NULL;
+}
+
+static bool judge_refusal(struct mover *mover, const struct remote_call *call)
 {
     struct mover_work *work = &mover->work;
-    int64_t made = call->response != NULL ? revision_made(call->response, last) : 0;
-    int64_t reached = call->response != NULL
-                          ? ((const Etcdserverpb__TxnResponse *)call->response)->header->revision
-                          : 0;
+    const char *text = call->wire.text;
 
-    if (made != 0 && made == reached)
-        return true;
-    work->knows_position = false;
-    if (made != 0 || (call->response != NULL && reached < last))
-        return mover_fail(mover, MOVER_GIVES_UP,
-                          "etcd has a change that decree lacks, at about revision %" PRId64
-                          ": a client with root's rights has "
-                          "written to it, or a lease has ended there" RESTORE,
-                          reached);
-    if (call->response != NULL)
-        return mover_fail(mover, MOVER_TRIES_AGAIN, "etcd is further than expected");
-    work->is_prepared = work->is_prepared && strstr(call->wire.text, "corrupt cluster") == NULL;
-    if (strstr(call->wire.text, "too large") != NULL ||
-        strstr(call->wire.text, "larger than max") != NULL ||
-        strstr(call->wire.text, "too many operations") != NULL ||
-        strstr(call->wire.text, "duplicate key") != NULL ||
-        strstr(call->wire.text, "space exceeded") != NULL)
-        return mover_fail(mover, MOVER_GIVES_UP,
-                          "etcd refuses the revision %" PRId64
-                          ": %s; raise its --max-request-bytes, --max-txn-ops or "
-                          "--quota-backend-bytes, and go back again",
-                          work->position + 1, call->wire.text);
+    work->is_prepared = work->is_prepared && strstr(text, "corrupt cluster") == NULL;
+    if (says_too_large(text) && work->bare_revision != work->position + 1)
+        work->bare_revision = work->position + 1;
+    else if (says_too_large(text) || strstr(text, "too many operations") != NULL ||
+             strstr(text, "duplicate key") != NULL || strstr(text, "space exceeded") != NULL)
+        return mover_fail(
+            mover, MOVER_GIVES_UP,
+            "etcd refuses the revision %" PRId64
+            ": %s; raise its --max-request-bytes, --max-txn-ops or --quota-backend-bytes, and go back again",
+            work->position + 1, text);
     return mover_fail(mover, MOVER_TRIES_AGAIN, "%s: Txn: %s", mover->remote.urls[mover->remote.at],
-                      call->wire.text[0] != '\0' ? call->wire.text : mover->remote.text);
+                      text[0] != '\0' ? text : mover->remote.text);
+}
+
+static bool fail_foreign_change(struct mover *mover, int64_t revision)
+{
+    return mover_fail(
+        mover, MOVER_GIVES_UP,
+        "etcd has a change that decree lacks, at about revision %" PRId64
+        ": a client with root's rights has written to it, or a lease has ended there" MOVER_RESTORE,
+        revision);
+}
+
+/* lasts has the last revision of each call's chain. On success, the position is where etcd is now. */
+static bool judge_answers(struct mover *mover, const struct remote_call *calls,
+                          const int64_t *lasts, size_t count)
+{
+    struct mover_work *work = &mover->work;
+    int64_t position = work->position, highest = 0;
+
+    work->knows_position = false;
+    for (size_t i = 0; i < count; i++) {
+        const Etcdserverpb__TxnResponse *response = (const void *)calls[i].response;
+        int64_t made;
+
+        if (response == NULL)
+            return judge_refusal(mover, &calls[i]);
+        made = revision_made(calls[i].response, lasts[i]);
+        if (made != 0 && made != response->header->revision)
+            return fail_foreign_change(mover, response->header->revision);
+        position += made != 0;
+        highest = response->header->revision > highest ? response->header->revision : highest;
+    }
+    if (position == work->position || highest != position)
+        return highest < lasts[count - 1]
+                   ? fail_foreign_change(mover, highest)
+                   : mover_fail(mover, MOVER_TRIES_AGAIN, "etcd is further than expected");
+    work->position = position;
+    work->knows_position = true;
+    return true;
 }
 
 /* A missing key shows that its deletion has come only if the key exists at the start of the window and all through it. */
@@ -478,14 +516,52 @@ static bool shows_its_revision(const struct kv_change *start, const struct kv_ch
     return true;
 }
 
-static void chain(struct revision_txn *txn, struct revision_txn *earlier)
+struct chain_link {
+    Etcdserverpb__TxnRequest txn;
+    Etcdserverpb__RequestOp earlier, *earlier_list; /* This is the else branch. */
+};
+
+/* Returns NULL when out of memory. */
+static const ProtobufCMessage *make_chain(struct arena *arena, const struct revision_txn *txns,
+                                          size_t count)
 {
-    etcdserverpb__request_op__init(&txn->earlier);
-    txn->earlier.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
-    txn->earlier.request_txn = &earlier->txn;
-    txn->earlier_list = &txn->earlier;
-    txn->txn.failure = &txn->earlier_list;
-    txn->txn.n_failure = 1;
+    struct chain_link *links;
+
+    if (count == 1)
+        return txns[0].request;
+    links = arena_alloc(arena, count * sizeof(*links));
+    for (size_t i = 0; links != NULL && i < count; i++) {
+        links[i].txn = txns[i].txn;
+        if (i == 0)
+            continue;
+        etcdserverpb__request_op__init(&links[i].earlier);
+        links[i].earlier.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
+        links[i].earlier.request_txn = &links[i - 1].txn;
+        links[i].earlier_list = &links[i].earlier;
+        links[i].txn.failure = &links[i].earlier_list;
+        links[i].txn.n_failure = 1;
+    }
+    return links != NULL ? &links[count - 1].txn.base : NULL;
+}
+
+struct window_load {
+    size_t ops, bytes;
+    bool has_large, has_passing_key; /* Either keeps the window as short as a chain. */
+};
+
+static void add_load(struct window_load *load, const struct kv_change *start,
+                     const struct kv_change *first, size_t count)
+{
+    size_t ops = count > COMPARES_MAX ? count : COMPARES_MAX, bytes = 0;
+
+    for (size_t i = 0; i < count; i++)
+        bytes += kv_change_bytes_max(&first[i]) + COMPARES_MAX * first[i].pair.key.size;
+    load->ops += ops;
+    load->bytes += bytes;
+    load->has_large |= ops > FLAT_OPS_MAX / CHAIN_REVISIONS ||
+                       bytes > WINDOW_BYTES / CHAIN_REVISIONS;
+    for (size_t i = 0; i < count && !load->has_large; i++)
+        load->has_passing_key |= !shows_its_revision(start, &first[i]);
 }
 
 /* Returns the number of txns, or 0 after a failure. The ops of nested txns add up in etcd's limit, so a revision with many changes
@@ -493,32 +569,44 @@ static void chain(struct revision_txn *txn, struct revision_txn *earlier)
 static size_t make_window(struct mover *mover, struct portion *portion, size_t at,
                           struct revision_txn *txns)
 {
-    size_t count = 0, ops = 0, bytes = 0;
+    size_t most = mover->work.bare_revision == mover->work.position + 1
+                      ? 1
+                      : CHAIN_REVISIONS + mover->work.extra_revisions;
+    const struct kv_change *start = &portion->changes[at];
+    struct window_load load = {0};
+    size_t count = 0;
 
-    for (size_t end = at; at < portion->count && count < WINDOW_REVISIONS; at = end) {
+    for (size_t end = at; at < portion->count && count < most; at = end) {
         const struct kv_change *first = &portion->changes[at];
 
-        for (; end < portion->count &&
-               portion->changes[end].pair.mod_revision == first->pair.mod_revision;
-             end++)
-            bytes += kv_change_bytes_max(&portion->changes[end]) +
-                     COMPARES_MAX * portion->changes[end].pair.key.size;
-        ops += end - at > COMPARES_MAX ? end - at : COMPARES_MAX;
-        if (count > 0 && (ops > FLAT_OPS_MAX || bytes > WINDOW_BYTES ||
-                          !shows_its_revision(txns[0].changes, first - 1)))
+        while (end < portion->count &&
+               portion->changes[end].pair.mod_revision == first->pair.mod_revision)
+            end++;
+        add_load(&load, start, first, end - at);
+        if (count >= CHAIN_REVISIONS
+                ? load.has_large || load.has_passing_key
+                : count > 0 && (load.ops > FLAT_OPS_MAX || load.bytes > WINDOW_BYTES ||
+                                !shows_its_revision(start, first - 1)))
             break;
         txns[count] = (struct revision_txn){.changes = first,
                                             .count = end - at,
                                             .before = at > 0 ? first - 1 : NULL,
                                             .skipped = end == portion->count ? portion->skipped
                                                                              : 0};
-        if (!make_txn(mover, portion, &txns[count]))
+        if (!make_txn(mover, portion, &txns[count++]))
             return 0;
-        if (count > 0)
-            chain(&txns[count], &txns[count - 1]);
-        count++;
     }
     return count;
+}
+
+/* A window grows while nearly all its copies make a revision, and shrinks if many are wasted. */
+static void fit_window(struct mover_work *work, size_t count, size_t made)
+{
+    if (4 * made < 3 * count)
+        work->extra_revisions -= (work->extra_revisions + 3) / 4;
+    else if (count == CHAIN_REVISIONS + work->extra_revisions &&
+             count + WINDOW_GROWTH <= WINDOW_REVISIONS)
+        work->extra_revisions += WINDOW_GROWTH;
 }
 
 /* etcd is at the revision before the change `at`. */
@@ -526,45 +614,65 @@ static bool send_window(struct mover *mover, struct portion *portion, size_t at)
 {
     struct revision_txn txns[WINDOW_REVISIONS];
     struct remote_call calls[WINDOW_REVISIONS];
-    size_t count = make_window(mover, portion, at, txns);
-    int64_t last = mover->work.position + (int64_t)count;
-    bool is_fine = true;
+    int64_t lasts[WINDOW_REVISIONS], position = mover->work.position;
+    size_t count = make_window(mover, portion, at, txns),
+           length = count < CHAIN_REVISIONS ? count : CHAIN_REVISIONS;
+    bool is_fine;
 
-    if (count == 0 || !mover_may_act(mover))
+    if (count == 0)
         return false;
-    for (size_t i = 0; i < count; i++)
-        calls[i].request = txns[count - 1].request;
+    for (size_t i = 0; i < count; i++) {
+        size_t end = i + 1 + CHAIN_AHEAD;
+
+        end = end < length ? length : end > count ? count : end;
+        lasts[i] = position + (int64_t)end;
+        calls[i].request = make_chain(&portion->arena, &txns[end - length], length);
+        if (calls[i].request == NULL)
+            return mover_fail_memory(mover);
+    }
     (void)remote_act(&mover->remote, calls, count);
-    for (size_t i = 0; i < count && is_fine; i++)
-        is_fine = judge_answer(mover, &calls[i], last);
+    is_fine = judge_answers(mover, calls, lasts, count);
     remote_release(calls, count);
     arena_reset(&portion->arena);
     if (is_fine)
-        mover->work.position = last;
+        fit_window(&mover->work, count, (size_t)(mover->work.position - position));
     return is_fine;
 }
 
-/* etcd takes one txn after the other, which may be slower than decree's clients write. Then these are delayed. The floor follows
- * etcd, so that compactions free what it has. */
+static uint64_t delay_of(const struct mover *mover)
+{
+    uint64_t gap_us = mover->work.pace.gap_us;
+
+    if (gap_us == 0)
+        return 0;
+    if (mover_has_new_peers(mover))
+        return MIGRATION_GAP | gap_us;
+    return gap_us / 100 < DELAY_MS_MAX ? gap_us / 100 : DELAY_MS_MAX;
+}
+
+/* etcd may be slower than decree's clients write. The floor follows etcd, so that compactions free what it has. */
 static bool keep_pace(struct mover *mover)
 {
-    struct mover_work *work = &mover->work;
-    int64_t sent = work->position - work->paced_position,
-            written = mover->revision - work->paced_revision;
-    uint64_t delay_ms = mover->state.delay_ms;
+    struct pace *pace = &mover->work.pace;
+    int64_t position = mover->work.position;
 
-    mover->progress.etcd_revision = work->position;
-    if (mover->state.phase != MIGRATION_RETURNING || mover_now_ms(mover) < work->paced_ms + PACE_MS)
+    mover->progress.etcd_revision = position;
+    if (mover->state.phase != MIGRATION_RETURNING || mover_now_ms(mover) < pace->at_ms + PACE_MS)
         return true;
-    if (work->paced_ms != 0 && written > sent / 3 * 2 &&
-        mover->revision - work->position > (int64_t)REMOTE_BATCH)
-        delay_ms = delay_ms == 0 ? 4 : delay_ms < DELAY_MS_MAX ? 2 * delay_ms : delay_ms;
-    else if (written < sent / 4)
-        delay_ms /= 2;
-    work->paced_ms = mover_now_ms(mover);
-    work->paced_position = work->position;
-    work->paced_revision = mover->revision;
-    return mover_propose(mover, MIGRATION_HOLD, (uint64_t)work->position + 1, delay_ms, 0,
+    pace_update(pace, mover_now_ms(mover), position, mover->revision);
+    if (pace->is_hopeless)
+        return mover_fail(mover, MOVER_GIVES_UP,
+                          "etcd cannot catch up: it takes %" PRIu64
+                          " revisions a second, and the writers make %" PRIu64
+                          " although each write waits up to %" PRIu64
+                          " ms; stop some writers, or let writes wait longer "
+                          "with --max-pause",
+                          pace->sent, pace->written, migration_longest_delay_ms(&mover->state));
+    mover->progress.left_ms = pace->left_ms;
+    mover->progress.limit_per_second = pace->gap_us > 0 ? pace->sent / 2 + 1 : 0;
+    if (pace->gap_us > 0)
+        mover->progress.slowed_ms = migration_longest_delay_ms(&mover->state);
+    return mover_propose(mover, MIGRATION_HOLD, (uint64_t)position + 1, delay_of(mover), 0,
                          (struct kv_bytes){0}) &&
            mover_note(mover, mover->progress.activity);
 }

@@ -235,7 +235,8 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
         return false;
     if (goal != USERS_LOCKED)
         return (etcd_lock_remove_record(&plan->lock) &&
-                etcd_lock_remove_own_user(&mover->remote)) ||
+                ((goal == USERS_OPEN && mover->state.owes_renewals != 0) ||
+                 etcd_lock_remove_own_user(&mover->remote))) ||
                mover_fail_remote(mover);
     if (!etcd_lock_add_own_user(&plan->lock, plan->present) ||
         !etcd_lock_set_root(&plan->lock, true) || !etcd_lock_record(&plan->lock, plan->open))

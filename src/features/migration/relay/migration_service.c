@@ -90,6 +90,8 @@ static void reply_report(struct grpc_call *call)
     report.etcd_cluster_id = migration->source_id;
     report.revision = kv_revision(call_kv(call));
     report.keeps_history = migration->holds != 0 && migration_serves(migration);
+    report.tail_revisions = report.keeps_history ? report.revision + 1 - (int64_t)migration->floor
+                                                 : 0;
     report.failure = failure;
     report.has_whole_store = migration_has_whole_store(migration);
     report.owes_renewals = migration->owes_renewals != 0;

@@ -34,6 +34,7 @@ struct passage {
     bool borrows_certificate, has_no_token; /* how it goes to etcd; see pick_proof() */
     struct relay_hearing hearing;
     uint64_t waiting_since_ms;
+    uint64_t due_ms;   /* A write waits until then while etcd catches up. */
     bool is_busy;      /* the backend has a read or a command of it */
     bool is_confirmed; /* that has come back */
     bool is_sent;
@@ -361,7 +362,21 @@ static bool changes_users(const struct grpc_call *call)
 
 static bool is_delayed(const struct grpc_call *call, uint64_t delay_ms)
 {
-    return call_method(call)->metric == METHOD_WRITES && grpc_age_ms(call) < delay_ms;
+    return call_method(call)->metric == METHOD_WRITES && delay_ms > 0 && !call->was_detoured;
+}
+
+/* Each write gets the next free moment, so the rate of all writers is limited, however many they are. */
+static uint64_t draw_due_ms(struct relay *relay, uint64_t now_ms)
+{
+    const struct migration *migration = relay_migration(relay);
+    uint64_t latest_us = (now_ms + migration_longest_delay_ms(migration)) * 1000,
+             due_us = relay->next_write_us;
+
+    if ((migration->delay_ms & MIGRATION_GAP) == 0)
+        return now_ms + migration->delay_ms;
+    due_us = due_us < now_ms * 1000 ? now_ms * 1000 : due_us > latest_us ? latest_us : due_us;
+    relay->next_write_us = due_us + migration->delay_ms % MIGRATION_GAP;
+    return due_us / 1000;
 }
 
 static bool is_pausing(const struct migration *migration)
@@ -376,7 +391,8 @@ static void passage_depart(struct passage *passage)
     const struct migration *migration = relay_migration(passage->relay);
     uint64_t waited_ms = tasks_now_ms(passage_tasks(passage)) - passage->waiting_since_ms;
 
-    if (migration_serves(migration) && !is_delayed(passage->call, migration->delay_ms)) {
+    if (migration_serves(migration) &&
+        (migration->delay_ms == 0 || tasks_now_ms(passage_tasks(passage)) >= passage->due_ms)) {
         passage_go_home(passage);
     } else if (waited_ms > passage->relay->services->request_timeout_ms) {
         passage_fail(passage, ETCD_TIMEOUT);
@@ -698,6 +714,8 @@ static struct passage *passage_new(struct grpc_call *call)
     passage->is_unary = call_method(call)->stream == NULL;
     passage->is_stream = grpc_is_stream(call);
     passage->waiting_since_ms = tasks_now_ms(call_tasks(call));
+    if (call_method(call)->metric == METHOD_WRITES)
+        passage->due_ms = draw_due_ms(passage->relay, passage->waiting_since_ms);
     list_init(&passage->link);
     list_append(&passage->relay->passages, &passage->link);
     task_init(&passage->task, passage_run, passage_drop);

@@ -30,6 +30,7 @@ struct relay {
     uint64_t attempt, order, delay_ms;
     bool is_active; /* calls have to pass relay_takes() */
     bool has_local_streams;
+    uint64_t next_write_us; /* The next write may begin then; see MIGRATION_GAP. */
 };
 
 static inline struct relay *call_relay(const struct grpc_call *call)

@@ -385,7 +385,7 @@ static enum kv_error apply_step(struct kv *kv, const struct command_extension *s
     case MIGRATION_STREAMS:
         if (!is_in(kv, PHASE(FOLLOWING)))
             return KV_OUT_OF_TURN;
-        kv->migration.delay_ms = step->numbers[0] != 0;
+        state_of(kv)->delay_ms = step->numbers[0] != 0;
         return KV_OK;
     case MIGRATION_NOTE:
         set_bytes(kv, &state_of(kv)->note, step->data);

@@ -43,6 +43,10 @@
 #define MIGRATION_TEXT_BYTES_MAX ((size_t)1 << 20)     /* of source, note and failure */
 #define MIGRATION_ENDLESS_SECONDS KV_LEASE_SECONDS_MAX /* of a lease that only a key has named */
 
+/* While etcd catches up, delay_ms slows the writers. With this bit, the lower bits are the microseconds that each member leaves
+ * between two writes. Without it, each write waits so many milliseconds, which is all that the release 0.3.0 can do. */
+#define MIGRATION_GAP (UINT64_C(1) << 32)
+
 enum migration_phase {
     MIGRATION_NONE = 0,
     MIGRATION_COPYING,   /* etcd serves; this store is filled from a snapshot */
@@ -98,7 +102,7 @@ enum migration_touch { MIGRATION_UNTOUCHED = 0, MIGRATION_WAS_OPEN, MIGRATION_HA
     X(passwords_revision) /* etcd has the passwords that were set up to this auth revision */ \
     X(holds)              /* compactions free nothing above the floor */                      \
     X(floor)              /* a revision, plus 1 */                                            \
-    X(delay_ms)           /* of writes in RETURNING; 1 in FOLLOWING: streams wait */          \
+    X(delay_ms)           /* see MIGRATION_GAP; 1 in FOLLOWING: streams wait */               \
     X(touch)              /* enum migration_touch */                                          \
     X(owes_renewals)      /* etcd may end long leases earlier than their clients expect */    \
     X(is_on_trial)        /* BACK has named the source, and no mover has used it yet */       \
@@ -135,6 +139,12 @@ static inline bool migration_relays(const struct migration *migration)
     return migration->has_users != 0 &&
            (migration->phase == MIGRATION_COPYING || migration->phase == MIGRATION_FOLLOWING ||
             migration->phase == MIGRATION_PASSING || migration->phase == MIGRATION_LIFTING);
+}
+
+/* However many writers there are, the gaps delay none of them for longer. */
+static inline uint64_t migration_longest_delay_ms(const struct migration *migration)
+{
+    return migration->pause_ms / 3 * 2;
 }
 
 /* While streams wait, etcd's count of open streams shows only those of other clients. */

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: MIT */
+/* pace.c -- see pace.h. */
+#include "pace.h"
+
+#define SMALL_LAG \
+    128 /* With fewer revisions, etcd waits for the writers, and its rate says nothing. */
+#define BREAK_MS 5000u  /* After so long without an update, the mover has done something else. */
+#define TRIAL_MS 15000u /* Within this time, a limit has to make the lag smaller. */
+#define FAILED_TRIALS_MAX 2u
+#define GAP_US_MIN 20u
+#define GAP_US_MAX 200000u
+
+static uint64_t next_gap_us(const struct pace *pace)
+{
+    uint64_t wanted = pace->sent / 2 + 1, gap_us = pace->gap_us * pace->written / wanted;
+
+    if (pace->gap_us == 0)
+        gap_us = 3 * pace->written > 2 * pace->sent ? 1000000 / wanted : 0;
+    else if (gap_us > 2 * pace->gap_us)
+        gap_us = 2 * pace->gap_us;
+    else if (gap_us < pace->gap_us / 4 * 3)
+        gap_us = pace->gap_us / 4 * 3;
+    return gap_us < GAP_US_MIN ? 0 : gap_us > GAP_US_MAX ? GAP_US_MAX : gap_us;
+}
+
+static void judge_trial(struct pace *pace, uint64_t now_ms, int64_t lag)
+{
+    if (pace->trial_ms != 0 && now_ms < pace->trial_ms + TRIAL_MS)
+        return;
+    pace->failed_trials = pace->trial_ms != 0 && lag >= pace->trial_lag ? pace->failed_trials + 1
+                                                                        : 0;
+    pace->is_hopeless = pace->failed_trials >= FAILED_TRIALS_MAX;
+    pace->trial_ms = now_ms;
+    pace->trial_lag = lag;
+}
+
+void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t revision)
+{
+    uint64_t passed_ms = now_ms - pace->at_ms;
+    int64_t lag = revision - position;
+
+    if (pace->at_ms == 0 || passed_ms == 0 || passed_ms > BREAK_MS || position < pace->position ||
+        lag <= SMALL_LAG) {
+        pace->gap_us -= lag <= SMALL_LAG ? pace->gap_us / 8 : 0;
+        pace->gap_us = pace->gap_us < GAP_US_MIN ? 0 : pace->gap_us;
+        pace->trial_ms = pace->left_ms = 0;
+    } else {
+        uint64_t sent = (uint64_t)(position - pace->position) * 1000 / passed_ms;
+
+        pace->sent = pace->sent == 0 ? sent : (3 * pace->sent + sent) / 4;
+        pace->written = (uint64_t)(revision - pace->revision) * 1000 / passed_ms;
+        pace->gap_us = next_gap_us(pace);
+        pace->left_ms = pace->sent > pace->written
+                            ? (uint64_t)lag * 1000 / (pace->sent - pace->written)
+                            : 0;
+        judge_trial(pace, now_ms, lag);
+    }
+    pace->at_ms = now_ms;
+    pace->position = position;
+    pace->revision = revision;
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: MIT */
+/* test_pace.c -- the brake of the way back, with writers that each wait for their last answer. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "pace.h"
+
+#define MEMBERS 3u
+#define FREE_RATE 20000u
+
+/* Each write waits a second at most. Returns the seconds until etcd has caught up, or the brake has given up. */
+static uint64_t run(struct pace *pace, uint64_t writers, uint64_t free_rate, uint64_t etcd_rate)
+{
+    int64_t position = 0, revision = 10000;
+    uint64_t now_ms = 0;
+
+    while (!pace->is_hopeless && revision - position > 200) {
+        uint64_t rate = pace->gap_us == 0 ? free_rate : MEMBERS * 1000000 / pace->gap_us;
+
+        rate = rate < writers ? writers : rate;
+        now_ms += PACE_MS;
+        assert_in_range(now_ms, 0, 1000000);
+        revision += (int64_t)(rate < free_rate ? rate : free_rate) / 2;
+        position += (int64_t)etcd_rate / 2;
+        pace_update(pace, now_ms, position < revision ? position : revision, revision);
+    }
+    return now_ms / 1000;
+}
+
+static void many_writers_are_limited_until_etcd_has_caught_up(void **state)
+{
+    struct pace pace = {0};
+
+    (void)state;
+    assert_in_range(run(&pace, 200, FREE_RATE, 600), 50, 120);
+    assert_false(pace.is_hopeless);
+    assert_in_range(pace.written, 250, 350);
+}
+
+static void slow_writers_stay_free(void **state)
+{
+    struct pace pace = {0};
+
+    (void)state;
+    assert_in_range(run(&pace, 10, 300, 600), 30, 35);
+    assert_int_equal(pace.gap_us, 0);
+}
+
+static void it_gives_up_early_if_no_limit_helps(void **state)
+{
+    struct pace pace = {0};
+
+    (void)state;
+    assert_in_range(run(&pace, 1000, FREE_RATE, 600), 0, 35);
+    assert_true(pace.is_hopeless);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(many_writers_are_limited_until_etcd_has_caught_up),
+        cmocka_unit_test(slow_writers_stay_free),
+        cmocka_unit_test(it_gives_up_early_if_no_limit_helps)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
