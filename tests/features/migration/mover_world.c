@@ -74,15 +74,15 @@ static enum kv_error write_to_etcd(struct command command, bool is_root)
     bool is_for_keys = command.op == COMMAND_PUT || command.op == COMMAND_DELETE_RANGE;
 
     if (world.is_etcd_lost)
-        return KV_MIGRATING;
+        return KV_OUT_OF_TURN;
     if (world.has_users && !is_for_keys) {
         if (!world.is_decree_lost && phase() != MIGRATION_NONE &&
             !migration_relays(kv_migration(world.decree)))
-            return KV_MIGRATING;
+            return KV_OUT_OF_TURN;
         command.caller.kind = CALLER_SERVER;
     } else if (world.has_users) {
         if (is_root && !root_logs_in())
-            return KV_MIGRATING;
+            return KV_OUT_OF_TURN;
         command.caller = (struct command_caller){CALLER_USER,
                                                  is_root ? TEXT("root") : TEXT("alice"),
                                                  kv_auth_revision(world.backend.kv)};

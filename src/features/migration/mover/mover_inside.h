@@ -93,7 +93,8 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
         opening_ms; /* of the lock; from these, the time that unlocking will take */
     struct pace pace;
     size_t extra_revisions; /* A window may be so much longer than a chain; see replay.c. */
-    int64_t bare_revision;  /* etcd has found this revision too large with its guards. */
+    unsigned resting_windows;
+    int64_t bare_revision; /* etcd has found this revision too large with its guards. */
 };
 
 struct mover {

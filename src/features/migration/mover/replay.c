@@ -36,7 +36,11 @@
 #define NESTED_OPS 32u /* three levels of them stay below etcd's limit */
 #define CHAIN_REVISIONS 16u
 #define WINDOW_GROWTH 8u
-#define CHAIN_AHEAD 5u /* A copy has so many txns after its own. */
+#define SHORT_CHAIN \
+    8u /* A copy in a longer window has so many txns, and SHORT_CHAIN_AHEAD of them after its own. */
+#define SHORT_CHAIN_AHEAD 2u
+#define RESTING_WINDOWS \
+    16u /* So many windows stay short after a long one has made less than they do. */
 #define WINDOW_REVISIONS REMOTE_BATCH
 #define WINDOW_BYTES ((size_t)48 << 10) /* of a chain */
 #define COMPARES_MAX 3u
@@ -602,11 +606,17 @@ static size_t make_window(struct mover *mover, struct portion *portion, size_t a
 /* A window grows while nearly all its copies make a revision, and shrinks if many are wasted. */
 static void fit_window(struct mover_work *work, size_t count, size_t made)
 {
-    if (4 * made < 3 * count)
-        work->extra_revisions -= (work->extra_revisions + 3) / 4;
-    else if (count == CHAIN_REVISIONS + work->extra_revisions &&
-             count + WINDOW_GROWTH <= WINDOW_REVISIONS)
+    if (work->resting_windows > 0) {
+        work->resting_windows--;
+    } else if (made < count && made < CHAIN_REVISIONS && work->extra_revisions <= WINDOW_GROWTH) {
+        work->extra_revisions = 0;
+        work->resting_windows = RESTING_WINDOWS;
+    } else if (4 * made < 3 * count) {
+        work->extra_revisions -= (work->extra_revisions + 2) / 3;
+    } else if (count == CHAIN_REVISIONS + work->extra_revisions &&
+               count + WINDOW_GROWTH <= WINDOW_REVISIONS) {
         work->extra_revisions += WINDOW_GROWTH;
+    }
 }
 
 /* etcd is at the revision before the change `at`. */
@@ -616,13 +626,13 @@ static bool send_window(struct mover *mover, struct portion *portion, size_t at)
     struct remote_call calls[WINDOW_REVISIONS];
     int64_t lasts[WINDOW_REVISIONS], position = mover->work.position;
     size_t count = make_window(mover, portion, at, txns),
-           length = count < CHAIN_REVISIONS ? count : CHAIN_REVISIONS;
+           length = count <= CHAIN_REVISIONS ? count : SHORT_CHAIN;
     bool is_fine;
 
     if (count == 0)
         return false;
     for (size_t i = 0; i < count; i++) {
-        size_t end = i + 1 + CHAIN_AHEAD;
+        size_t end = i + 1 + SHORT_CHAIN_AHEAD;
 
         end = end < length ? length : end > count ? count : end;
         lasts[i] = position + (int64_t)end;
