@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_migrate_fence.py -- the fence of a migration takes rights and gives none, with whichever real etcd the tests have."""
+"""test_migrate_fence.py -- a migration on a bad day: its fence, the loss of a side, and busy writers, with a real etcd."""
 import json
 import subprocess
 import threading
@@ -7,6 +7,7 @@ import threading
 import pytest
 
 from nodes import DECREE
+from rpc import messages
 from test_migrate import call, run, sides  # noqa: F401
 from wait import wait_until
 
@@ -149,3 +150,28 @@ def test_decree_serves_after_etcd_is_lost(sides):
     assert sides.client.put(b"city", b"Oslo").header.revision == 3
     sides.start_etcd()
     wait_until(lambda: "corrupt cluster" in sides.etcd("del", "nothing", status=None).stderr, 60, "etcd is fenced")
+
+
+def test_the_way_back_ends_under_writers_that_are_faster_than_etcd(sides):
+    sides.start().start_etcd()
+    sides.migrate("--from", sides.url, "--cut-over")
+    revisions, is_over = [sides.client.put(b"first", b"").header.revision], threading.Event()
+    put = sides.client.channel.unary_unary("/etcdserverpb.KV/Put", response_deserializer=messages.PutResponse.FromString)
+    errors = []
+
+    def write():
+        while not is_over.is_set():
+            futures = [put.future(messages.PutRequest(key=b"%d" % i).SerializeToString(), 60) for i in range(50)]
+            errors.extend(future.exception() for future in futures if future.exception())
+            revisions.extend(future.result().header.revision for future in futures if not future.exception())
+
+    writer = threading.Thread(target=write)
+    writer.start()
+    try:
+        wait_until(lambda: len(revisions) > 1000, 60, "etcd lacks many revisions")
+        sides.migrate("--back")
+    finally:
+        is_over.set()
+        writer.join()
+    assert errors == []
+    assert sorted(revisions) == list(range(2, sides.etcd_client.range(b"first").header.revision + 1))
