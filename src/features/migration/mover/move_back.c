@@ -11,6 +11,7 @@
 #include "mover_inside.h"
 
 #define REPLAYING "sending decree's changes to etcd"
+#define COMPARING "comparing the hashes"
 #define SAMPLE_KEYS 16
 #define RETRY_MS 1000u
 #define MISMATCHES_MAX 3u
@@ -255,8 +256,9 @@ static bool prove(struct mover *mover)
 {
     struct store_hash here, there;
 
-    if (!mover_note(mover, "comparing the hashes") || !mover_hash_here(mover, 0, &here) ||
-        !replay_up_to(mover, here.revision) || !compact_etcd(mover, here.compacted) ||
+    if (!mover_note(mover, COMPARING) || !mover_hash_here(mover, 0, &here) ||
+        !mover_note(mover, REPLAYING) || !replay_up_to(mover, here.revision) ||
+        !compact_etcd(mover, here.compacted) || !mover_note(mover, COMPARING) ||
         !mover_hash_etcd(mover, &there))
         return false;
     if (there.compacted > here.compacted && there.compacted > 0)
