@@ -6,5 +6,6 @@
 #define DECLARE(name) extern const struct kv_extension name;
 STORE_FEATURE(DECLARE)
 
-#define CHOOSE(name) true ? &name:
+/* The list may be empty. */
+#define CHOOSE(name) true ? &(name): /* NOLINT(bugprone-macro-parentheses): NULL completes it */
 const struct kv_extension *const kv_extension = STORE_FEATURE(CHOOSE) NULL;

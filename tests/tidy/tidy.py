@@ -263,7 +263,7 @@ def check_features(root):
         if len(places) > count:
             yield from (f"{place}: knows the feature {feature}; use a hook, or the kernel's own words" for place in places)
         elif len(places) < count:
-            yield f"{FEATURE_EXCEPTIONS}: {name} names {feature} in only {len(places)} lines now; lower its number, or delete the row"
+            yield f"{FEATURE_EXCEPTIONS}: {name} names {feature} in {len(places)} lines now; lower its number, or delete it"
     for feature in sorted({feature_of(path) for path in sources(root, ".c")} - {None, *FEATURE_WORDS}):
         yield f"src/features/{feature}/: FEATURE_WORDS in tidy.py lacks this feature"
 

@@ -454,6 +454,9 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     if (error == 0 && !restoring->salvages && command_hooks().find_snapshot != NULL)
         error = command_hooks().find_snapshot(&restoring->file, restoring->to, folder,
                                               restoring->sentence);
+    else if (error == 0 && restoring->to != NULL && command_hooks().find_snapshot == NULL)
+        error = sentence_fail(restoring->sentence, DECREE_INVALID,
+                              "this program restores only snapshots; leave out --to");
     if (error != 0)
         return error;
     restoring->etcd.path = restoring->file;
