@@ -54,6 +54,8 @@ struct kv *kv_new(const struct kv_options *options)
         kv->keys_per_step = kv->deletes_at_once = options->keys_per_step;
     store_init(&kv->store, &kv->allocator, options != NULL ? options->folder : NULL);
     index_init(&kv->index, &kv->allocator, &kv->store);
+    if (options != NULL && options->leaf_keys > 0)
+        index_narrow(&kv->index, options->leaf_keys);
     leases_init(&kv->leases, &kv->allocator, options != NULL ? options->seed : 0);
     members_init(&kv->members, &kv->allocator);
     accounts_init(&kv->accounts, &kv->allocator);

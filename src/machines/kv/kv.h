@@ -108,6 +108,9 @@ struct kv_options { /* NULL members have defaults */
     /* How many keys a slice of long work reads or deletes. Nothing but time depends on it, so tests
      * make it small. 0: a default, for some hundred microseconds. */
     uint32_t keys_per_step;
+    /* A leaf of the index splits when it has this many keys, from 2 to 64. Tests make it small, so that few keys give a deep
+     * index. 0: 64. */
+    uint32_t leaf_keys;
 };
 
 /* The result of one op of a txn. The results of a nested txn's ops follow that txn's own. */

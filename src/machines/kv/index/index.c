@@ -21,6 +21,16 @@
 void index_init(struct index *index, struct allocator *allocator, const struct store *store)
 {
     *index = (struct index){.allocator = allocator, .store = store};
+    index_narrow(index, LEAF_KEYS_MAX);
+}
+
+void index_narrow(struct index *index, unsigned leaf_keys)
+{
+    assert(index->root == NULL && leaf_keys >= 2 && leaf_keys <= LEAF_KEYS_MAX);
+    index->leaf_keys = leaf_keys;
+    index->inner_children = leaf_keys * INNER_CHILDREN_MAX / LEAF_KEYS_MAX;
+    if (index->inner_children < INNER_SPLIT_MIN)
+        index->inner_children = INNER_SPLIT_MIN;
 }
 
 static void free_node(void *node, unsigned height, struct allocator *allocator)
@@ -309,7 +319,7 @@ static void add_right(struct index *index, struct index_cursor *cursor, unsigned
         unsigned half;
 
         inner->alive[at] = left_alive;
-        if (inner->count < INNER_CHILDREN_MAX) {
+        if (inner->count < index->inner_children) {
             inner_insert(inner, at + 1, separator, right, right_alive);
             return;
         }
@@ -345,8 +355,8 @@ static void insert_split(struct index *index, struct index_cursor *cursor, struc
                          struct key_index key_index)
 {
     bool append = at_very_end(index, cursor);
-    unsigned half = append ? LEAF_KEYS_MAX : LEAF_KEYS_MAX / 2;
     struct leaf *left = cursor->leaf;
+    unsigned half = append ? left->count : left->count / 2u;
     struct leaf *right = leaf_split(&left, index->allocator, index->store, half);
 
     if (append || cursor->at > half)
@@ -370,7 +380,7 @@ void index_insert(struct index *index, struct index_cursor *cursor, struct kv_by
         set_leaf(index, cursor, leaf);
     }
     change_alive(index, cursor, 1);
-    if (leaf->count == LEAF_KEYS_MAX) {
+    if (leaf->count >= index->leaf_keys) {
         insert_split(index, cursor, key, key_index);
     } else {
         leaf_insert(&leaf, index->allocator, index->store, cursor->at, key, key_index);

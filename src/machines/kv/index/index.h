@@ -30,6 +30,7 @@ struct index {
     void *root;                /* NULL, a leaf, or an inner node */
     unsigned height;           /* the levels of inner nodes above the leaves */
     uint64_t alive;
+    unsigned leaf_keys, inner_children; /* a node splits when it has so many */
 };
 
 struct index_cursor {
@@ -43,6 +44,9 @@ struct index_cursor {
 
 void index_init(struct index *index, struct allocator *allocator, const struct store *store);
 void index_release(struct index *index);
+
+/* Makes the nodes of an empty index split earlier. A leaf that is loaded may still have more keys. */
+void index_narrow(struct index *index, unsigned leaf_keys);
 
 /* Frees at most leaves_max leaves. Returns true if more are left. After this call the index can
  * only be released. */

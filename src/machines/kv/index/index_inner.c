@@ -193,7 +193,7 @@ unsigned inner_middle(const struct inner *inner)
 {
     unsigned best = inner->count / 2;
 
-    assert(inner->count >= 8);
+    assert(inner->count >= INNER_SPLIT_MIN);
     for (unsigned at = inner->count * 3 / 8; at <= inner->count * 5 / 8; at++)
         if (inner->separators[at]->size < inner->separators[best]->size)
             best = at;

@@ -16,6 +16,7 @@
 #include "command.h"
 
 #define INNER_CHILDREN_MAX 128u
+#define INNER_SPLIT_MIN 8u /* a node with fewer children cannot be split */
 
 struct separator;
 

@@ -153,7 +153,7 @@ static void add_record(struct kv *kv, const struct merged_record *record)
         return;
     }
     end_key(kv, last);
-    if (reindex->count == LEAF_KEYS) {
+    if (reindex->count == LEAF_KEYS || reindex->count == kv->index.leaf_keys) {
         end_leaf(kv);
         reindex->separator_size = key_shared(last, key) + 1;
     }
