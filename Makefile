@@ -156,6 +156,15 @@ soak:
 	ninja -C $(BUILD)-release decree
 	exec $(BUILD)-release/decree sim $(if $(TIME),--for $(TIME),--forever) $(SIM_OPTIONS)
 
+# The share of the lines that plain seeds of `decree sim --etcd` enter.
+sim-coverage: SEEDS ?= 1..300
+sim-coverage:
+	scripts/install-deps build test
+	$(MAKE) $(BUILD)/build.ninja
+	ninja -C $(BUILD) build.ninja
+	meson configure $(BUILD) -Dtests=enabled
+	scripts/sim-coverage $(BUILD) --seeds $(SEEDS)
+
 install:
 	$(call check_rights,install)
 	scripts/install-deps build
@@ -203,4 +212,4 @@ clean:
 $(BUILD)/build.ninja:
 	CFLAGS="-g1 $(CFLAGS)" meson setup $(BUILD) -Ddebug=false --prefix="$(PREFIX)" $(MESON_OPTIONS) || { scripts/install-deps --missing build; exit 1; }
 
-.PHONY: all demo lab test test-all slow model mutation cross cross-quick asan tsan fuzz fuzz-setup bench soak install install-steps uninstall deb deb-check lint format clean
+.PHONY: all demo lab test test-all slow model mutation cross cross-quick asan tsan fuzz fuzz-setup bench soak sim-coverage install install-steps uninstall deb deb-check lint format clean
