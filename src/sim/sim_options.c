@@ -20,6 +20,9 @@
 
 #define KNOB_VALUE_MAX 1e18 /* sums of a few values fit into 64 bits */
 #define MS SIM_MILLISECOND
+#define SEGMENT_VALUES 4u /* with --etcd, a segment has the size of so many of the largest values */
+#define ETCD_KEYS_MAX 99u
+#define ETCD_KEY_BYTES_MAX 40u
 #define ETCD_VALUE_BYTES_MIN 1024u /* for the largest txn of the clients */
 
 static const struct sim_knob knobs[] = {
@@ -375,6 +378,45 @@ static void spare_cluster(struct sim_options *options)
     options->change = options->wipe = options->damage = options->old_copy = 0;
 }
 
+/* A server has slab files, streams and reused segments, so most seeds have them too. The others are like a member of an earlier
+ * release. Small leaves give an index of several levels with less than a hundred keys. */
+static void choose_store(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("store", 5, options->seed));
+    if (prng_below(&prng, 3) != 0) {
+        options->keys = random_between(&prng, 11, ETCD_KEYS_MAX);
+        options->leaf_keys = prng_below(&prng, 8) != 0 ? random_magnitude(&prng, 2, 7) : 0;
+    }
+    options->key_bytes = choose_fault(&prng, 2, ETCD_KEY_BYTES_MAX);
+    options->value_bytes = random_magnitude(&prng, 4096, 32 * 1024);
+    options->odd_values = prng_below(&prng, 4) != 0 ? random_magnitude(&prng, 50000, 400000) : 0;
+    if (prng_below(&prng, 8) == 0)
+        return;
+    options->spare_bytes = random_magnitude(&prng, 32 * 1024, 512 * 1024);
+    options->exchange = prng_below(&prng, 6) == 0 ? 800000 : RANDOM_MILLION;
+    options->checkpoint_bytes = random_magnitude(&prng, 2048, 16 * 1024);
+    options->slab_bytes = random_magnitude(&prng, 32 * 1024, 256 * 1024);
+    if (options->exchange == RANDOM_MILLION && prng_below(&prng, 3) == 0)
+        options->slab_rot = random_between(&prng, 200000, 900000);
+}
+
+static void choose_operator(struct sim_options *options)
+{
+    struct prng prng;
+
+    prng_init(&prng, checksum("operator", 8, options->seed));
+    options->narrow = choose_fault(&prng, 500000, RANDOM_MILLION);
+    options->dead_link = choose_fault(&prng, options->election, 8 * options->election);
+    options->snapshot = choose_fault(&prng, 300 * MS, 1500 * MS);
+    options->backup = options->snapshot != 0 && prng_below(&prng, 4) != 0;
+    options->inspect = choose_fault(&prng, 50 * MS, 300 * MS);
+    options->outage = prng_below(&prng, 4) == 0;
+    options->recover = prng_below(&prng, 6) == 0;
+    options->auto_join = prng_below(&prng, options->recover != 0 ? 2 : 8) == 0;
+}
+
 /* A seed is about leases, about watches, or about both. Leases count seconds, so some faults last that long, and
  * heartbeats are rarer than in other runs. The journals are cut early, because few commands fill them. */
 void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
@@ -417,6 +459,8 @@ void sim_options_draw_etcd(struct sim_options *options, uint64_t seed)
     if (prng_below(&prng, 3) == 0)
         spare_cluster(options);
     options->reload = options->watchers > 0 ? choose_fault(&prng, 200 * MS, 2000 * MS) : 0;
+    choose_store(options);
+    choose_operator(options);
 }
 
 static bool is_power_of_two(uint64_t number)
@@ -435,6 +479,24 @@ static bool quorums_fit(const struct sim_options *options)
     return prepare <= options->nodes && vote <= options->nodes && prepare + vote > options->nodes;
 }
 
+static const char *check_store_and_operator(const struct sim_options *options)
+{
+    if (!options->etcd &&
+        (options->leaf_keys | options->key_bytes | options->odd_values | options->narrow |
+         options->dead_link | options->snapshot | options->backup | options->inspect |
+         options->outage | options->auto_join | options->recover) != 0)
+        return "leaf-keys, key-bytes, odd-values, narrow, dead-link, snapshot, backup, inspect, outage, auto-join and recover need --etcd";
+    if (options->leaf_keys == 1 || options->leaf_keys > 64 ||
+        options->key_bytes > ETCD_KEY_BYTES_MAX)
+        return "leaf-keys must be 0 or 2 to 64, and key-bytes at most 40";
+    if (options->backup > 1 || options->outage > 1 || options->auto_join > 1 ||
+        options->recover > 1)
+        return "backup, outage, auto-join and recover must be 0 or 1";
+    if (options->backup != 0 && options->snapshot == 0)
+        return "backup needs snapshot";
+    return NULL;
+}
+
 static const char *check_etcd(const struct sim_options *options)
 {
     if (options->slab_rot != 0 && (!options->etcd || options->slab_bytes == 0))
@@ -449,7 +511,8 @@ static const char *check_etcd(const struct sim_options *options)
         return "with --etcd, roster must be 1, and register-clients and broadcast 0";
     if (options->watchers > SIM_CLIENTS_MAX || options->sessions > SIM_CLIENTS_MAX)
         return "watchers and sessions must be at most 16";
-    if (options->keys < 2 || options->keys > 99 || options->value_bytes < ETCD_VALUE_BYTES_MIN)
+    if (options->keys < 2 || options->keys > ETCD_KEYS_MAX ||
+        options->value_bytes < ETCD_VALUE_BYTES_MIN)
         return "with --etcd, keys must be 2 to 99, and value-bytes at least 1k";
     if (options->lease_time < SIM_SECOND || options->lease_time > 60 * SIM_SECOND ||
         options->clock_skew > RANDOM_MILLION / 2)
@@ -489,7 +552,7 @@ const char *sim_options_check(const struct sim_options *options)
     if (options->value_bytes > 1 << 20 || options->segment_bytes < 16384 ||
         options->segment_bytes > 1 << 28 || options->segment_bytes < 2 * options->value_bytes)
         return "value-bytes must be at most 1M, segment-bytes 16k to 256M and twice value-bytes";
-    return check_etcd(options);
+    return check_etcd(options) != NULL ? check_etcd(options) : check_store_and_operator(options);
 }
 
 static bool overridden(const struct sim_overrides *overrides, const char *name)
@@ -514,6 +577,26 @@ static void override_roster(struct sim_options *options, const struct sim_overri
         options->roster = 0;
 }
 
+/* What a seed has drawn gives way to the knobs of the command line. Only a machine with streams can wait for a repair. */
+static void override_store(struct sim_options *options, const struct sim_overrides *overrides)
+{
+    if (!overridden(overrides, "slab_rot") &&
+        (options->slab_bytes == 0 || options->exchange != RANDOM_MILLION))
+        options->slab_rot = 0;
+    if (options->slab_rot != 0)
+        options->exchange = RANDOM_MILLION;
+    if (!overridden(overrides, "backup") && options->snapshot == 0)
+        options->backup = 0;
+    if (!overridden(overrides, "snapshot") && options->backup != 0 && options->snapshot == 0)
+        options->snapshot = SIM_SECOND;
+    if (!options->etcd || options->segment_bytes >= SEGMENT_VALUES * options->value_bytes)
+        return;
+    if (!overridden(overrides, "segment_bytes"))
+        options->segment_bytes = SEGMENT_VALUES * options->value_bytes;
+    else if (!overridden(overrides, "value_bytes"))
+        options->value_bytes = options->segment_bytes / SEGMENT_VALUES;
+}
+
 void sim_options_override(struct sim_options *options, const struct sim_overrides *overrides)
 {
     struct sim_overrides copy = *overrides;
@@ -523,11 +606,7 @@ void sim_options_override(struct sim_options *options, const struct sim_override
         if (copy.set[knob])
             *knob_value(options, knob) = *knob_value(&copy.values, knob);
     override_roster(options, overrides);
-    if (options->slab_rot != 0) { /* no other fault may take the last whole store */
-        options->exchange = 1000000;
-        options->change = options->wipe = options->damage = options->old_copy = 0;
-        options->diverge = options->founders = options->late_founder = options->reload = 0;
-    }
+    override_store(options, overrides);
     /* Quorums drawn for another number of nodes would not fit. */
     if (overridden(&copy, "nodes") && !overridden(&copy, "prepare_quorum") &&
         !overridden(&copy, "vote_quorum"))

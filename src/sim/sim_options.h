@@ -109,7 +109,18 @@
     X(clock_jump, DURATION, "mean time between jumps of a wall clock; with --etcd")               \
     X(depose, DURATION, "mean time until a leader is cut off and replaced at once; with --etcd")  \
     X(reload, DURATION, "mean time until a member loads its own store anew; with --etcd")         \
-    X(stop, DURATION, "mean time between orderly stops of a member; with --etcd")
+    X(stop, DURATION, "mean time between orderly stops of a member; with --etcd")                 \
+    X(leaf_keys, COUNT, "keys at which a leaf of the index splits; 0: 64; with --etcd")           \
+    X(key_bytes, BYTES, "padding of each key; with --etcd")                                       \
+    X(odd_values, CHANCE, "share of puts with an empty or a very large value; with --etcd")       \
+    X(narrow, CHANCE, "share of revocations that take half of a role's keys; with --etcd")        \
+    X(dead_link, DURATION, "mean time until a connection dies in silence; with --etcd")           \
+    X(snapshot, DURATION, "mean time between snapshots, which are restored; with --etcd")         \
+    X(backup, COUNT, "1: a backup follows the changes, and is restored; with snapshot")           \
+    X(inspect, DURATION, "mean time between an operator's other calls; with --etcd")              \
+    X(outage, COUNT, "1: at the end, an outage is diagnosed; with --etcd")                        \
+    X(auto_join, COUNT, "1: at the end, nodes lose their volumes and join again; with --etcd")    \
+    X(recover, COUNT, "1: at the end, one member recovers the cluster; with --etcd")
 
 enum sim_unit { SIM_UNIT_COUNT = 1, SIM_UNIT_CHANCE, SIM_UNIT_DURATION, SIM_UNIT_BYTES };
 

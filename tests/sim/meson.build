@@ -83,13 +83,40 @@ simulate_broken = executable('simulate_broken', 'broken_runs.c', link_whole: sim
 test('sim-soak', import('python').find_installation(), suite: unsanitized + 'thorough', timeout: 300, args: [files('test_soak.py'), simulate_broken],
   env: {'PYTHONPATH': meson.project_source_root() / 'tests/e2e'})
 
-test('sim-etcd-seeds-1..40', simulate, args: ['--etcd', '--seeds', '1..40'], suite: 'sim', timeout: 180)
+test('sim-etcd-seeds-1..30', simulate, args: ['--etcd', '--seeds', '1..30'], suite: 'sim', timeout: 180)
+foreach range : ['31..90', '91..150']
+  test('sim-etcd-seeds-' + range, simulate, args: ['--etcd', '--seeds', range], suite: unsanitized, timeout: 180)
+endforeach
+foreach range : ['151..325', '326..500']
+  test('sim-etcd-seeds-' + range, simulate, args: ['--etcd', '--seeds', range], suite: further_seeds, timeout: 180)
+endforeach
+
+# Single runs that once failed. These options take away what their seeds have come to draw since.
+etcd_alone = ['--etcd', '--leaf-keys', '0', '--key-bytes', '0', '--odd-values', '0', '--dead-link', '0', '--snapshot', '0', '--inspect', '0',
+  '--outage', '0', '--auto-join', '0', '--recover', '0']
+without_files = etcd_alone + ['--exchange', '0', '--slab-bytes', '0', '--spare-bytes', '0', '--value-bytes', '2k']
+other_faults_off = ['--change', '0', '--wipe', '0', '--damage', '0', '--old-copy', '0', '--diverge', '0', '--founders', '0',
+  '--late-founder', '0', '--reload', '0']
+rot_alone = etcd_alone + other_faults_off + ['--slab-bytes', '40k', '--value-bytes', '4k']
 # In this run, the last synced watch leaves its group during the search through a large revision, and later revisions wait.
-test('sim-etcd-seed-8091114', simulate, args: ['--etcd', '--seed', '8091114'], suite: 'sim', timeout: 180)
+test('sim-etcd-seed-8091114', simulate, suite: 'sim', timeout: 180, args: [without_files, '--seed', '8091114', '--keys', '6',
+  '--checkpoint-bytes', '10484'])
 # In this run, a compaction takes values that a slow observer has got already.
-test('sim-etcd-seed-8104064', simulate, args: ['--etcd', '--seed', '8104064'], suite: 'sim', timeout: 180)
-test('sim-etcd-seeds-41..150', simulate, args: ['--etcd', '--seeds', '41..150'], suite: unsanitized, timeout: 180)
-test('sim-etcd-seeds-151..500', simulate, args: ['--etcd', '--seeds', '151..500'], suite: further_seeds, timeout: 180)
+test('sim-etcd-seed-8104064', simulate, suite: 'sim', timeout: 180, args: [without_files, '--seed', '8104064', '--keys', '8',
+  '--checkpoint-bytes', '0'])
+# In this run, a member takes a state with a damaged value while the whole member is cut off.
+test('sim-etcd-damaged-state-seed-8', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '8', '--keys', '10', '--nodes', '3',
+  '--slab-rot', '90%', '--spare-bytes', '0', '--checkpoint-bytes', '1k', '--crash', '1500ms', '--partition', '3s', '--partition-time', '6s',
+  '--election', '100ms', '--seconds', '20s'])
+# In this run, only a damaged member knows the first decisions, and its journal no longer has them.
+test('sim-etcd-slab-rot-seed-23', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '23', '--nodes', '3', '--slab-rot', '90%',
+  '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k', other_faults_off])
+# In this run, two members are damaged beyond mending, and each first asks the other for its state.
+test('sim-etcd-seed-290003908', simulate, suite: 'sim', timeout: 180, args: [rot_alone, '--seed', '290003908', '--keys', '6',
+  '--slab-rot', '80%', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--crash', '300ms', '--partition', '700ms',
+  '--compact', '150ms', '--spare-bytes', '64k'])
+# In this run, a start finds damage in its journal while commands wait for a damaged slab file.
+test('sim-etcd-seed-429', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '429'])
 
 test('register-seeds-1..170', simulate, args: ['--registers', '--seeds', '1..170'], suite: 'sim', timeout: 180, priority: 1)
 foreach range : ['171..340', '341..500']
@@ -110,25 +137,6 @@ endforeach
 # Machines with local checkpoints pass their states as streams. Some starts lack that ability, as in a rolling upgrade.
 test('sim-streams-1..30', simulate, suite: unsanitized, timeout: 180, args: ['--seeds', '1..30', '--exchange', '90%',
   '--checkpoint-bytes', '16k', '--tail-bytes', '0', '--segment-bytes', '16k', '--checkpoint-crash', '30%', '--partition', '300ms'])
-test('sim-etcd-streams-1..60', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..60', '--exchange', '100%',
-  '--checkpoint-bytes', '4k', '--partition', '500ms', '--compact', '200ms'])
-# The same with slab files, which the checkpoints only list.
-test('sim-etcd-slabs-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..40', '--exchange', '90%',
-  '--slab-bytes', '100k', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--compact', '200ms', '--value-bytes', '4k'])
-test('sim-etcd-slab-rot-1..40', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..40', '--slab-rot', '70%',
-  '--slab-bytes', '100k', '--checkpoint-bytes', '4k', '--crash', '300ms', '--compact', '500ms', '--value-bytes', '4k'])
-# In this run, a member takes a state with a damaged value while the whole member is cut off.
-test('sim-etcd-damaged-state-seed-8', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '8', '--nodes', '3',
-  '--slab-rot', '90%', '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--exchange', '100%', '--value-bytes', '4k', '--crash', '1500ms',
-  '--partition', '3s', '--partition-time', '6s', '--election', '100ms', '--seconds', '20s'])
-# In this run, only a damaged member knows the first decisions, and its journal no longer has them.
-test('sim-etcd-slab-rot-seed-23', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '23', '--nodes', '3',
-  '--slab-rot', '90%', '--slab-bytes', '40k', '--checkpoint-bytes', '1k', '--power', '150ms', '--partition', '200ms', '--value-bytes', '4k'])
-# In this run, the only whole member has its last slots only in memory, so no further file may rot.
-test('sim-etcd-seed-290003941', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '290003941', '--slab-rot', '80%',
-  '--slab-bytes', '40k', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--crash', '300ms', '--partition', '700ms',
-  '--compact', '150ms', '--value-bytes', '4k', '--spare-bytes', '64k'])
-# In this run, two members are damaged beyond mending, and each first asks the other for its state.
-test('sim-etcd-seed-290003908', simulate, suite: 'sim', timeout: 180, args: ['--etcd', '--seed', '290003908', '--slab-rot', '80%',
-  '--slab-bytes', '40k', '--checkpoint-bytes', '4k', '--checkpoint-crash', '20%', '--crash', '300ms', '--partition', '700ms',
-  '--compact', '150ms', '--value-bytes', '4k', '--spare-bytes', '64k'])
+# Slab files rot at most starts, beside all other faults of the seeds.
+test('sim-etcd-slab-rot-1..20', simulate, suite: unsanitized, timeout: 180, args: ['--etcd', '--seeds', '1..20', '--slab-rot', '70%',
+  '--slab-bytes', '100k', '--checkpoint-bytes', '4k', '--crash', '300ms'])

@@ -85,9 +85,9 @@ class Soak(unittest.TestCase):
         self.assertGreater(len(scenarios), 1)
 
     def test_runs_use_the_storage_of_a_server_and_replay(self):
-        *findings, _ = self.soak(1, "--seed", 1, "--count", 6, "--etcd", "--spare-bytes", "1k", *HOPELESS[1:])
+        *findings, _ = self.soak(1, "--seed", 1, "--count", 6, "--kind", "log", "--spare-bytes", "1k", *HOPELESS[1:])
         self.assertEqual({re.search(r"--spare-bytes (\d+)", finding["options"])[1] for finding in findings}, {"1024"})
-        stored = [finding for finding in findings if re.search("--exchange .*--slab-bytes ", finding["options"])]
+        stored = [finding for finding in findings if re.search("--exchange ", finding["options"])]
         self.assertTrue(0 < len(stored) < len(findings), findings)
         self.assertIn("This is the failure", self.sim(1, "--replay", stored[0]["file"])[1])
 

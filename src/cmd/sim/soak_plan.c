@@ -116,29 +116,20 @@ static void soak_add_knob(struct sim_choice *choice, const char *name, uint64_t 
         (void)sim_override(&choice->overrides, sim_knob_index(name), text);
 }
 
-/* No seed draws these knobs, so that old seeds keep their runs. But a server has all of this by default. Rot switches
- * other faults off, and streams need a roster, so both give way to knobs of the command line. */
+/* A server reuses segments and sends streams, but only the seeds of --etcd draw these knobs. Streams need a roster, so they give way
+ * to knobs of the command line. */
 static void soak_draw_storage(struct sim_choice *choice)
 {
-    bool may_rot = !soak_has_knobs(choice);
     struct prng prng;
 
     prng_init(&prng, checksum("storage", 7, choice->seed));
-    if (prng_below(&prng, choice->etcd ? 3 : 2) == 0)
+    if (prng_below(&prng, 2) == 0)
         return;
     soak_add_knob(choice, "spare-bytes", random_magnitude(&prng, 32, 512), "k");
     if (soak_has_knob(choice, "roster") || soak_has_knob(choice, "members"))
         return;
     soak_add_knob(choice, "exchange", prng_below(&prng, 3) == 0 ? 80 : 100, "%");
-    soak_add_knob(choice, "checkpoint-bytes",
-                  random_magnitude(&prng, 4, 16) * (choice->etcd ? 1 : 4), "k");
-    if (!choice->etcd || prng_below(&prng, 4) == 0)
-        return;
-    soak_add_knob(choice, "slab-bytes", random_magnitude(&prng, 32, 256), "k");
-    soak_add_knob(choice, "value-bytes", 4, "k");
-    if (!may_rot || prng_below(&prng, 3) != 0)
-        return;
-    soak_add_knob(choice, "slab-rot", random_between(&prng, 20, 90), "%");
+    soak_add_knob(choice, "checkpoint-bytes", 4 * random_magnitude(&prng, 4, 16), "k");
 }
 
 struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, unsigned kind)
@@ -168,7 +159,7 @@ struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, 
             soak_draw_scenario(&choice, &prng);
         break;
     }
-    if (kind != SOAK_SCENARIOS && !choice.calm)
+    if (kind != SOAK_SCENARIOS && !choice.calm && !choice.etcd)
         soak_draw_storage(&choice);
     return choice;
 }

@@ -61,6 +61,7 @@ struct sim_node {
     bool may_be_unfit; /* that program lacks a version that the cluster may have agreed to */
     struct sim_machine machine;
     struct sim_state history; /* what the machine saves */
+    decree_slot replayed;     /* by an earlier engine of this start, which has found damage */
     struct sim_tally tally;
     struct prng prng;
     uint64_t turn_at_ns; /* the next turn that was asked for; UINT64_MAX: none */

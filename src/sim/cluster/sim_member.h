@@ -37,6 +37,7 @@ struct sim_member {
     bool lacks_witness; /* it runs on that copy, beside members that have not seen a later state */
     bool is_suspect, edits_checkpoint; /* see sim_tally.h */
     uint8_t edited_bits;
+    bool has_rot; /* a slab file that its next start may need is damaged */
     /* From the durable file "members". */
     uint64_t kept_epoch;
     bool kept_doubt, can_repair;

@@ -159,15 +159,16 @@ static struct engine_numbers node_numbers(const struct sim_node *node,
     return numbers;
 }
 
-/* The guest's commands may wait for a repair, so the simulator's own machine applies each one when it is decided. */
+/* The guest's commands may wait for a repair, so the simulator's own machine applies each one when it is decided. After damage in
+ * the journal, the start's second engine hands out those again that have waited in the first. */
 static void node_on_decision(void *context, decree_slot slot, const struct decree_command *command)
 {
     const struct sim_node *node = context;
 
-    if (node->cluster->options->slab_rot != 0)
-        sim_witness_command(context, slot, command);
-    else
+    if (node->cluster->options->slab_rot == 0)
         sim_witness_decision(context, slot, command);
+    else if (slot > node->replayed || slot > node->history.count)
+        sim_witness_command(context, slot, command);
 }
 
 static void sim_settings_open_engine(struct sim_node *node, const struct start *start)
@@ -278,6 +279,7 @@ static int node_begin_replay(void *context)
 
     if (start->node->power_lost)
         return DECREE_IO;
+    start->node->replayed = start->node->history.count;
     sim_settings_open_engine(start->node, &start->run);
     return 0;
 }

@@ -38,7 +38,7 @@ static void add_pair(void *context, const struct kv_pair *pair)
                                                 pair->mod_revision, pair->version, pair->lease});
 }
 
-static bool has_keys(struct model *model, const struct kv *kv, int64_t revision)
+bool check_has_keys(struct model *model, const struct kv *kv, int64_t revision)
 {
     const struct kv_bytes zero = {(const uint8_t *)"", 1};
     struct kv_range_request request = {.key = zero, .range_end = zero, .revision = revision};
@@ -54,8 +54,7 @@ static bool has_keys(struct model *model, const struct kv *kv, int64_t revision)
     return is_equal;
 }
 
-/* The model has the remaining times only of its last step. */
-static bool has_leases(const struct model *model, size_t step, const struct kv *kv)
+bool check_has_leases(const struct model *model, size_t step, const struct kv *kv, bool with_times)
 {
     struct kv_stats stats;
     struct kv_lease found;
@@ -67,8 +66,7 @@ static bool has_leases(const struct model *model, size_t step, const struct kv *
         if (model_lease_at(model, lease->id, step) != lease)
             continue;
         if (!kv_lease(kv, lease->id, &found) || found.granted != lease->granted ||
-            (step == model->step &&
-             (found.remaining != lease->remaining || found.stamp != lease->stamp)))
+            (with_times && (found.remaining != lease->remaining || found.stamp != lease->stamp)))
             return false;
         stats.leases--;
     }
@@ -81,14 +79,14 @@ static const char *difference(struct model *model, size_t step, const struct kv 
 
     if (kv_revision(kv) != state->revision || kv_compacted(kv) != state->compacted)
         return "revisions";
-    if (!has_keys(model, kv, state->revision))
+    if (!check_has_keys(model, kv, state->revision))
         return "keys";
-    if (state->compacted > 0 && !has_keys(model, kv, state->compacted))
+    if (state->compacted > 0 && !check_has_keys(model, kv, state->compacted))
         return "oldest keys";
     if (kv_auth_is_enabled(kv) != state->rights->is_enabled ||
         kv_auth_revision(kv) != state->rights->revision)
         return "users";
-    return has_leases(model, step, kv) ? NULL : "leases";
+    return check_has_leases(model, step, kv, step == model->step) ? NULL : "leases";
 }
 
 static bool agrees(uint64_t *known, uint64_t shown)

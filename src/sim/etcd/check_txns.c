@@ -65,6 +65,8 @@ static bool is_of_a_member(const struct etcd_checks *checks, const struct model_
         return checks->server_compacts && step->caller.user >= MODEL_NOBODY;
     if (op->kind == COMMAND_AUTH)
         return op->action == AUTH_LOGIN;
+    if (op->kind == COMMAND_LEASE_REVOKE)
+        return op->lease == 0; /* the command of Insight.Probe */
     return op->kind > COMMAND_LEASE_REVOKE;
 }
 

@@ -2,7 +2,13 @@
 /* client_keys.c -- writers, which read and change keys, and the administrator; see etcd_client.h. */
 #include "etcd_client.h"
 
+#include "arithmetic.h"
+
 #define TXN_OPS_MAX 8u /* of all levels */
+#define FEW_KEYS 10u
+#define BULK_OPS_MAX 48u
+#define BULK_OP_BYTES 100u /* a put with a short value takes no more of its command */
+#define PUT_BYTES 200u     /* likewise, a single put without its value */
 
 /* ---- writers ---- */
 
@@ -132,6 +138,42 @@ static void draw_fill(struct etcd_client *client, struct model_op *op)
                                        .value = client_draw_value(client)};
 }
 
+/* A store with many keys needs more than fills to grow. The keys have a random stride, so that leaves split anywhere. */
+static void draw_bulk(struct etcd_client *client, struct model_op *op)
+{
+    const struct sim_options *options = client->clients->options;
+    uint64_t stride = random_magnitude(&client->prng, 1, 4),
+             first = prng_below(&client->prng, options->keys);
+    uint64_t most = min_u64(min_u64(options->keys / stride, BULK_OPS_MAX),
+                            options->value_bytes / BULK_OP_BYTES);
+
+    op->kind = COMMAND_TXN;
+    op->success_count = (size_t)random_between(&client->prng, most / 2, most);
+    op->ops = model_new(&client_model(client)->heap, op->success_count * sizeof(*op->ops));
+    for (size_t i = 0; i < op->success_count; i++)
+        op->ops[i] = (struct model_op){
+            .kind = COMMAND_PUT,
+            .key = client_key(client, (first + i * stride) % options->keys),
+            .end = "",
+            .value = client_make_value(client, i % 16)};
+}
+
+/* A single put may have an empty value, or one that nearly fills a command. */
+static void draw_single_put(struct etcd_client *client, struct model_op *op)
+{
+    const struct sim_options *options = client->clients->options;
+
+    draw_put(client, prng_below(&client->prng, options->keys), op);
+    if (op->ignore_value || options->odd_values == 0 ||
+        !prng_chance(&client->prng, (uint32_t)options->odd_values))
+        return;
+    if (client_one_in(client, 4))
+        op->value = (struct kv_bytes){(const uint8_t *)"", 0};
+    else
+        op->value = client_make_value(
+            client, (size_t)random_between(&client->prng, 0, options->value_bytes - PUT_BYTES));
+}
+
 /* A deletion in slices with a put behind it is a large revision for the watches, however few keys it has. */
 static void draw_sweep(struct etcd_client *client, struct model_op *op)
 {
@@ -165,12 +207,14 @@ static uint64_t writer_act(struct etcd_client *client)
     } else if (choice < 6) {
         client_draw_range(client, &op->key, &op->end);
         op->prev_kv = client_one_in(client, 2);
+    } else if (options->keys > FEW_KEYS && (choice == 7 || choice == 8)) {
+        draw_bulk(client, op);
     } else if (choice < 8) {
         draw_fill(client, op);
     } else if (choice < 10) {
         draw_sweep(client, op);
     } else {
-        draw_put(client, prng_below(&client->prng, options->keys), op);
+        draw_single_put(client, op);
     }
     client_perform(client, op, reads && client_one_in(client, 5));
     return options->think;
@@ -186,14 +230,31 @@ struct administrator {
     bool has_set_up, compacts_ahead;
 };
 
-static const struct model_permission permissions[] = {{"a", MODEL_NO_END, AUTH_READ_WRITE},
-                                                      {"a", "k02", AUTH_READ_WRITE},
-                                                      {"k02", MODEL_NO_END, AUTH_READ_WRITE},
-                                                      {"k00", "k04", AUTH_READ_WRITE},
-                                                      {"a", "b", AUTH_READ_WRITE},
-                                                      {"k01", "", AUTH_READ_WRITE}};
+enum { PERMISSION_ALL = 0, PERMISSION_LOWER, PERMISSION_UPPER, PERMISSION_COUNT = 6 };
 
-#define PERMISSION_COUNT (sizeof(permissions) / sizeof(permissions[0]))
+/* The lower and the upper part are together as good as all keys. */
+static struct model_permission permission_of(struct etcd_client *client, uint64_t number)
+{
+    uint64_t keys = client->clients->options->keys, border = keys > FEW_KEYS ? keys / 2 : 2;
+    const struct model_permission permissions[PERMISSION_COUNT] = {
+        {"a", MODEL_NO_END, AUTH_READ_WRITE},
+        {"a", client_key(client, border), AUTH_READ_WRITE},
+        {client_key(client, border), MODEL_NO_END, AUTH_READ_WRITE},
+        {client_key(client, 0), client_key(client, 2 * border), AUTH_READ_WRITE},
+        {"a", "b", AUTH_READ_WRITE},
+        {client_key(client, 1), "", AUTH_READ_WRITE}};
+
+    return permissions[number];
+}
+
+static bool role_has(const struct model_role *role, struct model_permission permission)
+{
+    for (size_t i = 0; i < role->count; i++)
+        if (strcmp(role->permissions[i].key, permission.key) == 0 &&
+            strcmp(role->permissions[i].end, permission.end) == 0)
+            return true;
+    return false;
+}
 
 static bool set_action(struct model_op *op, enum auth_action action, unsigned user, unsigned role)
 {
@@ -212,7 +273,7 @@ static bool set_permission(struct model_op *op, enum auth_action action, unsigne
     return set_action(op, action, 0, role);
 }
 
-/* Each user has the role of its number, and each role some permission. Returns false if nothing is missing. */
+/* Each user has the role of its number, and each role some permission; with the knob narrow, both parts of the keys. Returns false if nothing is missing. */
 static bool draw_repair(struct etcd_client *client, const struct model_rights *rights,
                         struct model_op *op)
 {
@@ -223,9 +284,16 @@ static bool draw_repair(struct etcd_client *client, const struct model_rights *r
             return set_action(op, AUTH_ROLE_ADD, 0, name);
         if ((rights->users[name].roles >> name & 1) == 0)
             return set_action(op, AUTH_USER_GRANT_ROLE, name, name);
+        for (unsigned part = PERMISSION_LOWER; part <= PERMISSION_UPPER && name != MODEL_ROOT &&
+                                               client->clients->options->narrow != 0;
+             part++)
+            if (!role_has(&rights->roles[name], permission_of(client, part)))
+                return set_permission(op, AUTH_ROLE_GRANT, name, permission_of(client, part));
         if (name != MODEL_ROOT && rights->roles[name].count == 0)
             return set_permission(op, AUTH_ROLE_GRANT, name,
-                                  permissions[client_one_in(client, 2) ? 1 + name % 2 : 0]);
+                                  permission_of(client, client_one_in(client, 2)
+                                                            ? PERMISSION_LOWER + name % 2
+                                                            : PERMISSION_ALL));
     }
     return !rights->is_enabled && set_action(op, AUTH_ENABLE, 0, 0);
 }
@@ -236,7 +304,8 @@ static void draw_revocation(struct etcd_client *client, const struct model_right
     unsigned name = (unsigned)random_between(&client->prng, 1, MODEL_NAMES - 1);
     unsigned other = (unsigned)prng_below(&client->prng, MODEL_NAMES);
     const struct model_role *role = &rights->roles[name];
-    struct model_permission permission = permissions[prng_below(&client->prng, PERMISSION_COUNT)];
+    struct model_permission permission = permission_of(client,
+                                                       prng_below(&client->prng, PERMISSION_COUNT));
     uint64_t choice = prng_below(&client->prng, 16);
 
     if (role->count > 0 && choice < 6)
@@ -254,6 +323,27 @@ static void draw_revocation(struct etcd_client *client, const struct model_right
         set_action(op, choice == 14 ? AUTH_ROLE_DELETE : AUTH_DISABLE, 0, choice == 14 ? name : 0);
 }
 
+/* The user of a watcher loses a part of the keys, so that some watches of its stream keep their right and others do not. */
+static bool draw_narrowing(struct etcd_client *client, struct model_op *op)
+{
+    const struct etcd_clients *clients = client->clients;
+    unsigned first;
+
+    if (clients->options->narrow == 0 ||
+        !prng_chance(&client->prng, (uint32_t)clients->options->narrow))
+        return false;
+    first = (unsigned)prng_below(&client->prng, clients->count);
+    for (unsigned i = 0; i < clients->count; i++) {
+        const struct etcd_client *other = clients->all[(first + i) % clients->count];
+
+        if (other->role == &etcd_watcher && other->caller.user != MODEL_ROOT)
+            return set_permission(
+                op, AUTH_ROLE_REVOKE, other->caller.user,
+                permission_of(client, PERMISSION_LOWER + prng_below(&client->prng, 2)));
+    }
+    return false;
+}
+
 static void change_users(struct administrator *administrator)
 {
     struct etcd_client *client = &administrator->client;
@@ -261,7 +351,9 @@ static void change_users(struct administrator *administrator)
     struct model_op *op = client_new_op(client, COMMAND_AUTH);
 
     administrator->has_set_up = administrator->has_set_up || rights->is_enabled;
-    if ((administrator->has_set_up && client_one_in(client, 4)) || !draw_repair(client, rights, op))
+    if (((administrator->has_set_up && client_one_in(client, 4)) ||
+         !draw_repair(client, rights, op)) &&
+        !draw_narrowing(client, op))
         draw_revocation(client, rights, op);
     client_perform(client, op, false);
     if (administrator->has_set_up)

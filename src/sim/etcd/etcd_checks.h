@@ -8,6 +8,11 @@
  *               check_lessors.c   a leader has its proofs, and counts no pause
  *     locks     check_locks.c     the winner has the oldest key, and keeps it; an observer gets its values
  *     hashes    check_hashes.c    members that have made the same steps have the same store
+ *     restores  check_restores.c  a restored snapshot or backup equals the history at its moment
+ *     reports   client_inspector.c and client_registers.c: the other services answer truly
+ *     replicas  etcd_replicas.c   nodes without data found no second cluster, and join again
+ *     margin    etcd_outage.c     the judge of all diagnoses tells the truth about an outage
+ *     recovery  etcd_recovery.c   only the recovered cluster takes writes
  *
  * The order of the log is the witness of strict serializability, so no checker has to search for an order. A call may
  * take effect at any step from its floor to the last step at its answer. The floor is the last step that any member
@@ -196,5 +201,21 @@ void check_applied(struct etcd_checks *checks, unsigned node, size_t step,
 
 /* Reads the whole store of a member that has made this step. */
 void check_store(struct etcd_checks *checks, unsigned node, size_t step, const struct kv *kv);
+
+/* Whether a store has the model's keys of a revision; its leases after a step. The model has the remaining times only of its last
+ * step. */
+bool check_has_keys(struct model *model, const struct kv *kv, int64_t revision);
+bool check_has_leases(const struct model *model, size_t step, const struct kv *kv, bool with_times);
+
+/* ---- check_restores.c ---- */
+
+/* The store was restored from a snapshot that this call has saved. */
+void check_snapshot_restored(struct etcd_checks *checks, const struct check_call *call,
+                             const struct kv *kv);
+
+/* The store was restored from a backup, up to this revision. is_exact: a follower saw that revision happen, so users and leases
+ * count too. */
+void check_backup_restored(struct etcd_checks *checks, const struct kv *kv, int64_t revision,
+                           bool is_exact);
 
 #endif

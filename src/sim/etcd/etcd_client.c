@@ -35,11 +35,17 @@ struct model_op *client_new_op(struct etcd_client *client, enum command_op kind)
     return op;
 }
 
+/* The padding makes long prefixes that all keys share, and others that ten keys share. */
 const char *client_key(struct etcd_client *client, uint64_t number)
 {
-    const char key[] = {'k', (char)('0' + number / 10), (char)('0' + number % 10)};
+    size_t padding = (size_t)client->clients->options->key_bytes, size = padding + 3;
+    char *key = model_new(&client_model(client)->heap, size + 1);
 
-    return model_string(&client_model(client)->heap, key, sizeof(key));
+    memset(key, '/', size);
+    key[0] = 'k';
+    key[1 + padding / 2] = (char)('0' + number / 10);
+    key[size - 1] = (char)('0' + number % 10);
+    return key;
 }
 
 void client_draw_range(struct etcd_client *client, const char **ret_key, const char **ret_end)
@@ -52,11 +58,9 @@ void client_draw_range(struct etcd_client *client, const char **ret_key, const c
 }
 
 /* No two values are equal. */
-struct kv_bytes client_draw_value(struct etcd_client *client)
+struct kv_bytes client_make_value(struct etcd_client *client, size_t padding)
 {
     struct etcd_clients *clients = client->clients;
-    size_t padding = (size_t)random_magnitude(&client->prng, 0,
-                                              clients->options->value_bytes / VALUE_SHARE);
     size_t size;
 
     text_add_number(&clients->text, "v", (int64_t)++clients->values);
@@ -66,6 +70,16 @@ struct kv_bytes client_draw_value(struct etcd_client *client)
     return (struct kv_bytes){
         (uint8_t *)model_string(&client_model(client)->heap, text_take(&clients->text), size),
         size};
+}
+
+/* Only a value of more than 128 bytes can leave a hole in a slab file, so with odd values every third one is a longer one. */
+struct kv_bytes client_draw_value(struct etcd_client *client)
+{
+    const struct sim_options *options = client->clients->options;
+    uint64_t most = options->value_bytes / VALUE_SHARE;
+    uint64_t least = options->odd_values != 0 && client_one_in(client, 3) ? most / 2 : 0;
+
+    return client_make_value(client, (size_t)random_magnitude(&client->prng, least, most));
 }
 
 /* Often one at an edge of the history, or just beyond it. */
@@ -115,7 +129,7 @@ void client_rest(struct etcd_client *client, uint64_t pause_ns)
 static void client_think(struct etcd_client *client)
 {
     const struct sim_options *options = client->clients->options;
-    uint64_t share_ns = options->seconds * client->clients->count / (options->operations + 1);
+    uint64_t share_ns = options->seconds * client->clients->user_count / (options->operations + 1);
 
     client_rest(client,
                 client_pause(client, options->think > share_ns ? options->think : share_ns));
@@ -203,6 +217,7 @@ static void client_judge_error(struct etcd_client *client, enum grpc_status stat
             client_move(client);
     } else if (status == GRPC_UNAVAILABLE || status == GRPC_DEADLINE_EXCEEDED ||
                strstr(text, "too large") != NULL ||
+               (client->is_chunked && says(text, KV_COMPACTED)) ||
                (clients->options->slab_rot != 0 &&
                 strstr(text, "is damaged; " GRPC_OUTCOME_UNKNOWN_TEXT) != NULL)) {
         client_trace(client, client->call.node, "? %s", text);
@@ -232,6 +247,12 @@ static void client_on_done(void *context, enum grpc_status status, const char *t
     }
     client->answers++;
     clients->answers++;
+    if (client->is_chunked) {
+        byte_buffer_append(&client->pieces, message, size);
+        pb_join_chunks(&client->pieces);
+        message = client->pieces.data;
+        size = client->pieces.size;
+    }
     if (client->is_modelled) {
         pb_add_result(&clients->text, &clients->scratch, client->call.op, message, size);
         client_judge(client, text_take(&clients->text));
@@ -267,6 +288,13 @@ static struct grpc_local_request client_request(struct etcd_client *client, cons
                                        .context = client};
 }
 
+static int client_on_chunk(void *context, struct grpc_call *call, const struct grpc_piece *piece)
+{
+    (void)call;
+    byte_buffer_append(&((struct etcd_client *)context)->pieces, piece->data, piece->size);
+    return 0;
+}
+
 /* The next turn gives up the call. */
 static void client_begin(struct etcd_client *client, const char *path)
 {
@@ -276,6 +304,10 @@ static void client_begin(struct etcd_client *client, const char *path)
     int error;
 
     request.done = client_on_done;
+    if (client->is_chunked) {
+        request.piece = client_on_chunk;
+        client->pieces.size = 0;
+    }
     if (client->clients->checks->steady_ns == UINT64_MAX && client_one_in(client, 4))
         request.timeout_ms = timeout_ns / 2 / SIM_MILLISECOND;
     error = grpc_local_begin(&client->local, etcd_calls(member->etcd), &request);
@@ -291,6 +323,8 @@ void client_perform(struct etcd_client *client, const struct model_op *op, bool 
 
     client->call = client_describe(client, client->node, op, is_serializable);
     client->is_modelled = true;
+    client->is_chunked = clients->options->inspect != 0 && op->kind == COMMAND_RANGE &&
+                         op->order == MODEL_BY_KEY && op->min_mod == 0 && client_one_in(client, 3);
     client->answered = client->role->answered;
     if (model_op_writes(op) && !check_write_offered(clients->checks, &client->call))
         return;
@@ -299,13 +333,13 @@ void client_perform(struct etcd_client *client, const struct model_op *op, bool 
         client_trace(client, client->node, "%s%s", is_serializable ? "local " : "",
                      text_take(&clients->text));
     }
-    client_begin(client, path);
+    client_begin(client, client->is_chunked ? "/etcdserverpb.KV/RangeStream" : path);
 }
 
 void client_invoke(struct etcd_client *client, const char *path, const char *what)
 {
     client->call = client_describe(client, client->node, NULL, false);
-    client->is_modelled = false;
+    client->is_modelled = client->is_chunked = false;
     client->answered = client->role->answered;
     client_trace(client, client->node, "%s", what);
     client_begin(client, path);
@@ -394,6 +428,8 @@ static void client_on_ended(void *context, enum grpc_status status, const char *
     struct etcd_client *client = context;
 
     client_trace(client, client->stream_call.node, "stream ends: %s", text);
+    if (client->role->ended != NULL)
+        client->role->ended(client, status, text);
     if (!client_is_refused(client, text)) {
         client_judge_end(client, status, text);
         if (status != GRPC_OK)
@@ -609,11 +645,12 @@ void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role
 
     assert(clients->count < ETCD_CLIENTS_MAX);
     clients->all[clients->count++] = client;
+    clients->user_count += !role->is_operator;
     *client = (struct etcd_client){.clients = clients, .role = role, .id = clients->count};
     prng_init(&client->prng, world_seed(clients->checks->world, "etcd client", client->id));
     if (role == &etcd_keeper)
         client->caller = clients->all[client->id - 2]->caller;
-    else if (role != &etcd_administrator)
+    else if (role != &etcd_administrator && !role->is_operator)
         client->caller.user = (unsigned)prng_below(&client->prng, MODEL_NAMES);
     client_move(client);
     client_rest(client, random_between(&client->prng, 0, clients->options->election));

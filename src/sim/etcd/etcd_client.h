@@ -6,6 +6,9 @@
  *     client_keepers.c   keepers, which renew the leases of sessions
  *     client_observer.c  the observer of an election
  *     client_watches.c   watchers
+ *     client_backups.c   the archivist, which saves and restores snapshots; the follower, which keeps the changes behind them
+ *     client_inspector.c the inspector, which asks members about themselves
+ *     client_registers.c the registrar, which uses a register
  *
  * A client acts, and then waits for the answer or rests. It repeats no write. Clients look at the model to choose
  * requests that hit something, such as the very revision of a compaction.
@@ -17,7 +20,7 @@
 #include "etcd_wire.h"
 #include "random_range.h"
 
-#define ETCD_CLIENTS_MAX (4 * SIM_CLIENTS_MAX + 2)
+#define ETCD_CLIENTS_MAX (4 * SIM_CLIENTS_MAX + 6)
 #define ETCD_TOKEN_BYTES 128u
 
 enum etcd_phase {
@@ -36,6 +39,7 @@ struct etcd_clients {
     unsigned nodes; /* the set that clients try */
     struct etcd_client *all[ETCD_CLIENTS_MAX];
     unsigned count;
+    unsigned user_count; /* of those that are no operators; they share the run's operations */
     struct byte_buffer out, text; /* the next request; a result */
     struct model_heap scratch;    /* of the response that is being read */
     uint64_t values;              /* made so far */
@@ -44,13 +48,16 @@ struct etcd_clients {
 };
 
 struct etcd_role {
-    size_t size; /* of its struct, which begins with the client */
+    size_t size;      /* of its struct, which begins with the client */
+    bool is_operator; /* it is root, and has a pace of its own */
     /* Begins a call, or returns the time until it acts again. */
     uint64_t (*act)(struct etcd_client *client);
     /* Its call was answered without an error. May be NULL, as may all that follow. */
     void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
     /* A message of its stream. Returns false if the client does not read now. */
     bool (*receive)(struct etcd_client *client, const uint8_t *message, size_t size);
+    /* The member has ended its stream. closed follows, and also comes when the client leaves. */
+    void (*ended)(struct etcd_client *client, enum grpc_status status, const char *text);
     void (*closed)(struct etcd_client *client);
     /* The member of its stream has nothing to do. */
     void (*rests)(struct etcd_client *client, int64_t revision);
@@ -80,6 +87,7 @@ struct etcd_client {
     struct check_call call, stream_call;
     struct byte_buffer pieces; /* of a large message of the stream */
     void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
+    bool is_chunked;  /* its range comes from RangeStream, and the chunks gather in pieces */
     bool is_modelled; /* call.op is the request, so check_txns.c judges the answer */
 };
 
@@ -99,12 +107,12 @@ struct session {
 void session_drop_lease(struct session *session);
 
 extern const struct etcd_role etcd_writer, etcd_administrator, etcd_session, etcd_keeper,
-    etcd_observer, etcd_watcher;
+    etcd_observer, etcd_watcher, etcd_archivist, etcd_follower, etcd_inspector, etcd_registrar;
 
 void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *members);
 void etcd_clients_release(struct etcd_clients *clients); /* after the members have stopped */
 
-/* A keeper is added right after its session. */
+/* A keeper is added right after its session, and a follower right after its archivist. */
 void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role);
 
 /* About half of the clients that rest act within this time. */
@@ -154,6 +162,7 @@ struct etcd_member *client_member(struct etcd_client *client);
 struct model_op *client_new_op(struct etcd_client *client, enum command_op kind);
 const char *client_key(struct etcd_client *client, uint64_t number);
 void client_draw_range(struct etcd_client *client, const char **ret_key, const char **ret_end);
+struct kv_bytes client_make_value(struct etcd_client *client, size_t padding);
 struct kv_bytes client_draw_value(struct etcd_client *client);
 int64_t client_draw_revision(struct etcd_client *client);
 int64_t client_draw_lease(struct etcd_client *client);

@@ -80,6 +80,8 @@ void etcd_member_try_reload(struct etcd_member *member)
 
     if (!etcd_member_serves(member) || (!member->is_busy && member->turn_step == member->step))
         return;
+    if (member->began_rotten)
+        return; /* a damaged store gives no image */
     if (member->members->options->exchange != 0 &&
         engine_transfer_progress(member->node->engine, &received, &bytes) != 0)
         return; /* the store may be taking a delta */
@@ -147,8 +149,9 @@ static void members_on_fault(void *context, uint64_t fault, void *memory)
     etcd_member_wake(member);
 }
 
-void etcd_members_disturb(struct etcd_members *members)
+void etcd_members_disturb(struct etcd_members *members, const struct admin *admin)
 {
+    members->admin = admin;
     members_plan(members, MEMBER_JUMP);
     members_plan(members, MEMBER_STOP);
     members_plan(members, MEMBER_DEPOSE);

@@ -7,6 +7,7 @@
 
 #include "byte_order.h"
 #include "etcd_fakes.h"
+#include "insight_port.h"
 #include "kv_exchange.h"
 #include "random_range.h"
 #include "services.h"
@@ -86,6 +87,26 @@ static void *port_resize(void *context, void *block, size_t size)
     return NULL;
 }
 
+/* The simulated network counts no bytes for each link, so a packet stands for one. */
+static bool port_read_node(struct backend *backend, struct node_figures *ret_figures)
+{
+    const struct etcd_member *member = list_owner(backend, struct etcd_member, backend.base);
+    const struct sim_cluster *cluster = member->members->cluster;
+    const struct roster *roster = backend->ops->roster(backend);
+
+    if (roster == NULL)
+        return false;
+    *ret_figures = (struct node_figures){.durable = member->status.persisted,
+                                         .waits_for_disk = member->status.held > 0,
+                                         .decided = member->status.decided,
+                                         .has_proposals = member->status.proposals > 0,
+                                         .leader_changes = member->leader_changes};
+    for (uint32_t i = 0; i < roster->count; i++)
+        ret_figures->links[roster_seat(roster->members[i].id)].received_bytes =
+            cluster->network.links[roster->members[i].contact.port][member->node->id].delivered;
+    return true;
+}
+
 /* ---- what its lessor asks for ---- */
 
 static struct etcd_checks *member_runs(struct etcd_member *member)
@@ -153,7 +174,8 @@ static struct kv_options port_store_options(void *context)
 {
     struct etcd_member *member = context;
     struct kv_options options = {.folder = member->backend.stores.port.folder,
-                                 .seed = prng_next(&member->prng)};
+                                 .seed = prng_next(&member->prng),
+                                 .leaf_keys = (uint32_t)member->members->options->leaf_keys};
 
     if (prng_below(&member->prng, 4) != 0)
         options.keys_per_step = (uint32_t)random_between(&member->prng, 1, 4);
@@ -481,6 +503,7 @@ static uint64_t small_or(struct etcd_member *member, uint64_t low, uint64_t high
 
 static struct etcd_options member_options(struct etcd_member *member)
 {
+    static const struct insight_port insight = {.read_node = port_read_node};
     const struct etcd_members *members = member->members;
     uint32_t election_ms = (uint32_t)(members->options->election / MS);
     uint32_t token_seconds = prng_below(&member->prng, 4) == 0 ? 2 : 300;
@@ -503,6 +526,8 @@ static struct etcd_options member_options(struct etcd_member *member)
     options.turn_steps_max = (uint32_t)small_or(member, 1, 8, 0);
     options.stream_unsent_bytes_max = (size_t)small_or(member, 1, 1024, 0);
     options.watch_fragment_bytes = member->fragment_bytes = (size_t)small_or(member, 64, 512, 0);
+    if (members->options->inspect != 0 || members->options->outage != 0)
+        options.feature_ports[service_feature_place(&insight_services)] = &insight;
     if (members->has_jwts)
         options.ports.jwt = etcd_fake_jwt(token_seconds);
     if (members->checks->server_compacts)
@@ -532,6 +557,7 @@ static void guest_start(void *context, struct sim_node *node)
     member->memory.budget.answers = member->memory.budget.spools = UINT32_MAX;
     member->memory.budget.whole_answer = small_or(member, 64, 4096, UINT32_MAX);
     member->memory.budget.whole_event = small_or(member, 4, 4096, UINT32_MAX);
+    member->memory.budget.stream_answers = member->memory.budget.whole_answer;
     stores.folder = etcd_slabs_open(member);
     error = kv_backend_init(&member->backend, &stores, &member->memory);
     assert(error == 0);
@@ -592,8 +618,10 @@ static uint64_t guest_turn(void *context, struct sim_node *node)
     struct etcd_members *members = context;
     struct etcd_member *member = &members->all[node->id];
     uint64_t now_ms = port_now_ms(member), next_ms, job_ms;
+    decree_node_id leader = member->status.leader;
 
     engine_status(node->engine, &member->status);
+    member->leader_changes += member->status.leader != 0 && member->status.leader != leader;
     if (member->backend.node.context == NULL)
         member_attach(member);
     if (member->epoch != port_roster(member)->epoch)

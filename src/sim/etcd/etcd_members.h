@@ -10,6 +10,7 @@
 #ifndef DECREE_SIM_ETCD_MEMBERS_H
 #define DECREE_SIM_ETCD_MEMBERS_H
 
+#include "admin.h"
 #include "etcd.h"
 #include "etcd_checks.h"
 #include "joint_exchange.h"
@@ -45,6 +46,7 @@ struct etcd_member {
     const struct backend_ops *own_ops;
     struct member_memory memory;
     struct decree_status status;
+    uint64_t leader_changes;
     uint64_t epoch; /* of the roster that the backend has followed */
     struct list_link jobs;
     uint64_t job_ms;  /* when the first of them ends */
@@ -64,6 +66,7 @@ struct etcd_members {
     struct sim_cluster *cluster;
     const struct sim_options *options;
     struct etcd_checks *checks;
+    const struct admin *admin; /* knows which losses the cluster survives; NULL before the faults */
     struct prng prng;
     struct etcd_member all[SIM_NODES_MAX + 1]; /* by node */
     uint64_t commands;                         /* proposed so far */
@@ -119,7 +122,7 @@ void etcd_slabs_halt(struct etcd_member *member);
 
 /* Wall clocks begin to jump, members to stop gently or to load their stores anew, and leaders to be deposed; all of
  * that ends. */
-void etcd_members_disturb(struct etcd_members *members);
+void etcd_members_disturb(struct etcd_members *members, const struct admin *admin);
 void etcd_members_heal(struct etcd_members *members);
 
 /* Cuts the member off for a while, and lets another one campaign at once. Does nothing unless the run has that fault

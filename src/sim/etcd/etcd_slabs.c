@@ -9,24 +9,28 @@
 #define JOB_MS_MAX 40u
 #define JOB_CHANGES 6u /* of the disk, about */
 
-static bool others_are_a_quorum(const struct sim_options *options)
+static bool others_are_a_quorum(const struct roster *roster)
 {
-    return options->nodes >= 3 && options->prepare_quorum < options->nodes &&
-           options->vote_quorum < options->nodes;
+    uint32_t voters = membership_size(roster_set(roster, ROSTER_VOTER));
+
+    return roster_quorums_need(roster->quorums, voters) < voters;
 }
 
 /* Rot must leave a way to mend it. Either a whole member has all records, or a later state, and a power failure would not
  * take them. Or all other members are whole, and get the last slots from this member's journal or from their own votes
- * (abstention.h). Even seeds spare the first node, so that all others are often damaged at once. */
+ * (abstention.h). Even seeds spare the first node, so that all others are often damaged at once.
+ * Beside other faults of the data, or a change of members, rot counts as one of the losses that the quorums tolerate. */
 static bool slabs_may_rot(const struct etcd_member *member)
 {
     const struct etcd_members *members = member->members;
     bool spares_first = members->cluster->world->seed % 2 == 0;
     bool are_all_whole = !spares_first, has_keeper = false;
 
+    if (!admin_has_only_rot(members->admin) && !admin_survives_loss(members->admin, member->node))
+        return false;
     for (unsigned id = 1; id <= (spares_first ? 1 : members->cluster->node_count); id++) {
         const struct sim_node *node = sim_cluster_node(members->cluster, id);
-        bool is_whole = members->all[id].rotten.count == 0;
+        bool is_whole = !node->member.has_rot;
 
         if (node == member->node)
             continue;
@@ -35,8 +39,9 @@ static bool slabs_may_rot(const struct etcd_member *member)
                       sim_journal_is_durable(&node->journal) &&
                       engine_applied(node->engine) >= model_now(&members->checks->model)->slot;
     }
-    return others_are_a_quorum(members->options) ? has_keeper || are_all_whole
-                                                 : has_keeper && members->options->tail_bytes != 0;
+    return others_are_a_quorum(&members->cluster->roster)
+               ? has_keeper || are_all_whole
+               : has_keeper && members->options->tail_bytes != 0;
 }
 
 static void slabs_rot(struct etcd_member *member)
@@ -44,7 +49,7 @@ static void slabs_rot(struct etcd_member *member)
     const struct etcd_members *members = member->members;
     uint64_t number;
 
-    if (members->options->slab_rot == 0 || members->are_healed ||
+    if (members->options->slab_rot == 0 || members->are_healed || members->admin == NULL ||
         member->rotten.count == ETCD_ROTTEN_FILES_MAX || !slabs_may_rot(member) ||
         !prng_chance(&member->prng, (uint32_t)members->options->slab_rot))
         return;
@@ -86,14 +91,17 @@ struct slab_folder *etcd_slabs_open(struct etcd_member *member)
 
     if (bytes == 0)
         return NULL;
+    if (!member->node->member.has_rot || member->node->member.folder == SIM_FOLDER_EMPTIED)
+        member->rotten.count = 0; /* the node may have got another folder */
     slabs_rot(member);
-    member->began_rotten = member->rotten.count > 0;
+    member->began_rotten = member->node->member.has_rot = member->rotten.count > 0;
     limits.most = prng_below(prng, 4) == 0 ? 2 * bytes : 0;
     limits.file = random_magnitude(prng, 256, 1u << 14);
     limits.small = prng_below(prng, 4) == 0 ? 1024 : 0;
     limits.slack = random_magnitude(prng, 64, 1u << 14);
     limits.block = 16u << prng_below(prng, 3);
     sim_slabs_init(&member->slabs, disk_fs(member->node->disk), SIM_FOLDER);
+    member->slabs.is_cold = member->node->life % 4 == 1;
     member->slabs.lacks_holes = prng_below(prng, 8) == 0;
     slab_folder_init(&member->folder, &member->slabs.disk, &limits, prng_next(prng));
     member->folder.must_sweep = true;
@@ -105,6 +113,7 @@ void etcd_slabs_check(struct etcd_member *member)
     const unsigned *events = member->slabs.events;
 
     slabs_inherit_rot(member);
+    member->node->member.has_rot = member->rotten.count > 0;
     if (!member->began_rotten &&
         events[SLAB_FILE_FLAWED] + events[SLAB_VALUE_DAMAGED] + events[SLAB_TABLE_DAMAGED] > 0)
         etcd_checks_fail(member->members->checks, "hashes",

@@ -178,6 +178,23 @@ const char *pb_request(struct byte_buffer *out, const struct model_op *op, bool 
 
 /* ---- responses ---- */
 
+/* Each message has one field, with a part of the response. Parts that follow each other read as one. */
+void pb_join_chunks(struct byte_buffer *chunks)
+{
+    size_t joined = 0;
+
+    for (size_t at = 1, size; at < chunks->size; at += size + 1, joined += size) {
+        size = 0;
+        for (unsigned shift = 0, more = 1; more != 0; shift += 7) {
+            more = chunks->data[at] / 128u;
+            size += (size_t)(chunks->data[at++] % 128u) << shift;
+        }
+        assert(size <= chunks->size - at);
+        memmove(chunks->data + joined, chunks->data + at, size);
+    }
+    chunks->size = joined;
+}
+
 static void *pb_allocate(void *heap, size_t size)
 {
     return model_new(heap, size);

@@ -20,6 +20,9 @@ void pb_wrap(struct byte_buffer *out, unsigned field, size_t from);
 /* Writes the request for an op. Returns the path of its method. */
 const char *pb_request(struct byte_buffer *out, const struct model_op *op, bool is_serializable);
 
+/* Turns the messages of a RangeStream, one behind the other, into a single RangeResponse. */
+void pb_join_chunks(struct byte_buffer *chunks);
+
 /* Returns the message, which lives in the heap; NULL if it is malformed. */
 void *pb_read(struct model_heap *heap, const ProtobufCMessageDescriptor *descriptor,
               const uint8_t *message, size_t size);

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "etcd_client.h"
+#include "etcd_run.h"
 #include "kv_propose.h"
 
 #define LIMIT_ELECTIONS 80u /* in which each phase must end, beside the time of leases */
@@ -13,20 +13,7 @@
 #define SLACK_NS (300 * SIM_MILLISECOND) /* a few ticks of the lessor */
 #define SLACK_HEARTBEATS 6u
 
-struct etcd_run {
-    struct sim_run run;
-    struct etcd_checks checks;
-    struct etcd_members members;
-    struct etcd_clients clients;
-    unsigned leader;
-    bool is_probing;
-    decree_slot probed;                 /* 0: no probe has passed */
-    uint64_t adopted;                   /* changes of leader so far */
-    uint64_t answers[ETCD_CLIENTS_MAX]; /* of each client, when the cluster was healed */
-    char expected[80];                  /* what a phase waits for */
-};
-
-static uint64_t run_limit_ns(const struct etcd_run *etcd)
+uint64_t etcd_run_limit_ns(const struct etcd_run *etcd)
 {
     const struct sim_options *options = &etcd->run.options;
 
@@ -43,16 +30,50 @@ static void run_on_probe(void *argument, int error, decree_slot slot, void *resu
     etcd->probed = error == 0 ? slot : 0;
 }
 
-/* A disk that has stalled may still be in its last slow sync. So a command without an effect has to pass first. */
-static void run_probe(struct etcd_run *etcd, struct etcd_member *leader)
+/* Returns true if the member has taken a command without an effect. */
+static bool run_offer(struct etcd_member *member, decree_done *done, void *argument)
 {
     const struct command question = {.op = COMMAND_LEASE_QUESTION,
                                      .u.lease_ids = {.ids = &(int64_t){-1}, .id_count = 1}};
+    bool is_taken;
 
-    if (etcd->is_probing || !etcd_member_serves(leader))
-        return;
-    etcd->is_probing = kv_offer(&leader->backend.base, &question, run_on_probe, etcd) == 0;
-    etcd_member_wake(leader);
+    if (!etcd_member_serves(member))
+        return false;
+    is_taken = kv_offer(&member->backend.base, &question, done, argument) == 0;
+    etcd_member_wake(member);
+    return is_taken;
+}
+
+/* A disk that has stalled may still be in its last slow sync. So a command has to pass first. */
+static void run_probe(struct etcd_run *etcd, struct etcd_member *leader)
+{
+    if (!etcd->is_probing)
+        etcd->is_probing = run_offer(leader, run_on_probe, etcd);
+}
+
+static void run_on_offer(void *argument, int error, decree_slot slot, void *result)
+{
+    struct etcd_offer *offer = argument;
+
+    (void)slot, (void)result;
+    if (error == 0 && offer->trial > offer->run->passed_trial)
+        offer->run->passed_trial = offer->trial;
+    offer->trial = 0;
+}
+
+bool etcd_run_takes_writes(struct etcd_run *etcd, unsigned nodes, uint64_t within_ns)
+{
+    struct world *world = &etcd->run.world;
+    uint64_t until_ns = world->now_ns + within_ns, trial = ++etcd->trial;
+
+    while (!world->stopped && world->now_ns < until_ns && etcd->passed_trial != trial) {
+        for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++)
+            if ((nodes >> id & 1) != 0 && etcd->offers[id].trial == 0 &&
+                run_offer(&etcd->members.all[id], run_on_offer, &etcd->offers[id]))
+                etcd->offers[id] = (struct etcd_offer){etcd, trial};
+        sim_run_for(&etcd->run, etcd->run.options.heartbeat);
+    }
+    return etcd->passed_trial == trial;
 }
 
 /* A checker may be the first reader that meets a damaged value. */
@@ -94,7 +115,7 @@ static void run_follow_leader(struct etcd_run *etcd)
         run_probe(etcd, &etcd->members.all[leader]);
         leader = 0;
     }
-    if (!run_has_caught_up(etcd))
+    if (!run_has_caught_up(etcd) || !etcd_links_work(&etcd->links, etcd->clients.nodes))
         leader = 0;
     if (leader == 0)
         etcd->checks.steady_ns = UINT64_MAX;
@@ -107,7 +128,7 @@ static void run_follow_leader(struct etcd_run *etcd)
 static void run_until(struct etcd_run *etcd, bool (*is_done)(struct etcd_run *etcd))
 {
     struct world *world = &etcd->run.world;
-    uint64_t until_ns = world->now_ns + run_limit_ns(etcd);
+    uint64_t until_ns = world->now_ns + etcd_run_limit_ns(etcd);
 
     etcd->leader = 0;
     while (!world->stopped) {
@@ -120,7 +141,7 @@ static void run_until(struct etcd_run *etcd, bool (*is_done)(struct etcd_run *et
         if (is_done(etcd))
             break;
         if (world->now_ns >= until_ns)
-            liveness_fail(&etcd->run.workload, run_limit_ns(etcd), etcd->expected);
+            liveness_fail(&etcd->run.workload, etcd_run_limit_ns(etcd), etcd->expected);
         sim_run_for(&etcd->run, etcd->run.options.heartbeat);
     }
     etcd->checks.steady_ns = UINT64_MAX;
@@ -135,6 +156,8 @@ static bool run_waits_for(struct etcd_run *etcd, const char *what, unsigned clie
 
 static bool run_is_serving(struct etcd_run *etcd)
 {
+    if (!etcd_links_work(&etcd->links, etcd->clients.nodes))
+        return run_waits_for(etcd, "all dead connections are replaced", 0);
     if (etcd->checks.steady_ns == UINT64_MAX ||
         etcd->run.world.now_ns - etcd->checks.steady_ns < STEADY_NS)
         return run_waits_for(etcd, "one leader stays", 0);
@@ -205,7 +228,7 @@ static void run_quietly(struct etcd_run *etcd)
     if (!etcd->run.world.stopped && check_leases_end(&etcd->checks) > 0)
         liveness_hand_over(&etcd->run.workload, nodes,
                            sim_cluster_draw_used(&etcd->run.cluster, nodes, &etcd->members.prng),
-                           run_limit_ns(etcd));
+                           etcd_run_limit_ns(etcd));
     run_until(etcd, run_is_quiet);
     etcd->clients.phase = ETCD_PHASE_PROGRESS;
     run_until(etcd, run_is_quiet);
@@ -216,8 +239,11 @@ static void run_compare_stores(struct etcd_run *etcd)
     struct sim_cluster *cluster = &etcd->run.cluster;
     unsigned everyone = sim_cluster_everyone(cluster);
 
+    if (etcd->run.world.stopped)
+        return;
     faults_end(&etcd->run.faults, everyone);
-    liveness_drain(&etcd->run.workload, everyone, cluster->agreement.highest, run_limit_ns(etcd));
+    liveness_drain(&etcd->run.workload, everyone, cluster->agreement.highest,
+                   etcd_run_limit_ns(etcd));
     for (unsigned id = 1; id <= cluster->node_count && !etcd->run.world.stopped; id++) {
         const struct etcd_member *member = &etcd->members.all[id];
 
@@ -230,21 +256,33 @@ static void run_phases(struct etcd_run *etcd)
     struct sim_run *run = &etcd->run;
 
     faults_start(&run->faults);
-    etcd_members_disturb(&etcd->members);
+    etcd_members_disturb(&etcd->members, &run->faults.admin);
+    etcd_links_start(&etcd->links, &run->cluster);
     sim_run_for(run, run->options.seconds);
     if (run->world.stopped)
         return;
     etcd_members_heal(&etcd->members);
+    etcd->links.are_spared = true;
     sim_run_restore_roster(run);
     if (!run->world.stopped)
         run_steadily(etcd);
     run_quietly(etcd);
-    if (!run->world.stopped)
-        run_compare_stores(etcd);
+    run_compare_stores(etcd);
     for (unsigned id = 1; id <= run->cluster.node_count && !run->world.stopped; id++)
         sim_node_crash(sim_cluster_node(&run->cluster, id), true);
-    if (!run->world.stopped)
+    run_compare_stores(etcd);
+    if (!run->world.stopped && run->options.outage != 0) {
+        etcd_run_outage(etcd);
         run_compare_stores(etcd);
+    }
+    if (!run->world.stopped && run->options.auto_join != 0 && run->options.recover == 0) {
+        etcd_run_lose_volumes(etcd);
+        run_compare_stores(etcd);
+    }
+    if (!run->world.stopped && run->options.recover != 0) {
+        etcd_run_recovery(etcd);
+        run_compare_stores(etcd);
+    }
 }
 
 static void run_add_clients(struct etcd_clients *clients, const struct sim_options *options)
@@ -260,6 +298,14 @@ static void run_add_clients(struct etcd_clients *clients, const struct sim_optio
     }
     if (options->sessions > 1)
         etcd_clients_add(clients, &etcd_observer);
+    if (options->snapshot != 0)
+        etcd_clients_add(clients, &etcd_archivist);
+    if (options->backup != 0)
+        etcd_clients_add(clients, &etcd_follower);
+    if (options->inspect != 0) {
+        etcd_clients_add(clients, &etcd_inspector);
+        etcd_clients_add(clients, &etcd_registrar);
+    }
 }
 
 void sim_etcd_run(const struct sim_options *options, struct sim_trace *trace,

@@ -6,8 +6,16 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "arithmetic.h"
 #include "fs_util.h"
+
+struct sim_mapping {
+    struct sim_mapping *next;
+    uint64_t number, size;
+    uint8_t bytes[];
+};
 
 void sim_slabs_path(const struct sim_slabs *slabs, uint64_t number, char *path)
 {
@@ -27,9 +35,15 @@ static int slabs_open_as(struct sim_slabs *slabs, uint64_t number, enum fs_open_
                          int *ret_file)
 {
     char path[FS_PATH_MAX];
+    int error;
 
     sim_slabs_path(slabs, number, path);
-    return -slabs->fs->ops->open(slabs->fs, path, mode, ret_file);
+    error = -slabs->fs->ops->open(slabs->fs, path, mode, ret_file);
+    if (error == 0) {
+        slabs->opened = number;
+        slabs->opened_file = *ret_file;
+    }
+    return error;
 }
 
 static int slabs_create(void *context, uint64_t number, uint64_t size, bool frees_space,
@@ -91,10 +105,16 @@ static int slabs_punch(void *context, int file, uint64_t offset, uint64_t size)
 {
     struct sim_slabs *slabs = context;
 
+    assert(file == slabs->opened_file);
     if (slabs->lacks_holes)
         return SLAB_NO_HOLES;
     slabs->punched_bytes += size;
-    return slabs_change(slabs) ? -fs_write_zeros(slabs->fs, file, size, offset) : EIO;
+    if (!slabs_change(slabs))
+        return EIO;
+    for (struct sim_mapping *mapping = slabs->mappings; mapping != NULL; mapping = mapping->next)
+        if (mapping->number == slabs->opened && offset < mapping->size)
+            memset(mapping->bytes + offset, 0, (size_t)min_u64(size, mapping->size - offset));
+    return -fs_write_zeros(slabs->fs, file, size, offset);
 }
 
 static void slabs_remove(void *context, uint64_t number)
@@ -132,24 +152,49 @@ static int slabs_list(void *context, void (*visit)(void *argument, uint64_t numb
 static int slabs_map(void *context, int file, uint64_t size, const uint8_t **ret_mapped)
 {
     struct sim_slabs *slabs = context;
-    uint8_t *mapped = calloc(1, (size_t)size);
+    struct sim_mapping *mapping = calloc(1, sizeof(*mapping) + (size_t)size);
     ssize_t got;
 
-    if (mapped == NULL)
+    assert(file < 0 || file == slabs->opened_file);
+    if (mapping == NULL)
         return SLAB_NO_MEMORY;
-    got = file < 0 ? 0 : fs_read_all(slabs->fs, file, mapped, (size_t)size, 0);
+    got = file < 0 ? 0 : fs_read_all(slabs->fs, file, mapping->bytes, (size_t)size, 0);
     if (got < 0) {
-        free(mapped);
+        free(mapping);
         return (int)-got;
     }
-    *ret_mapped = mapped;
+    mapping->next = slabs->mappings;
+    mapping->number = file < 0 ? 0 : slabs->opened;
+    mapping->size = size;
+    slabs->mappings = mapping;
+    *ret_mapped = mapping->bytes;
     return 0;
 }
 
 static void slabs_unmap(void *context, const uint8_t *mapped, uint64_t size)
 {
-    (void)context, (void)size;
-    free((void *)(uintptr_t)mapped);
+    struct sim_mapping **at = &((struct sim_slabs *)context)->mappings, *mapping;
+
+    while (*at != NULL && (*at)->bytes != mapped)
+        at = &(*at)->next;
+    mapping = *at;
+    assert(mapping != NULL && mapping->size == size);
+    *at = mapping->next;
+    free(mapping);
+}
+
+static bool slabs_is_cold(void *context)
+{
+    return ((struct sim_slabs *)context)->is_cold;
+}
+
+static void slabs_prefetch(void *context, const uint8_t *bytes, size_t size)
+{
+    const struct sim_mapping *mapping = ((struct sim_slabs *)context)->mappings;
+
+    while (mapping != NULL && (uintptr_t)bytes - (uintptr_t)mapping->bytes > mapping->size)
+        mapping = mapping->next;
+    assert(mapping != NULL && size <= mapping->size - (size_t)(bytes - mapping->bytes));
 }
 
 static void slabs_report(void *context, const struct slab_event *event)
@@ -208,7 +253,9 @@ void sim_slabs_init(struct sim_slabs *slabs, struct fs *fs, const char *folder)
                                          .remove = slabs_remove,
                                          .list = slabs_list,
                                          .map = slabs_map,
-                                         .unmap = slabs_unmap},
+                                         .unmap = slabs_unmap,
+                                         .is_cold = slabs_is_cold,
+                                         .prefetch = slabs_prefetch},
                                 .fs = fs,
                                 .folder = folder,
                                 .changes_left = UINT64_MAX};

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* sim_slabs.h -- slab_disk.h on a simulated disk, for one life of a process. Its owner decides when a job runs.
  *
- * A mapping is a copy of the file. It is freed when it is unmapped, so a sanitizer finds a reader that keeps its bytes.
+ * A mapping is a copy of the file, in which a hole shows at once, as in a shared mapping. It is freed when it is unmapped, so a
+ * sanitizer finds a reader that keeps its bytes.
  */
 #ifndef DECREE_SIM_SLABS_H
 #define DECREE_SIM_SLABS_H
@@ -11,6 +12,8 @@
 
 #define SIM_SLABS_INHERITED_MAX 16u
 
+struct sim_mapping;
+
 struct sim_slabs {
     struct slab_disk disk;
     struct fs *fs;
@@ -18,7 +21,11 @@ struct sim_slabs {
     struct slab_job *queues[2]; /* by is_urgent */
     /* The process ends in the midst of a job, after so many more changes of the disk. Then nothing works any more. */
     uint64_t changes_left;
-    bool lacks_holes;
+    bool lacks_holes, is_cold;
+    struct sim_mapping *mappings;
+    /* The number and the descriptor of the file that was opened last. No other one is mapped or punched. */
+    uint64_t opened;
+    int opened_file;
     uint64_t written_bytes, punched_bytes;
     /* The files that have got damaged values from a peer's image, until the owner resets their count. */
     uint64_t inherited[SIM_SLABS_INHERITED_MAX];

@@ -64,4 +64,7 @@ bool admin_is_pending(const struct admin *admin, const struct admin_request *req
 bool admin_survives_change(struct admin *admin, const struct roster_change *change);
 bool admin_survives_loss(const struct admin *admin, const struct sim_node *node);
 
+/* Returns true if all nodes vote in a roster at rest, and no fault but rot in slab files has hit their data. */
+bool admin_has_only_rot(const struct admin *admin);
+
 #endif

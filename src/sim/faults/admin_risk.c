@@ -27,8 +27,8 @@ static bool risk_is_impaired(const struct sim_cluster *cluster, const struct ros
     const struct sim_member *member = &cluster->nodes[listed->contact.port].member;
 
     return (listed->flags & ROSTER_REPLACED) != 0 ||
-           (member->id == listed->id &&
-            (member->folder != SIM_FOLDER_WHOLE || member->kept_doubt || member->is_suspect));
+           (member->id == listed->id && (member->folder != SIM_FOLDER_WHOLE || member->kept_doubt ||
+                                         member->is_suspect || member->has_rot));
 }
 
 struct admin_request admin_describe(struct admin *admin, const struct roster_change *change)
@@ -99,6 +99,24 @@ bool admin_survives_change(struct admin *admin, const struct roster_change *chan
 
     risk_add(&risk, &request);
     return risk_is_bearable(&risk) && !risk_has_old_copy(admin->cluster);
+}
+
+bool admin_has_only_rot(const struct admin *admin)
+{
+    const struct sim_cluster *cluster = admin->cluster;
+
+    for (unsigned i = 0; i < ADMIN_REQUESTS_MAX; i++)
+        if (admin_is_pending(admin, &admin->requests[i]))
+            return false;
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        const struct sim_member *member = &cluster->nodes[id].member;
+        const struct roster_member *listed = roster_find(&cluster->roster, member->id);
+
+        if (listed == NULL || (listed->flags & ROSTER_VOTER) == 0 ||
+            member->folder != SIM_FOLDER_WHOLE || member->kept_doubt || member->is_suspect)
+            return false;
+    }
+    return roster_is_at_rest(&cluster->roster);
 }
 
 bool admin_survives_loss(const struct admin *admin, const struct sim_node *node)

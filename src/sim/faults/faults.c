@@ -722,7 +722,8 @@ static void fault_old_copy(struct faults *faults)
     struct sim_node *node = faults_pick_node(faults);
 
     if (node->state == SIM_NODE_DOWN || node->member.folder != SIM_FOLDER_WHOLE ||
-        node->member.fate != ENGINE_FATE_NONE || sim_tally_has_suspects(faults->cluster))
+        node->member.has_rot || node->member.fate != ENGINE_FATE_NONE ||
+        sim_tally_has_suspects(faults->cluster))
         return;
     if (copy_may_return(faults, node))
         copy_return(faults, node);

@@ -51,6 +51,7 @@ void network_land(struct network *network, const struct network_packet *packet)
         return;
     }
     network->delivered++;
+    network->links[packet->from][packet->to].delivered++;
     network_tell(network, packet->number, true);
     world_note(network->world,
                checksum(packet->bytes, packet->size, packet->from * 16 + packet->to));
@@ -138,7 +139,8 @@ void network_send(struct network *network, unsigned from, unsigned to, bool urge
     assert(from != to);
     assert(size > 0);
     network->sent++;
-    if (link->cut != 0 || prng_chance(&network->prng, weather->loss) ||
+    if (link->cut != 0 || link->lanes[urgent].is_dead ||
+        prng_chance(&network->prng, weather->loss) ||
         (weather->size_max != 0 && size > weather->size_max) ||
         (!urgent && network_waiting(network, from, to) > QUEUE_BYTES_MAX)) {
         network->lost++;

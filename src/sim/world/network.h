@@ -31,12 +31,14 @@ struct network_weather { /* what a link does to its packets; chances are per mil
 struct network_lane {
     uint64_t last_arrival_ns;
     uint64_t free_ns; /* when all that waits will have left */
+    bool is_dead;     /* its connection loses all packets, until the owner replaces it */
 };
 
 struct network_link {
     struct network_weather weather;
     unsigned cut;                 /* of enum network_cut_reason */
     struct network_lane lanes[2]; /* the second is for what is urgent */
+    uint64_t delivered;           /* packets */
 };
 
 typedef void network_deliver(void *context, unsigned from, unsigned to, const uint8_t *bytes,

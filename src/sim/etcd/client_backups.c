@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: MIT */
+/* client_backups.c -- the archivist and the follower; see etcd_client.h.
+ *
+ * The archivist saves snapshots in both formats, and restores each one. The follower keeps the stream of changes, and continues it
+ * at other members. From time to time it replays these changes on the archivist's last snapshot, up to a random revision.
+ * Both use the shipped readers, and keep their files in memory.
+ */
+#include "etcd_client.h"
+
+#include <inttypes.h>
+
+#include "backup.pb-c.h"
+#include "change_feed.h"
+#include "etcd_database.h"
+#include "snapshot.h"
+
+#define SNAPSHOT_FORMAT_FIELD 1001u
+
+struct saved_snapshot {
+    struct kv_bytes bytes;
+    bool is_native;
+    int64_t revision; /* 0: there is no snapshot */
+};
+
+struct archivist {
+    struct etcd_client client;
+    struct saved_snapshot last;
+    uint8_t *file; /* that it receives; NULL before the first blob */
+    size_t size, received;
+    bool is_native, is_deaf;
+    uint64_t due_ns;
+};
+
+struct kept_frame { /* a message of the stream of changes */
+    struct kept_frame *next;
+    struct kv_bytes entries;
+    int64_t revision, compacted;
+    bool is_late;
+};
+
+struct follower {
+    struct etcd_client client;
+    struct kept_frame *first, *last, *last_whole; /* NULL: the backup begins anew */
+    Decree__V1__BackupRequest position;           /* of last_whole */
+    int64_t first_revision;
+    bool is_deaf;
+    bool is_foreign; /* its request has the digest of another history */
+    uint64_t due_ns;
+};
+
+/* ---- restoring a snapshot ---- */
+
+static int file_read(void *context, uint64_t at, uint8_t *data, size_t size)
+{
+    const struct kv_bytes *file = context;
+
+    assert(at <= file->size && size <= file->size - at);
+    memcpy(data, file->data + at, size);
+    return 0;
+}
+
+/* Returns the store, or fails the run and returns NULL. */
+static struct kv *snapshot_restore(struct etcd_client *client, struct saved_snapshot saved)
+{
+    const struct kv_options options = {.leaf_keys = (uint32_t)client->clients->options->leaf_keys};
+    struct snapshot_loader *loader = saved.is_native ? snapshot_loader_new(&options) : NULL;
+    struct kv *kv = saved.is_native ? NULL : kv_new(&options);
+    struct etcd_database database = {.reason = ""};
+    uint64_t offset;
+    bool is_read;
+
+    assert(loader != NULL || kv != NULL);
+    if (saved.is_native)
+        is_read = snapshot_loader_add(loader, saved.bytes.data, saved.bytes.size) == SNAPSHOT_OK &&
+                  snapshot_loader_finish(loader, &kv) == SNAPSHOT_OK;
+    else
+        is_read = etcd_database_load((struct bolt_file){&saved.bytes, saved.bytes.size, file_read},
+                                     &database, kv) == 0;
+    if (!is_read)
+        etcd_checks_fail(client->clients->checks, "restores",
+                         "a snapshot is refused: %s; expected that it can be restored",
+                         saved.is_native ? snapshot_loader_reason(loader, &offset)
+                                         : database.reason);
+    snapshot_loader_free(loader);
+    if (!is_read && kv != NULL)
+        kv_free(kv);
+    return is_read ? kv : NULL;
+}
+
+/* A client that does not read keeps the member's store pinned, while writes and compactions go on. */
+static void operator_listen(struct etcd_client *client, bool *is_deaf)
+{
+    bool was_deaf = *is_deaf;
+
+    *is_deaf = client_one_in(client, was_deaf ? 2 : 8);
+    if (was_deaf && !*is_deaf)
+        client_read_on(client);
+}
+
+/* In the quiet phases an operator only leaves its stream. Returns false then. */
+static bool operator_works(struct etcd_client *client)
+{
+    if (client->clients->phase != ETCD_PHASE_WORK)
+        client_close(client);
+    return client->clients->phase == ETCD_PHASE_WORK;
+}
+
+static bool operator_waits(const struct etcd_client *client)
+{
+    return client->stream != NULL;
+}
+
+/* ---- the archivist ---- */
+
+static uint64_t archivist_act(struct etcd_client *client)
+{
+    struct archivist *archivist = (struct archivist *)client;
+    const struct sim_options *options = client->clients->options;
+
+    if (!operator_works(client) || client_member(client) == NULL)
+        return options->election;
+    if (client->stream != NULL) {
+        operator_listen(client, &archivist->is_deaf);
+    } else if (client_now(client) >= archivist->due_ns) {
+        archivist->due_ns = client_now(client) +
+                            random_between(&client->prng, 0, 2 * options->snapshot);
+        archivist->is_native = client_one_in(client, 3);
+        archivist->is_deaf = client_one_in(client, 2);
+        archivist->file = NULL;
+        client_open(client, "/etcdserverpb.Maintenance/Snapshot", NULL);
+        client_trace(client, client->node, "snapshot");
+        pb_number(&client->clients->out, SNAPSHOT_FORMAT_FIELD,
+                  archivist->is_native ? ETCDSERVERPB__SNAPSHOT_REQUEST__FORMAT__NATIVE : 0);
+        client_send(client);
+    }
+    return client_pause(client, 2 * options->heartbeat);
+}
+
+/* The first blob tells the size of the file. The sum follows the last one. */
+static bool archivist_receive(struct etcd_client *client, const uint8_t *message, size_t size)
+{
+    struct archivist *archivist = (struct archivist *)client;
+    const Etcdserverpb__SnapshotResponse *response;
+
+    if (archivist->is_deaf)
+        return false;
+    response = client_read(client, &etcdserverpb__snapshot_response__descriptor, message, size);
+    if (response == NULL)
+        return true;
+    if (archivist->file == NULL) {
+        archivist->size = response->blob.len + (size_t)response->remaining_bytes;
+        archivist->file = model_new(&client_model(client)->heap, archivist->size + SHA256_BYTES);
+        archivist->received = 0;
+    }
+    if (archivist->received + response->blob.len + response->remaining_bytes !=
+        archivist->size + (archivist->received == archivist->size ? SHA256_BYTES : 0)) {
+        etcd_checks_fail(client->clients->checks, "restores",
+                         "node %u changes the size of a snapshot; expected that of its first blob",
+                         client->stream_call.node);
+        return true;
+    }
+    memcpy(archivist->file + archivist->received, response->blob.data, response->blob.len);
+    archivist->received += response->blob.len;
+    return true;
+}
+
+static void archivist_ended(struct etcd_client *client, enum grpc_status status, const char *text)
+{
+    struct archivist *archivist = (struct archivist *)client;
+    struct saved_snapshot saved = {{archivist->file, archivist->size}, archivist->is_native, 0};
+    struct kv *kv;
+
+    (void)text;
+    if (status != GRPC_OK || client_stream_member(client)->is_stopping ||
+        client_stream_member(client)->is_halted)
+        return; /* a member that stops drops the blobs that it has not sent */
+    if (archivist->file == NULL || archivist->received != archivist->size + SHA256_BYTES) {
+        etcd_checks_fail(client->clients->checks, "restores",
+                         "node %u ends a snapshot early; expected all its bytes and their sum",
+                         client->stream_call.node);
+        return;
+    }
+    kv = snapshot_restore(client, saved);
+    if (kv == NULL)
+        return;
+    saved.revision = kv_revision(kv);
+    client_trace(client, client->stream_call.node, "RESTORES snapshot @%" PRId64, saved.revision);
+    check_snapshot_restored(client->clients->checks, &client->stream_call, kv);
+    archivist->last = saved;
+    kv_free(kv);
+}
+
+const struct etcd_role etcd_archivist = {.size = sizeof(struct archivist),
+                                         .is_operator = true,
+                                         .act = archivist_act,
+                                         .receive = archivist_receive,
+                                         .ended = archivist_ended,
+                                         .waits = operator_waits};
+
+/* ---- the follower ---- */
+
+/* Late changes have no users and leases between them, so these are unknown from the revision before them to their last one. */
+static bool follower_has_seen(const struct follower *follower, int64_t revision)
+{
+    int64_t before = follower->first_revision;
+
+    for (const struct kept_frame *frame = follower->first; frame != NULL; frame = frame->next) {
+        if (frame->is_late && before <= revision && revision <= frame->revision + 1)
+            return false;
+        before = frame->revision;
+    }
+    return true;
+}
+
+static const char *follower_replay(const struct follower *follower, struct kv *kv, int64_t until)
+{
+    const char *fault = NULL;
+    struct change_replay replay;
+    uint64_t stand_ins;
+
+    change_replay_begin(&replay, kv, until);
+    for (const struct kept_frame *frame = follower->first;
+         fault == NULL && frame != follower->last_whole->next; frame = frame->next)
+        fault = change_replay_add(&replay, frame->entries, frame->compacted);
+    return fault != NULL ? fault : change_replay_end(&replay, &stand_ins);
+}
+
+static void follower_restore(struct follower *follower)
+{
+    struct etcd_client *client = &follower->client;
+    struct saved_snapshot base = ((struct archivist *)client->clients->all[client->id - 2])->last;
+    const char *fault;
+    struct kv *kv;
+    int64_t until;
+
+    if (follower->last_whole == NULL || base.revision < follower->first_revision ||
+        base.revision > follower->position.revision ||
+        (kv = snapshot_restore(client, base)) == NULL)
+        return;
+    until = (int64_t)random_between(&client->prng, (uint64_t)base.revision,
+                                    (uint64_t)follower->position.revision);
+    client_trace(client, 0, "RESTORES backup @%" PRId64 " from @%" PRId64, until, base.revision);
+    fault = follower_replay(follower, kv, until);
+    if (fault == NULL)
+        check_backup_restored(client->clients->checks, kv, until,
+                              follower_has_seen(follower, until));
+    else
+        etcd_checks_fail(client->clients->checks, "restores",
+                         "a backup cannot be restored to revision %" PRId64
+                         ": %s; expected each revision behind its snapshot",
+                         until, fault);
+    kv_free(kv);
+}
+
+/* Sometimes it asks with a wrong digest, as a backup of another history would. */
+static void follower_open(struct follower *follower)
+{
+    struct etcd_client *client = &follower->client;
+    struct byte_buffer *out = &client->clients->out;
+    Decree__V1__BackupRequest request = DECREE__V1__BACKUP_REQUEST__INIT;
+
+    follower->last = follower->last_whole;
+    if (follower->last != NULL) {
+        follower->last->next = NULL;
+        request = follower->position;
+    }
+    follower->is_foreign = request.digest != 0 && client_one_in(client, 6);
+    request.digest += follower->is_foreign;
+    follower->is_deaf = false;
+    client_open(client, "/decree.v1.Backup/Follow", NULL);
+    client_trace(client, client->node, "follows from %" PRId64 "%s", request.revision,
+                 follower->is_foreign ? " of another history" : "");
+    byte_buffer_grew(
+        out, protobuf_c_message_pack(
+                 &request.base,
+                 byte_buffer_reserve(out, protobuf_c_message_get_packed_size(&request.base) + 1)));
+    client_send(client);
+}
+
+static uint64_t follower_act(struct etcd_client *client)
+{
+    struct follower *follower = (struct follower *)client;
+    const struct sim_options *options = client->clients->options;
+
+    if (!operator_works(client))
+        return options->election;
+    if (client_now(client) >= follower->due_ns) {
+        follower->due_ns = client_now(client) + random_between(&client->prng, 0, options->snapshot);
+        follower_restore(follower);
+    }
+    if (client->stream != NULL && client_one_in(client, follower->is_foreign ? 2 : 16)) {
+        client_close(client);
+        client_move(client);
+        return client_pause(client, options->election);
+    }
+    if (client_member(client) != NULL && client->stream != NULL)
+        operator_listen(client, &follower->is_deaf);
+    else if (client->stream == NULL && client_member(client) != NULL)
+        follower_open(follower);
+    return client_pause(client, 2 * options->heartbeat);
+}
+
+static void follower_keep(struct follower *follower, const Decree__V1__BackupChanges *changes)
+{
+    struct model_heap *heap = &client_model(&follower->client)->heap;
+    struct kept_frame *frame = model_new(heap, sizeof(*frame));
+
+    *frame = (struct kept_frame){.revision = changes->revision,
+                                 .compacted = changes->compacted,
+                                 .is_late = changes->is_late};
+    if (changes->entries.len > 0)
+        frame->entries = (struct kv_bytes){
+            (uint8_t *)model_string(heap, changes->entries.data, changes->entries.len),
+            changes->entries.len};
+    *(follower->last != NULL ? &follower->last->next : &follower->first) = frame;
+    follower->last = frame;
+    if (!changes->is_whole)
+        return;
+    if (follower->last_whole == NULL)
+        follower->first_revision = changes->revision;
+    follower->last_whole = frame;
+    follower->position = (Decree__V1__BackupRequest)DECREE__V1__BACKUP_REQUEST__INIT;
+    follower->position.cluster_id = changes->cluster_id;
+    follower->position.revision = changes->revision;
+    follower->position.proof = changes->proof;
+    follower->position.digest = changes->digest;
+    follower->position.compacted = changes->compacted;
+}
+
+static bool follower_receive(struct etcd_client *client, const uint8_t *message, size_t size)
+{
+    struct follower *follower = (struct follower *)client;
+    const Decree__V1__BackupChanges *changes;
+
+    if (follower->is_deaf)
+        return false;
+    changes = client_read(client, &decree__v1__backup_changes__descriptor, message, size);
+    if (changes != NULL && !follower->is_foreign)
+        follower_keep(follower, changes);
+    else if (changes != NULL && changes->is_proven)
+        etcd_checks_fail(client->clients->checks, "restores",
+                         "node %u confirms a backup of another history; expected a refusal",
+                         client->stream_call.node);
+    return true;
+}
+
+/* After a compaction of changes that it lacks, the backup begins anew. */
+static void follower_ended(struct etcd_client *client, enum grpc_status status, const char *text)
+{
+    struct follower *follower = (struct follower *)client;
+    int64_t revision = follower->last_whole != NULL ? follower->position.revision : 0;
+
+    if (follower->is_foreign)
+        return;
+    if (status == GRPC_ABORTED || status == GRPC_OK ||
+        (status == GRPC_OUT_OF_RANGE && model_now(client_model(client))->compacted <= revision))
+        etcd_checks_fail(client->clients->checks, "restores",
+                         "node %u ends a backup at revision %" PRId64
+                         " with \"%s\"; expected that it continues",
+                         client->stream_call.node, revision, text);
+    if (status == GRPC_OUT_OF_RANGE)
+        follower->last_whole = NULL;
+}
+
+const struct etcd_role etcd_follower = {.size = sizeof(struct follower),
+                                        .is_operator = true,
+                                        .act = follower_act,
+                                        .receive = follower_receive,
+                                        .ended = follower_ended,
+                                        .waits = operator_waits};

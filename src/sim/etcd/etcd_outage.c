@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_outage.c -- an outage that lasts, and the checker "margin"; see etcd_run.h.
+ *
+ * Some nodes stop, and some links are cut. After a while the shipped judge joins the diagnoses of the running members, as
+ * `decree diagnose` does. Its verdict must equal what a search through all subsets of the nodes finds. Then the verdict is
+ * tried: as many further nodes stop as it allows, and the others must still take a write.
+ */
+#include "etcd_run.h"
+
+#include "judgement.h"
+
+#define SETTLE_ELECTIONS 6u
+#define REFUSAL_ELECTIONS 2u /* for so long a stopped cluster is offered writes */
+
+struct outage {
+    struct etcd_run *etcd;
+    unsigned running; /* the set of nodes */
+    struct model_heap heap;
+    Decree__V1__Diagnosis *diagnoses[SIM_NODES_MAX];
+    size_t count;
+    struct judgement judgement;
+};
+
+/* ---- the truth ---- */
+
+/* These nodes can elect a leader and decide if one of them reaches enough of them in both directions. */
+static bool truth_can_decide(const struct sim_cluster *cluster, unsigned set)
+{
+    uint32_t needed = roster_quorums_need(cluster->roster.quorums, cluster->node_count);
+
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        uint32_t reached = 0;
+
+        for (unsigned other = 1; other <= cluster->node_count; other++)
+            reached += (set >> id & set >> other & 1) != 0 &&
+                       (id == other || (!network_is_cut(&cluster->network, id, other) &&
+                                        !network_is_cut(&cluster->network, other, id)));
+        if (reached >= needed)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the least number of further failures that stop these nodes. */
+static uint32_t truth_fatal_failures(const struct sim_cluster *cluster, unsigned running)
+{
+    uint32_t least = membership_size(running);
+
+    for (unsigned left = running; left != 0; left = (left - 1) & running)
+        if (!truth_can_decide(cluster, left) && membership_size(running & ~left) < least)
+            least = membership_size(running & ~left);
+    return least;
+}
+
+/* ---- the outage ---- */
+
+static void outage_stop_one(struct outage *outage)
+{
+    struct sim_cluster *cluster = &outage->etcd->run.cluster;
+    unsigned id = sim_cluster_draw_used(cluster, outage->running, &outage->etcd->members.prng);
+
+    sim_node_crash(&cluster->nodes[id], false);
+    outage->running &= ~(1u << id);
+}
+
+static void outage_begin(struct outage *outage)
+{
+    struct sim_cluster *cluster = &outage->etcd->run.cluster;
+    struct prng *prng = &outage->etcd->members.prng;
+
+    while (membership_size(outage->running) > 1 && prng_below(prng, 3) == 0)
+        outage_stop_one(outage);
+    for (uint64_t cuts = prng_below(prng, cluster->node_count + 1); cuts > 0; cuts--) {
+        unsigned from = (unsigned)random_between(prng, 1, cluster->node_count);
+        unsigned to = (unsigned)random_between(prng, 1, cluster->node_count);
+
+        if (from == to)
+            continue;
+        sim_trace_put(cluster->trace, cluster->world->now_ns, 0, "CUT %u>%u", from, to);
+        network_cut(&cluster->network, from, to, NETWORK_CUT_SCRIPT);
+        if (prng_below(prng, 3) == 0)
+            continue;
+        sim_trace_put(cluster->trace, cluster->world->now_ns, 0, "CUT %u>%u", to, from);
+        network_cut(&cluster->network, to, from, NETWORK_CUT_SCRIPT);
+    }
+}
+
+static void outage_on_diagnosis(void *context, enum grpc_status status, const char *text,
+                                const uint8_t *message, size_t size)
+{
+    struct outage *outage = context;
+
+    (void)text;
+    if (status == GRPC_OK)
+        outage->diagnoses[outage->count++] = pb_read(
+            &outage->heap, &decree__v1__diagnosis__descriptor, message, size);
+}
+
+/* Returns false if the run has failed. No call is open afterwards. */
+static bool outage_diagnose(struct outage *outage)
+{
+    struct etcd_run *etcd = outage->etcd;
+    const struct grpc_local_request request = {
+        .path = "/decree.v1.Insight/Diagnose", .done = outage_on_diagnosis, .context = outage};
+
+    for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++) {
+        struct etcd_member *member = &etcd->members.all[id];
+
+        if (etcd_member_serves(member) && grpc_local_call(etcd_calls(member->etcd), &request) == 0)
+            etcd_member_wake(member);
+    }
+    sim_run_for(&etcd->run, etcd->run.options.heartbeat);
+    if (!etcd->run.world.stopped && outage->count != membership_size(outage->running))
+        etcd_checks_fail(&etcd->checks, "margin",
+                         "%zu members give a diagnosis; expected all %u that run", outage->count,
+                         membership_size(outage->running));
+    while (etcd->run.world.stopped && outage->running != 0)
+        outage_stop_one(outage);
+    return !etcd->run.world.stopped;
+}
+
+/* ---- the checker ---- */
+
+static void outage_check_states(struct outage *outage)
+{
+    const struct sim_cluster *cluster = &outage->etcd->run.cluster;
+    const struct judgement *judgement = &outage->judgement;
+
+    for (uint32_t i = 0; i < judgement->best->n_members; i++) {
+        unsigned id =
+            roster_find_public(&cluster->roster, judgement->best->members[i]->id)->contact.port;
+
+        if ((judgement->alive >> i & 1) != (outage->running >> id & 1))
+            etcd_checks_fail(&outage->etcd->checks, "margin",
+                             "the judge gives node %u the state \"%s\"; expected the opposite", id,
+                             judgement_state(judgement, i));
+    }
+}
+
+static void outage_check_margin(struct outage *outage)
+{
+    const struct sim_cluster *cluster = &outage->etcd->run.cluster;
+    const struct judgement *judgement = &outage->judgement;
+    uint32_t fatal = truth_fatal_failures(cluster, outage->running);
+
+    sim_trace_put(cluster->trace, cluster->world->now_ns, 0, "JUDGED: %s", judgement->text);
+    if (fatal != (judgement->margin.works ? judgement->margin.survives + 1 : 0))
+        etcd_checks_fail(
+            &outage->etcd->checks, "margin",
+            "the judge says \"%.200s\"; expected that %u more failures stop the cluster",
+            judgement->text, fatal);
+}
+
+/* A leader may go on although no election could succeed. The judge names no stop then, and promises nothing. */
+static void outage_try_verdict(struct outage *outage)
+{
+    struct etcd_run *etcd = outage->etcd;
+    const struct judgement *judgement = &outage->judgement;
+    bool works = judgement->margin.works;
+
+    if (!works && judgement->stop[0] == '\0')
+        return;
+    for (uint32_t i = 0; works && i < judgement->margin.survives; i++)
+        outage_stop_one(outage);
+    if (etcd_run_takes_writes(etcd, outage->running,
+                              works ? etcd_run_limit_ns(etcd)
+                                    : REFUSAL_ELECTIONS * etcd->run.options.election) != works &&
+        !etcd->run.world.stopped)
+        etcd_checks_fail(&etcd->checks, "margin",
+                         "the nodes %#x take %s write; expected what the judge reports: \"%.200s\"",
+                         outage->running >> 1, works ? "no" : "a", judgement->text);
+}
+
+void etcd_run_outage(struct etcd_run *etcd)
+{
+    struct outage *outage = calloc(1, sizeof(*outage));
+
+    assert(outage != NULL);
+    outage->etcd = etcd;
+    outage->running = sim_cluster_everyone(&etcd->run.cluster);
+    outage_begin(outage);
+    sim_run_for(&etcd->run, SETTLE_ELECTIONS * etcd->run.options.election);
+    if (outage_diagnose(outage)) {
+        judgement_of(&outage->judgement, outage->diagnoses, outage->count);
+        outage_check_states(outage);
+        outage_check_margin(outage);
+    }
+    if (!etcd->run.world.stopped)
+        outage_try_verdict(outage);
+    model_heap_release(&outage->heap);
+    free(outage);
+}

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_replicas.c -- nodes lose their volumes, and come back by the decisions of --auto-join; see etcd_run.h.
+ *
+ * A node without data makes the rounds of replica_plan.h, and a leader that it asks plans its admission. Replica i is node i + 1.
+ * A call gets its answer at once, or fails. Meanwhile the nodes with data may be down for a while, so that silence must not be
+ * taken for an empty replica. The checker "replicas" fails if a second cluster is founded, or if a replica stays outside.
+ */
+#include "etcd_run.h"
+
+#include <stdio.h>
+
+#include "replica_plan.h"
+
+#define WAIT_ELECTIONS 3u /* for so long replicas without a cluster must wait */
+
+struct rejoining {
+    struct etcd_run *etcd;
+    struct sim_cluster *cluster;
+    struct replicas replicas;
+    struct replica_round rounds[SIM_NODES_MAX + 1]; /* by node */
+};
+
+static struct rejoining *rejoining_new(struct etcd_run *etcd)
+{
+    struct rejoining *rejoining = calloc(1, sizeof(*rejoining));
+    struct sim_cluster *cluster = &etcd->run.cluster;
+
+    assert(rejoining != NULL);
+    rejoining->etcd = etcd;
+    rejoining->cluster = cluster;
+    rejoining->replicas.count = rejoining->replicas.all.count = cluster->node_count;
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        struct cluster_member *entry = &rejoining->replicas.all.members[id - 1];
+        struct roster_contact contact = sim_member_contact(id);
+
+        memcpy(entry->name, contact.name, sizeof(contact.name));
+        memcpy(entry->host, contact.host, sizeof(contact.host));
+        entry->port = contact.port;
+        rejoining->rounds[id].replicas = &rejoining->replicas;
+        rejoining->rounds[id].self = id - 1;
+    }
+    return rejoining;
+}
+
+static void rejoining_admit(struct rejoining *rejoining, struct sim_node *leader, uint32_t number)
+{
+    const struct roster *roster = engine_roster(leader->engine);
+    struct admin *admin = &rejoining->etcd->run.faults.admin;
+    struct roster_change change;
+    uint32_t heard = 0;
+
+    for (uint32_t i = 0; i < roster->count; i++)
+        if (engine_progress(leader->engine, roster->members[i].id).heard)
+            heard |= roster_seat_bit(roster->members[i].id);
+    if (!admin_waits(admin) &&
+        replica_plan_change(&rejoining->replicas, number, roster, heard, &change))
+        admin_ask(admin, leader, &change);
+}
+
+static void rejoining_ask(struct rejoining *rejoining, struct replica_round *round, uint32_t number)
+{
+    struct sim_node *other = &rejoining->cluster->nodes[number + 1];
+    char notice[REPLICA_NOTICE_BYTES];
+    struct decree_value *roster;
+
+    if ((other->member.id != 0 && other->state != SIM_NODE_UP) ||
+        prng_below(&rejoining->etcd->members.prng, 8) == 0) {
+        replica_round_miss(round, number, "no answer");
+    } else if (other->member.id == 0) {
+        replica_round_hear(round, number, (const uint8_t *)notice,
+                           replica_notice_write(&rejoining->replicas, number, notice));
+    } else {
+        roster = roster_encode(engine_roster(other->engine));
+        assert(roster != NULL);
+        replica_round_hear(round, number, roster->data, roster->size);
+        decree_value_unref(roster);
+        if (sim_node_status(other).leading)
+            rejoining_admit(rejoining, other, round->self);
+    }
+}
+
+/* The newest member at the node's address is the one that the leader has admitted. */
+static void rejoining_start(struct sim_node *node, const struct roster *roster)
+{
+    decree_node_id id = 0;
+
+    for (uint32_t i = 0; i < roster->count; i++)
+        if (roster->members[i].contact.port == node->id && roster->members[i].id > id)
+            id = roster->members[i].id;
+    sim_member_assign(node, id);
+    sim_node_restart(node);
+}
+
+/* Each node without data makes one round. Some node always has data. */
+static void rejoining_turn(struct rejoining *rejoining)
+{
+    struct etcd_run *etcd = rejoining->etcd;
+    char reason[SENTENCE_BYTES];
+
+    for (unsigned id = 1; id <= rejoining->cluster->node_count && !etcd->run.world.stopped; id++) {
+        struct replica_round *round = &rejoining->rounds[id];
+        enum replica_step step;
+
+        if (rejoining->cluster->nodes[id].member.id != 0)
+            continue;
+        for (uint32_t set = replica_round_begin(round), number = 0; set >> number != 0; number++)
+            if ((set >> number & 1) != 0)
+                rejoining_ask(rejoining, round, number);
+        step = replica_round_decide(round, reason);
+        if (step == REPLICA_JOIN)
+            rejoining_start(&rejoining->cluster->nodes[id], &round->peers.latest);
+        if (step == REPLICA_FOUND)
+            etcd_checks_fail(
+                &etcd->checks, "replicas",
+                "node %u founds a cluster; expected that it waits for the one with data", id);
+    }
+    sim_run_for(&etcd->run, etcd->run.options.heartbeat);
+}
+
+static bool rejoining_is_complete(const struct sim_cluster *cluster)
+{
+    for (unsigned id = 1; id <= cluster->node_count; id++) {
+        const struct roster_member *listed = roster_find(&cluster->roster,
+                                                         cluster->nodes[id].member.id);
+
+        if (listed == NULL || (listed->flags & ROSTER_VOTER) == 0)
+            return false;
+    }
+    return roster_is_at_rest(&cluster->roster);
+}
+
+/* The nodes with data are down at first. */
+void etcd_run_rejoin(struct etcd_run *etcd)
+{
+    struct rejoining *rejoining = rejoining_new(etcd);
+    struct sim_cluster *cluster = rejoining->cluster;
+    struct world *world = &etcd->run.world;
+    uint64_t until_ns = world->now_ns + random_between(&etcd->members.prng, 0,
+                                                       WAIT_ELECTIONS * etcd->run.options.election);
+
+    for (unsigned id = 1; id <= cluster->node_count; id++)
+        sim_node_crash(&cluster->nodes[id], false);
+    while (!world->stopped && world->now_ns < until_ns)
+        rejoining_turn(rejoining);
+    for (unsigned id = 1; id <= cluster->node_count && !world->stopped; id++)
+        sim_node_restart(&cluster->nodes[id]);
+    until_ns = world->now_ns + etcd_run_limit_ns(etcd);
+    while (!world->stopped && world->now_ns < until_ns && !rejoining_is_complete(cluster))
+        rejoining_turn(rejoining);
+    if (!world->stopped && !rejoining_is_complete(cluster))
+        etcd_checks_fail(&etcd->checks, "replicas",
+                         "a replica without data stays outside; expected that all become voters");
+    free(rejoining);
+}
+
+void etcd_run_lose_volumes(struct etcd_run *etcd)
+{
+    struct sim_cluster *cluster = &etcd->run.cluster;
+    unsigned lost = 0;
+
+    for (unsigned tries = 0; tries < 2; tries++) {
+        struct sim_node *node =
+            &cluster->nodes[random_between(&etcd->members.prng, 1, cluster->node_count)];
+
+        if ((lost >> node->id & 1) != 0 || !admin_survives_loss(&etcd->run.faults.admin, node))
+            continue;
+        sim_node_crash(node, false);
+        sim_member_wipe(node);
+        lost |= 1u << node->id;
+    }
+    for (unsigned id = 1; id <= cluster->node_count; id++)
+        if ((lost >> id & 1) != 0)
+            sim_member_become(&cluster->nodes[id], 0);
+    if (lost != 0)
+        etcd_run_rejoin(etcd);
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: MIT */
+/* etcd_run.h -- what the phases of a run of `decree sim --etcd` share. */
+#ifndef DECREE_SIM_ETCD_RUN_H
+#define DECREE_SIM_ETCD_RUN_H
+
+#include "etcd_client.h"
+#include "etcd_links.h"
+#include "sim_run.h"
+
+struct etcd_run {
+    struct sim_run run;
+    struct etcd_checks checks;
+    struct etcd_members members;
+    struct etcd_clients clients;
+    struct etcd_links links;
+    unsigned leader;
+    bool is_probing;
+    decree_slot probed;                 /* 0: no probe has passed */
+    uint64_t adopted;                   /* changes of leader so far */
+    uint64_t answers[ETCD_CLIENTS_MAX]; /* of each client, when the cluster was healed */
+    struct etcd_offer {
+        struct etcd_run *run;
+        uint64_t trial;          /* in which it was made; 0: none is open */
+    } offers[SIM_NODES_MAX + 1]; /* of etcd_run_takes_writes(), by node */
+    uint64_t trial, passed_trial;
+    char expected[80]; /* what a phase waits for */
+};
+
+/* Returns the time in which each phase must end. */
+uint64_t etcd_run_limit_ns(const struct etcd_run *etcd);
+
+/* Offers a command without an effect to all members of the set, again and again. Returns true as soon as one is decided, and
+ * false after this time. */
+bool etcd_run_takes_writes(struct etcd_run *etcd, unsigned nodes, uint64_t within_ns);
+
+/* The last phases, in etcd_outage.c, etcd_replicas.c and etcd_recovery.c. All nodes run before them, and have applied the same commands. */
+void etcd_run_outage(struct etcd_run *etcd);
+void etcd_run_lose_volumes(struct etcd_run *etcd);
+void etcd_run_recovery(struct etcd_run *etcd);
+
+/* The nodes that run no member join the cluster of the others, as with --auto-join. */
+void etcd_run_rejoin(struct etcd_run *etcd);
+
+#endif
