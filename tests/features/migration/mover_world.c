@@ -741,6 +741,10 @@ void run_until(bool has_served)
             actor_init(&actor);
             restart_from_image();
         }
+        if (world.former_identity != 0 && phase() == MIGRATION_FOLLOWING &&
+            kv_migration(world.decree)->failure.size > 20 &&
+            memcmp(kv_migration(world.decree)->failure.data, "decree was recovered", 20) == 0)
+            assert_int_equal(order(MIGRATION_CUT_OVER), KV_OK);
         if (kv_migration(world.decree)->failure.size > 0)
             fail_msg("fault %d at %u: %.*s", world.fault, world.fault_at,
                      (int)kv_migration(world.decree)->failure.size,

@@ -76,6 +76,29 @@ static void etcd_is_not_asked_for_a_hash_while_it_serves(void **state)
     world_release();
 }
 
+static void a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve(void **state)
+{
+    struct actor actor;
+
+    (void)state;
+    world_init(FAULT_RECOVER, 6);
+    world.fault_phase = MIGRATION_FENCED;
+    assert_true(order(MIGRATION_FOLLOW) == KV_OK && order(MIGRATION_CUT_OVER) == KV_OK);
+    actor_init(&actor);
+    for (unsigned steps = 0; mover_step(actor.mover); steps++)
+        assert_in_range(steps, 0, STEPS_MAX);
+    actor_release(&actor);
+    assert_int_equal(phase(), MIGRATION_FENCED);
+    world.former_identity = 0; /* It was recovered twice. */
+    actor_init(&actor);
+    for (unsigned steps = 0; kv_migration(world.decree)->wants_cut_over != 0; steps++)
+        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+    actor_release(&actor);
+    assert_int_equal(phase(), MIGRATION_FOLLOWING);
+    assert_one_side_has_all();
+    world_release();
+}
+
 static enum kv_error enter(uint64_t attempt, enum migration_phase next)
 {
     return apply_to(
@@ -301,6 +324,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_late_call_changes_nothing),
+        cmocka_unit_test(a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve),
         cmocka_unit_test(renewals_can_be_owed_with_users),
         cmocka_unit_test(a_long_tail_arrives_in_order),
         cmocka_unit_test(etcd_is_not_asked_for_a_hash_while_it_serves),

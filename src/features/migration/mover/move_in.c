@@ -440,6 +440,35 @@ static bool may_meet_late_calls(const struct mover *mover)
                                       mover_now_ms(mover) < mover->remote.doubt_until_ms);
 }
 
+static void look_at_wish(void *argument, const struct member_view *view)
+{
+    Decree__V1__MigrationProgress *progress = argument;
+    struct kv_bytes bytes = kv_migration(view->kv)->note;
+    Decree__V1__MigrationProgress *note = decree__v1__migration_progress__unpack(NULL, bytes.size,
+                                                                                 bytes.data);
+
+    progress->wish_identity = note != NULL ? note->wish_identity : 0;
+    progress->wish_order = note != NULL ? note->wish_order : 0;
+    remote_free(note);
+}
+
+/* An operator who has just lost most of the cluster must decide anew whether it is to serve. */
+static bool keep_wish(struct mover *mover)
+{
+    Decree__V1__MigrationProgress *progress = &mover->progress;
+
+    if (mover->state.wants_cut_over == 0)
+        return true;
+    if (progress->wish_order == mover->state.order &&
+        progress->wish_identity != mover->view.identity)
+        return mover_fail(
+            mover, MOVER_DROPS_WISH,
+            "decree was recovered during the cut-over, so etcd goes on serving; see --cut-over and --cancel");
+    progress->wish_order = mover->state.order;
+    progress->wish_identity = mover->view.identity;
+    return true;
+}
+
 static bool follow(struct mover *mover)
 {
     struct mover_work *work = &mover->work;
@@ -449,7 +478,7 @@ static bool follow(struct mover *mover)
     if ((!work->has_own_attempt && !begin_own_attempt(mover)) || !release_streams(mover))
         return false;
     work->has_lifted = work->has_lifted || fence_lift_alarms(mover);
-    if (!work->has_lifted || !pump(mover, PUMP_MS))
+    if (!work->has_lifted || !keep_wish(mover) || !pump(mover, PUMP_MS))
         return false;
     began_ms = mover_now_ms(mover);
     if (began_ms >= work->next_chores_ms) {
@@ -505,6 +534,9 @@ bool move_in_step(struct mover *mover)
     char trouble[MOVER_TEXT_BYTES];
     bool is_fine;
 
+    if (!mover->work.knows_wish && !mover_visit(mover, look_at_wish, &mover->progress))
+        return false;
+    mover->work.knows_wish = true;
     if (mover->state.phase == MIGRATION_LIFTING)
         return fence_lift_alarms(mover) && await_unlocked(mover) &&
                fence_refuse_foreign(mover, MOVER_TRIES_AGAIN) &&

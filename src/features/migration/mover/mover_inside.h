@@ -75,6 +75,7 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     /* From etcd: */
     bool has_lifted;          /* It has lifted the alarms that `decree recover` may have left. */
     uint64_t paused_since_ms; /* A try that is being taken back began then; 0: there is none. */
+    bool knows_wish;          /* Its progress has the wish of the note that it has found. */
     bool is_watching;
     uint64_t watched_member;
     int64_t watch_main, watch_sub; /* of the last event */

@@ -12,6 +12,8 @@
 #define LOOK_MS 250u
 #define BLIND_MS 15000u /* so long a member may run without showing its metrics */
 #define STREAMS_MS 20u
+#define HELD_MS_MAX \
+    1000u /* Renewals wait while streams are held, so a long --max-pause must not lengthen that. */
 #define FIND "; `ss -tnp` on that host shows their addresses"
 #define ADVICE "; point all clients at decree first, or accept the risk with --ignore-clients"
 #define CALLS                               \
@@ -160,7 +162,9 @@ bool other_clients_have_no_streams(struct mover *mover)
 {
     return mover->state.ignores_clients != 0 || !mover_has_new_peers(mover) ||
            (mover_propose(mover, MIGRATION_STREAMS, true, 0, 0, (struct kv_bytes){0}) &&
-            await_all(mover, mover_now_ms(mover) + mover->state.pause_ms / 2));
+            await_all(mover, mover_now_ms(mover) + (mover->state.pause_ms / 2 < HELD_MS_MAX
+                                                        ? mover->state.pause_ms / 2
+                                                        : HELD_MS_MAX)));
 }
 
 bool other_clients_stay_away(struct mover *mover)
