@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from cases import (calls, distance, failover, files, floods, groups, growth, keys, kubernetes, library, memory, migration, registers,
-                   size, watches)
+from cases import (calls, distance, failover, files, floods, groups, growth, keys, kubernetes, library, memory, migration,
+                   registers, size, watches)
 from harness.bench import Bench, Options
 
 

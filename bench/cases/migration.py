@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 """A live migration from etcd and back, with users, 10,000 leases and 1,000 writes a second.
 
-etcd gets --file-bytes of values; the full size is 4000000000. A client that records its own waits writes through decree all the time.
+etcd gets --file-bytes of values; the full size is 4000000000. The writers call decree, and record their own waits.
 """
 import json
 import threading
@@ -70,7 +70,8 @@ class Recorder:
             time.sleep(0.05)
         if self.errors[errors:]:
             raise Failure(f"{len(self.errors) - errors} writes have failed: {self.errors[errors]}")
-        return [Figure("longest write", max(self.waits[first:]) * 1e6, "us"), Figure("printed pause", state["paused_ms"] * 1e3, "us"),
+        return [Figure("longest write", max(self.waits[first:]) * 1e6, "us"),
+                Figure("printed pause", state["paused_ms"] * 1e3, "us"),
                 Figure("time", took_s * 1e6, "us"), Figure("writes", (ended - first) / took_s, "/s")]
 
     def close(self) -> None:

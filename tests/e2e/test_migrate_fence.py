@@ -6,11 +6,13 @@ import threading
 
 import pytest
 
+import test_migrate
 from nodes import DECREE
 from rpc import messages
-from test_migrate import call, run, sides  # noqa: F401
+from test_migrate import call, run
 from wait import wait_until
 
+sides = test_migrate.sides
 ROOT, ALICE, GUEST = (("--user", login) for login in ("root:secret", "alice:first", "guest:third"))
 
 
@@ -127,7 +129,8 @@ def test_etcd_serves_after_decree_is_lost_on_the_way_back(sides, has_users):
     assert "decree answers" in sides.migrate("--without", "decree", "--from", sides.url, *login, status=1)
     revision = json.loads(sides.decree("put", "staff/b", "1", "-w", "json", *login).stdout)["header"]["revision"]
     # No hand-over fits into this pause, so etcd stays locked for some tries.
-    with subprocess.Popen([DECREE, "migrate", "--back", "--max-pause", "1ms", "--endpoints", sides.cluster.endpoints, *login]) as back:
+    command = [DECREE, "migrate", "--back", "--max-pause", "1ms", "--endpoints", sides.cluster.endpoints, *login]
+    with subprocess.Popen(command) as back:
         wait_until(lambda: (state := sides.state(*login))["phase"] == "returning" and state["equal_revision"] > 0, 60,
                    "etcd is up to date")
         sides.cluster.nodes[0].kill()

@@ -7,6 +7,8 @@
  * access that the migration had. This record is the key of a permission of the role "decree-migration-" and 7 hexadecimal
  * digits of the owner's identity. Nobody has that role. Of several records, the one with the highest serial counts.
  *
+ * Commit 2bde2604 is the first that writes it.
+ *
  *     RECORD   byte 1, varint serial, byte flags, and for each role of each user: BYTES user, BYTES role
  *     flags    1 authentication is to be on, 2 the user root is to exist, 4 the lock changes root's password
  *

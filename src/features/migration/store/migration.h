@@ -77,7 +77,7 @@ enum migration_kind {
     MIGRATION_TOUCH,
     MIGRATION_OWE,
     MIGRATION_NOTE,
-    /* The release 0.3.0 lacks the following kinds. */
+    /* The release 0.3.0 lacks these two. They came with the commits 6e47290c and 28f1c057. */
     MIGRATION_ABANDON, /* This is an order. */
     MIGRATION_STREAMS
 };
