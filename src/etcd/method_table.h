@@ -102,7 +102,8 @@ struct method {
     enum method_moves moves;
     enum method_login login;
     enum method_timed timed;
-    bool copies_store; /* it answers with all of this member's store */
+    bool is_repeatable; /* it moves with the store, and a second call of it does no harm */
+    bool copies_store;  /* it answers with all of this member's store */
     /* Tools call this method to observe the load, so its calls count as load only in a flood. */
     bool observes;
     const char *audit;        /* its event in the audit log; NULL: it has none */
@@ -118,10 +119,12 @@ static inline bool method_moves_with_store(const struct method *method)
 #define ETCD_METHODS(SERVICE, UNARY, STREAM)                                                       \
     SERVICE(etcdserverpb__kv__descriptor)                                                          \
     UNARY("/etcdserverpb.KV/Range", kv_range_call, .need = RIGHTS_KEYS, .on_learner = true,        \
+        .is_repeatable = true,                                                                     \
         .json = {"kv/range"}, .metric = METHOD_READS,                                              \
         .keys = METHOD_HAS_RANGE, .alone = ALONE_IF_STALE_LOGINS, .moves = MOVES_WITH_DATA,        \
         .request_type = "Range", .timed = TIMED_RANGE)                                             \
     UNARY("/etcdserverpb.KV/RangeStream", kv_range_stream_call, .need = RIGHTS_KEYS,               \
+        .is_repeatable = true,                                                                     \
         .on_learner = true, .metric = METHOD_READS, .keys = METHOD_HAS_RANGE,                      \
         .moves = MOVES_WITH_DATA)                                                                  \
     UNARY("/etcdserverpb.KV/Put", kv_put_call, .need = RIGHTS_KEYS, .json = {"kv/put"},            \
@@ -152,9 +155,11 @@ static inline bool method_moves_with_store(const struct method *method)
         .json = {"lease/keepalive"}, .metric = METHOD_RENEWALS, .shows = SHOWS_KEYS,               \
         .moves = MOVES_WITH_DATA)                                                                  \
     UNARY("/etcdserverpb.Lease/LeaseTimeToLive", lease_time_to_live_call, .need = RIGHTS_USER,     \
+        .is_repeatable = true,                                                                     \
         .json = {"lease/timetolive", "kv/lease/timetolive"}, .shows = SHOWS_KEYS,                  \
         .moves = MOVES_WITH_DATA)                                                                  \
     UNARY("/etcdserverpb.Lease/LeaseLeases", lease_leases_call, .need = RIGHTS_KEYS,               \
+        .is_repeatable = true,                                                                     \
         .json = {"lease/leases", "kv/lease/leases"}, .shows = SHOWS_KEYS,                          \
         .moves = MOVES_WITH_DATA)                                                                  \
                                                                                                    \
@@ -206,9 +211,11 @@ static inline bool method_moves_with_store(const struct method *method)
         .reads_first = true, .json = {"auth/disable"}, .audit = "auth_disable",                    \
         .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthDisable")          \
     UNARY("/etcdserverpb.Auth/AuthStatus", auth_status_call, .need = RIGHTS_NOBODY,                \
+        .is_repeatable = true,                                                                     \
         .reads_first = true, .json = {"auth/status"}, .shows = SHOWS_NO_KEYS,                      \
         .moves = MOVES_WITH_USERS, .request_type = "AuthStatus")                                   \
     UNARY("/etcdserverpb.Auth/Authenticate", auth_authenticate_call, .need = RIGHTS_NOBODY,        \
+        .is_repeatable = true,                                                                     \
         .on_learner = true, .reads_first = true, .json = {"auth/authenticate"}, .audit = "login",  \
         .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS,                                         \
         .request_type = "Authenticate", .login = LOGIN_WITH_QUORUM)                                \
@@ -216,9 +223,11 @@ static inline bool method_moves_with_store(const struct method *method)
         .reads_first = true, .json = {"auth/user/add"}, .audit = "user_add",                       \
         .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthUserAdd")          \
     UNARY("/etcdserverpb.Auth/UserGet", auth_user_get_call, .need = RIGHTS_BY_HANDLER,             \
+        .is_repeatable = true,                                                                     \
         .reads_first = true, .json = {"auth/user/get"}, .shows = SHOWS_NO_KEYS,                    \
         .moves = MOVES_WITH_USERS, .request_type = "AuthUserGet")                                  \
     UNARY("/etcdserverpb.Auth/UserList", auth_user_list_call, .need = RIGHTS_BY_HANDLER,           \
+        .is_repeatable = true,                                                                     \
         .reads_first = true, .json = {"auth/user/list"}, .shows = SHOWS_NO_KEYS,                   \
         .moves = MOVES_WITH_USERS, .request_type = "AuthUserList")                                 \
     UNARY("/etcdserverpb.Auth/UserDelete", auth_user_delete_call, .need = RIGHTS_BY_HANDLER,       \
@@ -240,9 +249,11 @@ static inline bool method_moves_with_store(const struct method *method)
         .reads_first = true, .json = {"auth/role/add"}, .audit = "role_add",                       \
         .shows = SHOWS_NO_KEYS, .moves = MOVES_WITH_USERS, .request_type = "AuthRoleAdd")          \
     UNARY("/etcdserverpb.Auth/RoleGet", auth_role_get_call, .need = RIGHTS_BY_HANDLER,             \
+        .is_repeatable = true,                                                                     \
         .reads_first = true, .json = {"auth/role/get"}, .shows = SHOWS_NO_KEYS,                    \
         .moves = MOVES_WITH_USERS, .request_type = "AuthRoleGet")                                  \
     UNARY("/etcdserverpb.Auth/RoleList", auth_role_list_call, .need = RIGHTS_BY_HANDLER,           \
+        .is_repeatable = true,                                                                     \
         .reads_first = true, .json = {"auth/role/list"}, .shows = SHOWS_NO_KEYS,                   \
         .moves = MOVES_WITH_USERS, .request_type = "AuthRoleList")                                 \
     UNARY("/etcdserverpb.Auth/RoleDelete", auth_role_delete_call, .need = RIGHTS_BY_HANDLER,       \
@@ -269,6 +280,7 @@ static inline bool method_moves_with_store(const struct method *method)
     UNARY("/v3electionpb.Election/Proclaim", election_proclaim_call, .need = RIGHTS_KEYS,          \
         .wording = RIGHTS_BARE, .json = {"election/proclaim"}, .moves = MOVES_WITH_DATA)           \
     UNARY("/v3electionpb.Election/Leader", election_leader_call, .need = RIGHTS_KEYS,              \
+        .is_repeatable = true,                                                                     \
         .wording = RIGHTS_BARE, .json = {"election/leader"}, .moves = MOVES_WITH_DATA)             \
     STREAM("/v3electionpb.Election/Observe", election_observe_handler, .need = RIGHTS_KEYS,        \
         .wording = RIGHTS_BARE, .json = {"election/observe"}, .moves = MOVES_WITH_DATA)            \

@@ -41,6 +41,11 @@ struct services {
     uint32_t request_timeout_ms;
 };
 
+static inline const char *services_outage(const struct services *services)
+{
+    return services->hooks.outage != NULL ? services->hooks.outage(services) : NULL;
+}
+
 static inline const struct services *call_services(const struct grpc_call *call)
 {
     return grpc_context(call);

@@ -9,11 +9,12 @@ features_services += files(
   'mover/first_copy.c', 'mover/metrics_page.c', 'mover/migration_check.c', 'mover/move_back.c', 'mover/move_in.c',
   'mover/mover.c', 'mover/mover_base.c', 'mover/mover_leases.c', 'mover/other_clients.c', 'mover/remote.c',
   'mover/remote_users.c', 'mover/replay.c', 'mover/return_users.c', 'mover/tell_users.c',
-  'relay/migration_service.c', 'relay/relay.c', 'relay/relay_hearing.c', 'relay/relay_rights.c', 'relay/relay_spools.c')
+  'relay/migration_service.c', 'relay/relay.c', 'relay/relay_hearing.c', 'relay/relay_passage.c',
+  'relay/relay_rights.c', 'relay/relay_spools.c')
 features_server_rooms += include_directories('threads')
 features_server += files(
   'threads/etcd_link.c', 'threads/migration_host.c', 'threads/mover_thread.c', 'threads/source_tls.c',
-  'threads/migration_server.c')
+  'threads/migration_server.c', 'threads/relay_link.c')
 features_cmd_rooms += include_directories('cmd')
 features_cmd += files('cmd/migration_program.c',
   'cmd/cmd_migrate.c', 'cmd/migrate_arguments.c', 'cmd/migrate_print.c')

@@ -22,6 +22,7 @@
 #include "memory_budget.h"
 #include "metrics_text.h"
 #include "protobuf_json.h"
+#include "services.h"
 #include "web.h"
 
 #define TEXT "text/plain; charset=utf-8"
@@ -258,8 +259,11 @@ static bool is_corrupt(const struct examination *examination)
 static const char *known_failure(const struct examination *examination)
 {
     struct backend *backend = examination->web->backend;
+    const char *outage = services_outage(examination->web->services);
     struct backend_status status;
 
+    if (outage != NULL)
+        return outage;
     backend->ops->status(backend, &status);
     if (status.catching_up != NULL)
         return status.catching_up;

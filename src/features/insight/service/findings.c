@@ -286,6 +286,14 @@ static void find_in_process(struct findings *findings, uint64_t self_id)
 static void find_trouble(struct findings *findings, struct backend *backend,
                          const struct backend_status *status)
 {
+    const char *outage = services_outage(findings->insight->services);
+
+    if (outage != NULL)
+        findings_add(findings,
+                     &(struct finding){"outage",
+                                       "Start or mend the server that answers these calls.",
+                                       SEVERITY_CRITICAL, .subject = backend->member_id},
+                     "Calls to %s fail: %s.", findings->self.text, outage);
     if (status->trouble != NULL && status->trouble != status->stall)
         findings_add(findings,
                      &(struct finding){"trouble", "The member's log has more.", SEVERITY_WARNING,

@@ -8,6 +8,10 @@
  * The read shows that etcd still had the data after the call arrived. So a member that has missed the cut-over never returns
  * old data from etcd. A call that etcd refuses because of the fence has done nothing; it waits, and goes to the side that serves
  * next. Streams end at each cut-over, and their clients resume them.
+ *
+ * When a member of etcd fails, a call goes to another one if that is safe: if etcd has surely not begun it, if it only reads, or if
+ * it is a stream without an answer so far. Any other call ends as UNAVAILABLE, as it would at that member. The client of a watch
+ * then resumes it after its last revision, so no event is lost or doubled.
  */
 #ifndef DECREE_ETCD_RELAY_H
 #define DECREE_ETCD_RELAY_H

@@ -28,15 +28,14 @@ static void on_keys(void *owner, const uint8_t *message, size_t size)
         hearing->verdict = ETCD_PERMISSION_DENIED;
 }
 
-static void on_question_ended(void *owner, enum grpc_status status, const char *text)
+static void on_question_ended(void *owner, const struct relay_end *end)
 {
     struct relay_hearing *hearing = owner;
 
-    (void)text;
     hearing->question = NULL;
     hearing->relay->questions--;
     hearing->leases.count--;
-    if (status != GRPC_NOT_FOUND && (status != GRPC_OK || !hearing->is_answered))
+    if (end->status != GRPC_NOT_FOUND && (end->status != GRPC_OK || !hearing->is_answered))
         hearing->verdict = ETCD_NOT_MASTER;
     tasks_add(hearing->relay->services->tasks, hearing->task);
 }
@@ -58,12 +57,11 @@ static void ask_for_keys(struct relay_hearing *hearing)
     wire_write_int(&writer, 1, (uint64_t)hearing->leases.ids[count - 1]);
     wire_write_int(&writer, 2, true);
     hearing->is_answered = false;
-    hearing->relay->questions++;
     hearing->question = port->begin(port->context, &request);
     if (hearing->question == NULL)
-        hearing->relay->questions -= hearing->leases.count ==
-                                     count; /* unless it has ended already */
-    else if (port->send(hearing->question, bytes, (size_t)(writer.at - bytes)) == 0)
+        return;
+    hearing->relay->questions++;
+    if (port->send(hearing->question, bytes, (size_t)(writer.at - bytes)) == 0)
         port->half_close(hearing->question);
     else
         hearing->verdict = ETCD_NO_MEMORY;

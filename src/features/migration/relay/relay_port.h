@@ -22,26 +22,34 @@ struct relay_users {
     bool has_failed; /* the last one */
 };
 
+struct relay_end {
+    enum grpc_status status; /* UNAVAILABLE also if the connection or the member has failed */
+    const char *text;
+    bool is_untouched; /* etcd has surely not begun the call, so it is safe to repeat a write */
+};
+
 struct relay_request { /* borrowed for begin() */
     const char *path;
     const char *token;   /* empty: none */
     uint64_t timeout_ms; /* 0: none */
     bool requires_leader;
     bool hides_certificate; /* etcd takes no name from decree's */
+    size_t skipped_members; /* 0: the call goes to the usual member of etcd; 1: to the next one */
     void *owner;
     void (*message)(void *owner, const uint8_t *message, size_t size);
     /* May be NULL. Gets large messages instead, so that none is ever whole in memory. */
     void (*piece)(void *owner, const uint8_t *data, size_t size, bool is_last);
-    /* The last callback. It may come before begin() returns, and does not come after cancel(). */
-    void (*ended)(void *owner, enum grpc_status status, const char *text);
+    /* The last callback. It does not come after cancel(). */
+    void (*ended)(void *owner, const struct relay_end *end);
 };
 
 /* A driver gives this port to migration_services, in etcd_options.feature_ports. */
 extern const struct service_feature migration_services;
 
 struct relay_port {
-    void *context; /* NULL: this driver cannot migrate */
-    /* Every call is a stream here. Returns NULL if there is no connection now, or if the call has ended already. */
+    void *context;                         /* NULL: this driver cannot migrate */
+    size_t (*member_count)(void *context); /* the members of etcd that could get a call now */
+    /* Every call is a stream here. Returns NULL, and makes no callback, if the call cannot begin now. */
     struct relay_call *(*begin)(void *context, const struct relay_request *request);
     int (*send)(struct relay_call *call, const uint8_t *message, size_t size); /* FULL, NOMEM */
     void (*half_close)(struct relay_call *call);
@@ -50,7 +58,7 @@ struct relay_port {
     void (*follow)(void *context);
     struct relay_users *users;
     void (*ask_users)(void *context);      /* called after `asked` has grown */
-    const char *(*trouble)(void *context); /* why there is no connection; empty: there is one */
+    const char *(*trouble)(void *context); /* why calls to etcd fail; empty: they succeed */
     uint64_t (*disk_bytes)(void *context); /* that are free */
 };
 

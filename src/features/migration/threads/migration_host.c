@@ -3,187 +3,17 @@
 #include "migration_host.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
-#include "checksum.h"
 #include "member_event.h"
-#include "method_table.h"
 #include "migration.h"
 #include "unnamed_file.h"
 
 #define TICK_MS 50u
-#define DIAL_MS 2000u
-#define PING_MS 6000u    /* etcd drops a client that pings more often than every 5 s */
-#define FAILING_MS 3000u /* without a good answer; then the member of etcd may be cut off */
-
-struct relay_call {
-    struct grpc_client_call call;
-    struct migration_host *host;
-    struct relay_request request; /* owner is NULL after a cancellation */
-};
+#define USERS_FAILING_MS 3000u /* a shorter failure is no trouble, because calls outwait it */
 
 static const struct migration *host_migration(const struct migration_host *host)
 {
     return kv_migration(host->options.backend->ops->kv(host->options.backend));
-}
-
-/* ---- calls ---- */
-
-static void on_relayed_message(struct grpc_client_call *call, const uint8_t *message, size_t size)
-{
-    struct relay_call *relayed = call->context;
-
-    relayed->host->failing_since_ms = 0;
-    relayed->request.message(relayed->request.owner, message, size);
-}
-
-static void on_relayed_piece(struct grpc_client_call *call, const uint8_t *data, size_t size,
-                             bool is_last)
-{
-    struct relay_call *relayed = call->context;
-
-    relayed->host->failing_since_ms = 0;
-    relayed->request.piece(relayed->request.owner, data, size, is_last);
-}
-
-static void note_outcome(struct migration_host *host, const struct reply *reply)
-{
-    uint64_t now_ms = uv_now(host->options.loop);
-
-    if (reply->code != GRPC_UNAVAILABLE && strstr(reply->text, "for learner") == NULL)
-        return;
-    if (host->failing_since_ms == 0)
-        host->failing_since_ms = now_ms;
-    if (host->is_ready && (now_ms - host->failing_since_ms >= FAILING_MS ||
-                           strstr(reply->text, "for learner") != NULL))
-        grpc_client_close(host->connection, "that member of etcd does not serve");
-}
-
-static void on_relayed_done(struct grpc_client_call *call)
-{
-    struct relay_call *relayed = call->context;
-
-    relayed->host->call_count--;
-    note_outcome(relayed->host, &call->reply);
-    if (relayed->request.owner != NULL)
-        relayed->request.ended(relayed->request.owner, call->reply.code, call->reply.text);
-    reply_release(&call->reply);
-    free(relayed);
-}
-
-static struct relay_call *relay_begin(void *context, const struct relay_request *request)
-{
-    struct migration_host *host = context;
-    struct relay_call *relayed = host->is_ready && host->is_opened_for_source
-                                     ? malloc(sizeof(*relayed))
-                                     : NULL;
-    size_t count = host->call_count;
-
-    if (relayed == NULL)
-        return NULL;
-    *relayed = (struct relay_call){.host = host, .request = *request};
-    relayed->call = (struct grpc_client_call){
-        .path = request->path,
-        .timeout_ms = request->timeout_ms,
-        .requires_leader = request->requires_leader,
-        .token = request->token,
-        .is_of_gateway = request->hides_certificate,
-        .api_version = method_path_has_data(request->path) ? RELAY_API_VERSION : NULL,
-        .done = on_relayed_done,
-        .message = on_relayed_message,
-        .piece = request->piece != NULL ? on_relayed_piece : NULL,
-        .context = relayed};
-    host->call_count++;
-    grpc_client_start(host->connection, &relayed->call);
-    return host->call_count > count ? relayed : NULL;
-}
-
-static int relay_send(struct relay_call *relayed, const uint8_t *message, size_t size)
-{
-    return grpc_client_send(relayed->host->connection, &relayed->call, message, size);
-}
-
-static void relay_half_close(struct relay_call *relayed)
-{
-    grpc_client_half_close(relayed->host->connection, &relayed->call);
-}
-
-static void relay_cancel(struct relay_call *relayed)
-{
-    relayed->request.owner = NULL;
-    grpc_client_cancel(relayed->host->connection, &relayed->call, GRPC_CANCELLED, "");
-}
-
-/* ---- the connection ---- */
-
-static void on_connected(void *context)
-{
-    struct migration_host *host = context;
-
-    host->is_ready = true;
-    host->failing_since_ms = 0;
-    host->trouble[0] = '\0';
-}
-
-static void note_trouble(struct migration_host *host, const char *reason)
-{
-    if (host->source != NULL && host->is_opened_for_source)
-        (void)snprintf(host->trouble, sizeof(host->trouble), "%.255s: %.400s",
-                       host->source->urls[host->at++ % host->source->n_urls], reason);
-}
-
-static void on_disconnected(void *context, const char *reason)
-{
-    struct migration_host *host = context;
-
-    note_trouble(host, reason);
-    host->connection = NULL;
-    host->is_ready = false;
-    loop_part_let_go(&host->part);
-}
-
-static void connect_to_etcd(struct migration_host *host)
-{
-    const struct grpc_client_sink sink = {host, on_connected, on_disconnected};
-    char reason[LINK_TEXT_BYTES] = "out of memory";
-    struct endpoint endpoint;
-
-    if (!source_tls_fits(&host->tls, host->source))
-        source_tls_release(&host->tls);
-    host->is_opened_for_source = true;
-    host->dialled_ms = host->pinged_ms = uv_now(host->options.loop);
-    if (source_tls_endpoint(&host->tls, host->source,
-                            host->source->urls[host->at % host->source->n_urls], &endpoint, reason))
-        host->connection = grpc_client_open(host->options.loop, &endpoint, &sink);
-    if (host->connection != NULL)
-        loop_part_hold(&host->part);
-    else
-        note_trouble(host, reason);
-}
-
-/* A connection outlasts the cut-over until its calls have ended, because their outcome matters. */
-static void keep_connection(struct migration_host *host)
-{
-    const struct migration *migration = host_migration(host);
-    bool is_wanted = host->source != NULL &&
-                     (!migration_serves(migration) || migration->phase == MIGRATION_RETURNING);
-    uint64_t now_ms = uv_now(host->options.loop);
-
-    if (host->connection == NULL) {
-        if (is_wanted)
-            connect_to_etcd(host);
-    } else if (!host->is_opened_for_source || (!is_wanted && host->call_count == 0)) {
-        grpc_client_close(host->connection, "decree has closed its connection to etcd");
-    } else if (!host->is_ready) {
-        if (now_ms - host->dialled_ms > DIAL_MS)
-            grpc_client_close(host->connection, "no answer in time");
-    } else if (now_ms - host->pinged_ms >= PING_MS) {
-        host->pinged_ms = now_ms;
-        if (grpc_client_is_silent(host->connection))
-            grpc_client_close(host->connection, "etcd does not answer pings");
-        else if (host->call_count > 0)
-            grpc_client_ping(host->connection);
-    }
 }
 
 /* ---- following the state ---- */
@@ -203,33 +33,40 @@ static void keep_threads(struct migration_host *host, bool are_wanted)
     }
 }
 
+static void host_ask_users(void *context)
+{
+    struct migration_host *host = context;
+
+    if (host->threads[2] != NULL)
+        mover_thread_bring_news(host->threads[2]);
+}
+
+/* A member that is not ready gets no calls. So after a failure it asks by itself, until etcd answers again. */
+static void watch_over_users(struct migration_host *host)
+{
+    if (!host->users.has_failed || !migration_relays(host_migration(host))) {
+        host->users_failing_since_ms = 0;
+    } else if (host->users_failing_since_ms == 0) {
+        host->users_failing_since_ms = host->users_asked_ms = uv_now(host->options.loop);
+    } else if (host->users.asked == host->users.answered &&
+               uv_now(host->options.loop) - host->users_asked_ms >= USERS_FAILING_MS / 3) {
+        host->users_asked_ms = uv_now(host->options.loop);
+        host->users.asked++;
+        host_ask_users(host);
+    }
+}
+
 static void on_tick(void *context)
 {
     struct migration_host *host = context;
-    bool has_migration = host_migration(host)->phase != MIGRATION_NONE;
+    const struct migration *migration = host_migration(host);
+    bool has_migration = migration->phase != MIGRATION_NONE;
+    bool needs_etcd = !migration_serves(migration) || migration->phase == MIGRATION_RETURNING;
 
     keep_threads(host, has_migration);
-    keep_connection(host);
-    if (!has_migration && host->connection == NULL)
+    watch_over_users(host);
+    if (!relay_link_tend(&host->link, needs_etcd) && !has_migration)
         loop_part_stop_timer(&host->part);
-}
-
-static void take_source(struct migration_host *host, struct kv_bytes bytes)
-{
-    uint64_t sum = checksum(bytes.data, bytes.size, 0);
-
-    if (sum == host->source_sum)
-        return;
-    decree__v1__migration_source__free_unpacked(host->source, NULL);
-    host->source = decree__v1__migration_source__unpack(NULL, bytes.size, bytes.data);
-    if (host->source != NULL && host->source->n_urls == 0) {
-        decree__v1__migration_source__free_unpacked(host->source, NULL);
-        host->source = NULL;
-    }
-    host->source_sum = sum;
-    host->is_opened_for_source = false;
-    host->at = (size_t)(host->options.backend->member_id %
-                        ENDPOINTS_MAX); /* members spread over those of etcd */
 }
 
 static void host_follow(void *context)
@@ -247,24 +84,34 @@ static void host_follow(void *context)
             &(struct member_event){MEMBER_MIGRATION, .text = migration_phase_name(migration)});
     }
     host->phase = migration->phase;
-    take_source(host, migration->source);
+    relay_link_set_source(&host->link, migration->source, host->options.backend->member_id);
     loop_part_set_timer(&host->part, 0, TICK_MS);
     for (size_t i = 0; i < 2; i++)
         if (host->threads[i] != NULL)
             mover_thread_bring_news(host->threads[i]);
 }
 
-static void host_ask_users(void *context)
-{
-    struct migration_host *host = context;
+/* ---- the port ---- */
 
-    if (host->threads[2] != NULL)
-        mover_thread_bring_news(host->threads[2]);
+static size_t host_member_count(void *context)
+{
+    return relay_link_count(&((struct migration_host *)context)->link);
+}
+
+static struct relay_call *host_begin(void *context, const struct relay_request *request)
+{
+    return relay_link_begin(&((struct migration_host *)context)->link, request);
 }
 
 static const char *host_trouble(void *context)
 {
-    return ((struct migration_host *)context)->trouble;
+    const struct migration_host *host = context;
+    const char *trouble = relay_link_trouble(&host->link);
+
+    if (trouble[0] == '\0' && host->users_failing_since_ms != 0 &&
+        uv_now(host->options.loop) - host->users_failing_since_ms >= USERS_FAILING_MS)
+        return "etcd: its users cannot be read, so the calls of clients with certificates fail";
+    return trouble;
 }
 
 static uint64_t host_disk_bytes(void *context)
@@ -282,11 +129,13 @@ struct relay_port migration_host_init(struct migration_host *host, uv_loop_t *lo
                                                   .folder = folder,
                                                   .logger = logger,
                                                   .users = &host->users};
+    relay_link_init(&host->link, loop, &host->part);
     return (struct relay_port){.context = folder != NULL ? host : NULL,
-                               .begin = relay_begin,
-                               .send = relay_send,
-                               .half_close = relay_half_close,
-                               .cancel = relay_cancel,
+                               .member_count = host_member_count,
+                               .begin = host_begin,
+                               .send = relay_link_send,
+                               .half_close = relay_link_half_close,
+                               .cancel = relay_link_cancel,
                                .follow = host_follow,
                                .users = &host->users,
                                .ask_users = host_ask_users,
@@ -305,14 +154,12 @@ void migration_host_start(struct migration_host *host)
 void migration_host_close(struct migration_host *host, void (*closed)(void *context), void *context)
 {
     keep_threads(host, false);
-    if (host->connection != NULL)
-        grpc_client_close(host->connection, "etcdserver: server stopped");
+    relay_link_close(&host->link);
     loop_part_close(&host->part, closed, context);
 }
 
 void migration_host_release(struct migration_host *host)
 {
-    decree__v1__migration_source__free_unpacked(host->source, NULL);
-    source_tls_release(&host->tls);
+    relay_link_release(&host->link);
     kv_free(host->users.kv);
 }

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* migration_host.h -- the I/O of a migration in a member: the connection over which calls pass to etcd (relay_port.h), and the
+/* migration_host.h -- the I/O of a migration in a member: the connections over which calls pass to etcd (relay_link.h), and the
  * threads of the three movers. All of it exists only while the cluster has a migration. */
 #ifndef DECREE_SERVER_MIGRATION_HOST_H
 #define DECREE_SERVER_MIGRATION_HOST_H
 
-#include "grpc_client.h"
 #include "mover_thread.h"
-#include "relay_port.h"
-#include "source_tls.h"
+#include "relay_link.h"
 
 struct migration_host { /* all zero at first; the fields are for migration_host.c alone */
     struct mover_thread_options options;
@@ -17,14 +15,9 @@ struct migration_host { /* all zero at first; the fields are for migration_host.
     struct mover_thread *threads[3]; /* NULL: not running */
     struct relay_users users;
 
-    Decree__V1__MigrationSource *source; /* NULL: none */
-    uint64_t source_sum;
-    struct source_tls tls;
-    struct grpc_client *connection; /* NULL: none */
-    bool is_ready, is_opened_for_source;
-    size_t at, call_count;
-    uint64_t dialled_ms, pinged_ms, failing_since_ms;
-    char trouble[2 * LINK_TEXT_BYTES];
+    uint64_t users_failing_since_ms; /* 0: the last question for etcd's users was answered */
+    uint64_t users_asked_ms;
+    struct relay_link link;
 };
 
 /* All arguments are borrowed. The port may be used once the host has started. */

@@ -23,6 +23,7 @@ struct grpc_client {
     struct list_link calls;
     bool is_ready;  /* the server has sent its SETTINGS */
     bool is_silent; /* since the last ping */
+    bool has_goaway;
 };
 
 /* ---- calls ---- */
@@ -46,6 +47,7 @@ static void grpc_client_fail_calls(struct grpc_client *client)
                                                    link);
 
         reply_fail(&call->reply, GRPC_UNAVAILABLE, client->socket.reason);
+        call->surely_not_done = !call->has_left;
         client_call_finish(client, call);
     }
 }
@@ -131,6 +133,7 @@ static int client_call_on_frame(nghttp2_session *session, const nghttp2_frame *f
     struct grpc_client *client = user;
 
     (void)session;
+    client->has_goaway |= frame->hd.type == NGHTTP2_GOAWAY;
     if (frame->hd.type == NGHTTP2_SETTINGS && !client->is_ready && !client->socket.has_ended) {
         client->is_ready = true;
         client->sink.ready(client->sink.context);
@@ -219,6 +222,7 @@ static ssize_t client_call_read_body(nghttp2_session *session, int32_t stream_id
     (void)user;
     if (call == NULL) /* cancelled meanwhile */
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    call->has_left = true;
     if (call->message != NULL)
         return client_call_read_stream(call, target, room, ret_flags);
     size = call->body_size - call->body_sent;
@@ -263,7 +267,7 @@ void grpc_client_start(struct grpc_client *client, struct grpc_client_call *call
     call->body_sent = 0;
     call->out = (struct byte_buffer){0};
     call->out_sent = call->piece_bytes_left = 0;
-    call->half_closed = call->is_idle = call->wants_room = false;
+    call->half_closed = call->is_idle = call->wants_room = call->has_left = false;
     list_init(&call->link);
     list_append(&client->calls, &call->link);
     if (call->message != NULL)
@@ -470,6 +474,11 @@ void grpc_client_ping(struct grpc_client *client)
 bool grpc_client_is_silent(const struct grpc_client *client)
 {
     return client->is_silent;
+}
+
+bool grpc_client_is_going_away(const struct grpc_client *client)
+{
+    return client->has_goaway || client->socket.has_ended;
 }
 
 static void grpc_client_on_written(void *context)

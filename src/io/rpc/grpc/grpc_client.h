@@ -71,6 +71,7 @@ struct grpc_client_call {
     size_t out_sent;
     size_t piece_bytes_left; /* of the message that comes in pieces */
     bool half_closed, is_idle, wants_room;
+    bool has_left; /* nghttp2 has asked for its body, so the server may have some of that */
 };
 
 /* Begins to connect. Returns NULL only when out of memory. */
@@ -92,6 +93,9 @@ void grpc_client_ping(struct grpc_client *client);
 
 /* Returns true if no byte has arrived since the last ping. */
 bool grpc_client_is_silent(const struct grpc_client *client);
+
+/* Returns true if a new call would be refused: the server has sent GOAWAY, or the connection has ended. */
+bool grpc_client_is_going_away(const struct grpc_client *client);
 
 /* For socket_progress.h; borrowed. The client must be ready. */
 const uv_tcp_t *grpc_client_socket(const struct grpc_client *client);

@@ -1,0 +1,965 @@
+/* SPDX-License-Identifier: MIT */
+/* relay_passage.c -- see relay_passage.h. Callbacks only note what has happened, and passage_run() acts on it. */
+#include "relay_passage.h"
+
+#include <stdio.h>
+
+#include "auth_state.h"
+#include "grpc_parse.h"
+#include "kv_propose.h"
+#include "protobuf_wire.h"
+#include "relay_fence.h"
+#include "relay_hearing.h"
+#include "relay_spools.h"
+#include "simple_token.h"
+
+#define QUEUED_BYTES_MAX ((size_t)8 << 20) /* of a stream; all together may have four times that */
+#define RETRY_MS 20u
+#define REPEATED_BYTES_MAX ((size_t)64 << 10) /* a stream that has sent more is not repeated */
+#define TEXT_BYTES 512u
+#define NO_TOKEN "none"
+#define UNHEARD_TEXT \
+    "decree: cannot ask etcd for the rights of this certificate; try again, or see the log of this member"
+/* These are the words of gRPC for Go. etcd's client knows that such a call has done nothing, and repeats even a write. */
+#define UNREACHABLE_TEXT "there is no connection available"
+
+struct passage {
+    struct list_link link;
+    struct task task;
+    struct relay *relay;
+    struct grpc_call *call; /* NULL: it has ended, or has gone to its own handler */
+    struct relay_call *upstream;
+    bool is_unary, is_stream;   /* neither: a call of a lock, which may wait for long */
+    struct byte_buffer request; /* of a stream, only while a message is on its way */
+    bool has_request;
+    bool borrows_certificate, has_no_token; /* how it goes to etcd; see pick_proof() */
+    struct relay_hearing hearing;
+    uint64_t waiting_since_ms;
+    uint64_t due_ms;   /* A write waits until then while etcd catches up. */
+    bool is_busy;      /* the backend has a read or a command of it */
+    bool is_confirmed; /* that has come back */
+    bool is_sent;
+    uint64_t attempt;         /* The migration had this attempt when the call was sent. */
+    bool is_past_fence;       /* The answer holds; see relay_fence.h. */
+    struct byte_buffer queue; /* etcd's messages, each after its prefix */
+    struct relay_spools
+        spools; /* large ones; in the queue of a stream, each has only a prefix that begins with 1 */
+    bool takes_pieces;
+    size_t taken;             /* by the client */
+    size_t cleared, clearing; /* renewals that a read has confirmed, and is confirming */
+    /* What a stream has sent before etcd's first answer, each message after its prefix. Another member can get it again. */
+    struct byte_buffer unanswered;
+    bool is_under_way;     /* a stream has had an answer, or the call is too large to be repeated */
+    size_t token_refusals; /* each came from another member of etcd */
+    bool has_end, is_untouched;
+    uint64_t ended_ms;
+    enum grpc_status status;
+    char text[TEXT_BYTES];
+};
+
+static struct tasks *passage_tasks(const struct passage *passage)
+{
+    return passage->relay->services->tasks;
+}
+
+static void passage_wake(struct passage *passage)
+{
+    tasks_add(passage_tasks(passage), &passage->task);
+}
+
+static uint64_t passage_waited_ms(const struct passage *passage)
+{
+    return tasks_now_ms(passage_tasks(passage)) - passage->waiting_since_ms;
+}
+
+static size_t passage_member_count(const struct passage *passage)
+{
+    return passage->relay->port.member_count(passage->relay->port.context);
+}
+
+/* ---- ends ---- */
+
+static void passage_drop_queue(struct passage *passage)
+{
+    passage->relay->queued_bytes -= passage->queue.size;
+    byte_buffer_release(&passage->queue);
+    relay_spools_release(&passage->spools);
+    passage->taken = passage->cleared = passage->clearing = 0;
+}
+
+static void passage_leave_etcd(struct passage *passage)
+{
+    if (passage->upstream != NULL)
+        passage->relay->port.cancel(passage->upstream);
+    passage->upstream = NULL;
+}
+
+/* Frees the passage, unless the backend still has something of it. */
+static void passage_free(struct passage *passage)
+{
+    passage->call = NULL;
+    passage_leave_etcd(passage);
+    relay_hearing_end(&passage->hearing);
+    task_cancel(&passage->task);
+    list_remove(&passage->link);
+    if (passage->is_busy)
+        return;
+    passage_drop_queue(passage);
+    if (passage->request.size > 0) /* it may hold a password */
+        explicit_bzero(passage->request.data, passage->request.size);
+    byte_buffer_release(&passage->request);
+    byte_buffer_release(&passage->unanswered);
+    free(passage);
+}
+
+static struct passage **passage_place(struct grpc_call *call)
+{
+    return (struct passage **)(void *)call->state;
+}
+
+/* Frees the passage. Returns its call if a client still waits for it. */
+static struct grpc_call *passage_release(struct passage *passage)
+{
+    struct grpc_call *call = passage->call;
+    bool is_unary = passage->is_unary;
+
+    passage_free(passage);
+    if (is_unary)
+        return grpc_resume(call) ? call : NULL;
+    *passage_place(call) = NULL;
+    return grpc_is_awaited(call) ? call : NULL;
+}
+
+static void passage_end(struct passage *passage, enum grpc_status status, const char *text)
+{
+    char copy[TEXT_BYTES];
+    struct grpc_call *call;
+
+    (void)snprintf(copy, sizeof(copy), "%s", text);
+    call = passage_release(passage);
+    if (call != NULL)
+        grpc_stream_end(call, status, copy);
+}
+
+static void passage_fail(struct passage *passage, enum etcd_error error)
+{
+    passage_end(passage, etcd_error_status(error), etcd_error_text(error));
+}
+
+static void passage_go_home(struct passage *passage)
+{
+    struct grpc_call *call = passage_release(passage);
+
+    if (call != NULL)
+        grpc_end_detour(call);
+}
+
+/* ---- the backend ---- */
+
+static void passage_on_backend(void *argument, int error, decree_slot slot, void *result)
+{
+    struct passage *passage = argument;
+
+    (void)slot;
+    (void)result;
+    passage->is_busy = false;
+    passage->is_confirmed = error == 0;
+    if (passage->call == NULL)
+        passage_free(passage);
+    else
+        passage_wake(passage);
+}
+
+/* Returns true, once, when a linearizable read has ended. The passage has another turn in any other case. */
+static bool passage_confirm(struct passage *passage)
+{
+    struct backend *backend = passage->relay->services->backend;
+
+    if (passage->is_confirmed) {
+        passage->is_confirmed = false;
+        return true;
+    }
+    if (!passage->is_busy) {
+        passage->is_busy = backend->ops->read(backend, passage_on_backend, passage) == 0;
+        passage->clearing = passage->queue.size;
+    }
+    tasks_poll(passage_tasks(passage), &passage->task);
+    return false;
+}
+
+/* ---- on the way to etcd ---- */
+
+static void passage_on_end(void *owner, const struct relay_end *end)
+{
+    struct passage *passage = owner;
+
+    passage->upstream = NULL;
+    passage->has_end = true;
+    passage->is_untouched = end->is_untouched;
+    passage->ended_ms = tasks_now_ms(passage_tasks(passage));
+    passage->status = end->status;
+    (void)snprintf(passage->text, sizeof(passage->text), "%s", end->text);
+    passage_wake(passage);
+}
+
+static void passage_forbid_repeat(struct passage *passage)
+{
+    passage->is_under_way = true;
+    byte_buffer_release(&passage->unanswered);
+}
+
+static void passage_overflow(struct passage *passage)
+{
+    passage_leave_etcd(passage);
+    passage_forbid_repeat(passage);
+    passage_on_end(passage,
+                   &(struct relay_end){
+                       GRPC_UNAVAILABLE,
+                       .text = "decree: there is no room for more answers of etcd; try again"});
+}
+
+/* etcd cannot be made to wait. So a stream whose client does not read ends, and the client resumes it later. */
+static bool passage_is_full(const struct passage *passage)
+{
+    size_t waiting = passage->is_stream
+                         ? passage->queue.size - passage->taken + passage->spools.bytes
+                         : 0;
+
+    return waiting > 0 &&
+           (waiting > QUEUED_BYTES_MAX || passage->relay->queued_bytes > 4 * QUEUED_BYTES_MAX);
+}
+
+/* The messages of RangeStream are joined, which gives one message with the same meaning. */
+static void passage_enqueue(struct passage *passage, const uint8_t *message, size_t size,
+                            bool is_spooled)
+{
+    struct byte_buffer *queue = &passage->queue;
+    size_t before = queue->size, prefix_at = passage->is_stream ? before : 0;
+
+    if (byte_buffer_reserve(queue, GRPC_ROOM_BYTES + size) == NULL) {
+        passage_overflow(passage);
+        return;
+    }
+    byte_buffer_grew(queue, prefix_at == before ? GRPC_ROOM_BYTES : 0);
+    byte_buffer_append(queue, message, size);
+    grpc_prefix_write(queue->data + prefix_at,
+                      (uint32_t)(queue->size - prefix_at - GRPC_ROOM_BYTES));
+    queue->data[prefix_at] = is_spooled;
+    passage->relay->queued_bytes += queue->size - before;
+    if (passage->is_stream)
+        passage_wake(passage);
+}
+
+static void passage_on_piece(void *owner, const uint8_t *data, size_t size, bool is_last)
+{
+    struct passage *passage = owner;
+    struct byte_buffer *queue = &passage->queue;
+    bool has_room = passage->spools.is_open || !passage_is_full(passage);
+
+    if (passage->is_stream)
+        passage_forbid_repeat(passage);
+    if (passage->is_unary && queue->size > 0) {
+        has_room = relay_spools_add(&passage->spools, queue->data + GRPC_ROOM_BYTES,
+                                    queue->size - GRPC_ROOM_BYTES);
+        passage->relay->queued_bytes -= queue->size;
+        byte_buffer_release(queue);
+    }
+    if (!has_room || !relay_spools_add(&passage->spools, data, size)) {
+        passage_overflow(passage);
+    } else if (passage->is_stream && is_last) {
+        passage->spools.is_open = false;
+        passage_enqueue(passage, data, 0, true);
+    }
+}
+
+static void passage_on_message(void *owner, const uint8_t *message, size_t size)
+{
+    struct passage *passage = owner;
+
+    if (passage->is_stream)
+        passage_forbid_repeat(passage);
+    if (passage->is_unary && passage->takes_pieces &&
+        (passage->spools.is_open || passage->queue.size + size > SPOOL_WORTH_BYTES))
+        passage_on_piece(passage, message, size, true);
+    else if (passage_is_full(passage))
+        passage_overflow(passage);
+    else
+        passage_enqueue(passage, message, size, false);
+}
+
+/* Returns false if the token cannot be one of etcd. Cut short, it would leave the certificate of decree as the only proof. */
+static bool copy_token(const struct grpc_call *call, char *text)
+{
+    const uint8_t *token;
+    size_t size = grpc_call_token(call, &token);
+
+    for (size_t i = 0; i < size; i++)
+        if (token[i] <= ' ' || token[i] > '~')
+            return false;
+    memcpy(text, token, size);
+    text[size] = '\0';
+    return true;
+}
+
+static bool has_named_certificate(const struct grpc_call *call)
+{
+    return relay_rights_caller(call).kind == CALLER_USER &&
+           call_method(call)->login == METHOD_IS_NO_LOGIN;
+}
+
+static bool needs_certificate(const struct grpc_call *call)
+{
+    return kv_auth_is_enabled(call_kv(call)) && has_named_certificate(call);
+}
+
+/* Only a call that has a hearing gets the name in decree's certificate. etcd ignores that name in the calls of a gateway, but logs a
+ * warning for each. So while there are no users at all, a token that is none takes its place: it fails once authentication is on. */
+static void pick_proof(struct passage *passage, struct relay_request *request)
+{
+    struct kv_user user;
+
+    passage->has_no_token = !passage->call->has_token && !passage->borrows_certificate &&
+                            !passage->is_stream && !passage->relay->refuses_any_token &&
+                            !kv_user_at(call_kv(passage->call), 0, &user);
+    if (passage->has_no_token)
+        request->token = NO_TOKEN;
+    request->hides_certificate = !passage->borrows_certificate && !passage->has_no_token;
+}
+
+/* Returns true if the request may go to etcd. Otherwise the passage has another turn, or has ended. */
+static bool passage_hear(struct passage *passage)
+{
+    enum etcd_error verdict = ETCD_OK;
+
+    if (call_method(passage->call)->login != METHOD_IS_NO_LOGIN)
+        verdict = relay_rights_write_login(&passage->request);
+    else if (passage->borrows_certificate &&
+             !relay_hearing_step(&passage->hearing, &passage->request))
+        return false;
+    else
+        verdict = passage->hearing.verdict;
+    if (verdict == ETCD_NOT_MASTER &&
+        passage_waited_ms(passage) < passage->relay->services->request_timeout_ms / 4 * 3) {
+        relay_hearing_end(
+            &passage->hearing); /* etcd may be electing, so the next one can succeed */
+        tasks_add_in(passage_tasks(passage), &passage->task, RETRY_MS);
+    } else if (verdict == ETCD_NOT_MASTER) {
+        passage_end(passage, GRPC_UNAVAILABLE, UNHEARD_TEXT);
+    } else if (verdict != ETCD_OK) {
+        passage_fail(passage, verdict);
+    }
+    return verdict == ETCD_OK;
+}
+
+/* Sends again what an earlier stream to etcd has left unanswered, and goes on with the client's next message. */
+static void passage_begin_stream(struct passage *passage)
+{
+    const struct relay_port *port = &passage->relay->port;
+    const struct byte_buffer *again = &passage->unanswered;
+
+    for (size_t at = 0, size; at < again->size; at += GRPC_ROOM_BYTES + size) {
+        size = grpc_prefix_length(again->data + at);
+        if (port->send(passage->upstream, again->data + at + GRPC_ROOM_BYTES, size) != 0) {
+            passage_fail(passage, ETCD_NO_MEMORY);
+            return;
+        }
+    }
+    if (passage->has_request)
+        passage_wake(passage);
+    else if (passage->call->half_closed)
+        port->half_close(passage->upstream);
+    else
+        grpc_stream_resume(passage->call);
+}
+
+static void passage_send(struct passage *passage)
+{
+    const struct relay_port *port = &passage->relay->port;
+    struct grpc_call *call = passage->call;
+    char token[GRPC_TOKEN_BYTES_MAX + 1];
+    struct relay_request request = {.path = call_method(call)->path,
+                                    .token = token,
+                                    .timeout_ms = call->has_timeout ? call->timeout_ms : 0,
+                                    .requires_leader = call->requires_leader,
+                                    .skipped_members = passage->token_refusals,
+                                    .owner = passage,
+                                    .message = passage_on_message,
+                                    .ended = passage_on_end};
+
+    if (!copy_token(call, token)) {
+        passage_fail(passage, ETCD_INVALID_AUTH_TOKEN);
+        return;
+    }
+    pick_proof(passage, &request);
+    passage->takes_pieces = (passage->is_unary || passage->is_stream) && grpc_takes_pieces(call);
+    request.piece = passage->takes_pieces ? passage_on_piece : NULL;
+    passage->upstream = port->begin(port->context, &request);
+    if (passage->upstream == NULL) {
+        tasks_poll(passage_tasks(passage), &passage->task);
+        return;
+    }
+    passage->is_sent = true;
+    passage->attempt = relay_migration(passage->relay)->attempt;
+    passage->has_end = false;
+    grpc_lift_own_deadline(call);
+    if (passage->is_stream)
+        passage_begin_stream(passage);
+    else if (port->send(passage->upstream, passage->request.data, passage->request.size) == 0)
+        port->half_close(passage->upstream);
+    else
+        passage_fail(passage, ETCD_NO_MEMORY);
+}
+
+static bool changes_users(const struct grpc_call *call)
+{
+    return call_method(call)->audit != NULL && call_method(call)->need != RIGHTS_NOBODY;
+}
+
+bool passage_is_delayed(const struct grpc_call *call, uint64_t delay_ms)
+{
+    return call_method(call)->metric == METHOD_WRITES && delay_ms > 0 && !call->was_detoured;
+}
+
+/* Each write gets the next free moment, so the rate of all writers is limited, however many they are. */
+static uint64_t draw_due_ms(struct relay *relay, uint64_t now_ms)
+{
+    const struct migration *migration = relay_migration(relay);
+    uint64_t latest_us = (now_ms + migration_longest_delay_ms(migration)) * 1000,
+             due_us = relay->next_write_us;
+
+    if ((migration->delay_ms & MIGRATION_GAP) == 0)
+        return now_ms + migration->delay_ms;
+    due_us = due_us < now_ms * 1000 ? now_ms * 1000 : due_us > latest_us ? latest_us : due_us;
+    relay->next_write_us = due_us + migration->delay_ms % MIGRATION_GAP;
+    return due_us / 1000;
+}
+
+static bool is_pausing(const struct migration *migration)
+{
+    return migration->phase == MIGRATION_FENCED || migration->phase == MIGRATION_CLOSED ||
+           migration->phase == MIGRATION_OPENING;
+}
+
+/* A client of etcd itself would wait for a connection until its own deadline. */
+static void passage_await_etcd(struct passage *passage)
+{
+    grpc_lift_own_deadline(passage->call);
+    if (passage->call->has_timeout)
+        passage->waiting_since_ms = tasks_now_ms(passage_tasks(passage));
+    passage->is_confirmed = false;
+    tasks_poll(passage_tasks(passage), &passage->task);
+}
+
+static bool lacks_etcd(const struct passage *passage)
+{
+    return migration_relays(relay_migration(passage->relay)) &&
+           passage->relay->port.context != NULL && passage_member_count(passage) == 0;
+}
+
+/* The fence does not stop changes of users, so these wait during the whole cut-over. */
+static void passage_depart(struct passage *passage)
+{
+    const struct migration *migration = relay_migration(passage->relay);
+    bool is_late = passage_waited_ms(passage) > passage->relay->services->request_timeout_ms;
+
+    if (migration_serves(migration) &&
+        (migration->delay_ms == 0 || tasks_now_ms(passage_tasks(passage)) >= passage->due_ms)) {
+        passage_go_home(passage);
+    } else if (is_late && lacks_etcd(passage)) {
+        passage_end(passage, GRPC_UNAVAILABLE, UNREACHABLE_TEXT);
+    } else if (is_late) {
+        passage_fail(passage, ETCD_TIMEOUT);
+    } else if (migration_serves(migration) || is_pausing(migration) ||
+               (migration->wants_cut_over != 0 && changes_users(passage->call)) ||
+               (passage->is_stream ? migration->delay_ms != 0 : !passage->has_request) ||
+               (call_method(passage->call)->metric == METHOD_READS &&
+                !grpc_may_answer(passage->call))) {
+        passage->is_confirmed = false;
+        tasks_poll(passage_tasks(passage), &passage->task);
+    } else if (!migration_relays(migration) || passage->relay->port.context == NULL) {
+        passage_fail(passage, ETCD_NOT_MASTER);
+    } else if (lacks_etcd(passage)) {
+        passage_await_etcd(passage);
+    } else {
+        passage->borrows_certificate |= needs_certificate(passage->call);
+        if ((passage->is_stream || passage_hear(passage)) && passage_confirm(passage))
+            passage_send(passage);
+    }
+}
+
+/* ---- on the way back ---- */
+
+static struct kv_bytes field_of(const uint8_t *message, size_t size, uint32_t field)
+{
+    struct kv_bytes found = {0};
+    struct wire_item item;
+    struct reader reader;
+
+    reader_init(&reader, message, size);
+    while (wire_next(&reader, &item))
+        if (item.field == field && item.is_bytes)
+            found = item.bytes;
+    return found;
+}
+
+/* All members learn etcd's token, so it serves for decree's own calls too, and after the cut-over. Returns false while the log
+ * works on that. If it fails, the client only has to log in again later. */
+static bool passage_adopt_token(struct passage *passage)
+{
+    const struct services *services = passage->relay->services;
+    const struct kv *kv = services->backend->ops->kv(services->backend);
+    uint8_t record[SIMPLE_TOKEN_RECORD_BYTES];
+    const struct command login = {
+        .op = COMMAND_AUTH,
+        .caller = {CALLER_USER, field_of(passage->request.data, passage->request.size, 1),
+                   kv_auth_revision(kv)},
+        .u.auth = {.action = AUTH_LOGIN, .secret = {record, sizeof(record)}}};
+
+    if (!passage->is_busy && !passage->is_confirmed && kv_auth_is_enabled(kv) &&
+        !auth_tokens_are_jwts(&services->auth->tokens) &&
+        simple_token_adopt(services->ports,
+                           field_of(passage->queue.data + GRPC_ROOM_BYTES,
+                                    passage->queue.size - GRPC_ROOM_BYTES, 2),
+                           record))
+        passage->is_busy = kv_offer(services->backend, &login, passage_on_backend, passage) == 0;
+    return !passage->is_busy;
+}
+
+static void passage_fail_unknown(struct passage *passage)
+{
+    struct grpc_call *call = passage_release(passage);
+
+    if (call != NULL)
+        grpc_fail_unknown(call, "the store has moved from etcd to decree meanwhile");
+}
+
+/* A change of users that reached etcd late may have missed the last copy. Returns true if its answer holds. */
+static bool passage_settle_users(struct passage *passage)
+{
+    const struct migration *migration = relay_migration(passage->relay);
+    if (!passage_confirm(passage))
+        return false;
+    if (migration_relays(migration))
+        return true;
+    if (is_pausing(migration)) {
+        tasks_poll(passage_tasks(passage), &passage->task);
+        return false;
+    }
+    passage_fail_unknown(passage);
+    return false;
+}
+
+static void passage_reply(struct passage *passage)
+{
+    struct byte_buffer answer = passage->queue;
+    bool is_unary = passage->is_unary;
+    struct grpc_call *call;
+
+    passage->relay->queued_bytes -= answer.size;
+    passage->queue = (struct byte_buffer){0};
+    call = passage_release(passage);
+    if (call != NULL && is_unary)
+        grpc_reply_whole(call, &answer);
+    else if (call != NULL && grpc_stream_send_whole(call, &answer) == 0)
+        grpc_stream_end(call, GRPC_OK, "");
+    else if (call != NULL)
+        etcd_fail(call, ETCD_NO_MEMORY);
+    byte_buffer_release(&answer);
+}
+
+static void relay_on_room(struct grpc_call *call)
+{
+    call->answer = relay_on_room;
+    passage_wake(*passage_place(call));
+}
+
+static void passage_reply_in_pieces(struct passage *passage)
+{
+    struct grpc_call *call = passage->call;
+    int result;
+
+    *passage_place(call) = passage;
+    call->answer = relay_on_room;
+    result = relay_spools_send(&passage->spools, call);
+    if (result > 0)
+        passage_wake(passage);
+    else if (result == DECREE_FULL)
+        tasks_poll(passage_tasks(passage), &passage->task);
+    else if (result != 0)
+        passage_fail(passage,
+                     result == DECREE_TOO_LARGE ? ETCD_ANSWER_TOO_LARGE : ETCD_ANSWER_NO_ROOM);
+    else if (passage_release(passage) != NULL)
+        grpc_reply_pieces_end(call);
+}
+
+static bool etcd_says(const struct passage *passage, const char *words)
+{
+    return passage->status != GRPC_OK && strstr(passage->text, words) != NULL;
+}
+
+/* Returns true if etcd has refused the call, which has done nothing, and another proof may help. */
+static bool passage_change_proof(struct passage *passage)
+{
+    if (passage->has_no_token && etcd_says(passage, "invalid auth token"))
+        passage->relay->refuses_any_token = true;
+    else if (!passage->borrows_certificate && has_named_certificate(passage->call) &&
+             etcd_says(passage, "user name is empty"))
+        passage->borrows_certificate =
+            true; /* authentication is on, which the store does not show yet */
+    else
+        return false;
+    return true;
+}
+
+static enum relayed_verdict passage_judge(struct passage *passage)
+{
+    const struct kv *kv = call_kv(passage->call);
+    struct relayed_answer answer = {.path = call_method(passage->call)->path,
+                                    .is_write = call_method(passage->call)->metric == METHOD_WRITES,
+                                    .attempt = passage->attempt,
+                                    .refusal = passage->status != GRPC_OK ? passage->text : NULL,
+                                    .request = {passage->request.data, passage->request.size}};
+    enum relayed_verdict verdict;
+
+    if (etcd_says(passage, etcd_error_text(ETCD_CORRUPT)))
+        return RELAYED_REPEATS;
+    if (passage->is_past_fence || !relayed_answer_is_doubtful(&answer, kv))
+        return RELAYED_HOLDS;
+    if (!passage_confirm(passage))
+        return RELAYED_WAITS;
+    if (passage->queue.size > GRPC_ROOM_BYTES)
+        answer.response = (struct kv_bytes){passage->queue.data + GRPC_ROOM_BYTES,
+                                            passage->queue.size - GRPC_ROOM_BYTES};
+    verdict = relayed_answer_judge(&answer, kv);
+    if (verdict == RELAYED_WAITS)
+        tasks_poll(passage_tasks(passage), &passage->task);
+    passage->is_past_fence = verdict == RELAYED_HOLDS && answer.refusal == NULL;
+    return verdict;
+}
+
+/* Each member of etcd forgets a token by itself: at a restart, and if it has not seen the token for some minutes. */
+static bool another_may_know_token(const struct passage *passage)
+{
+    return passage->call->has_token && (passage->is_unary || passage->is_stream) &&
+           etcd_says(passage, "invalid auth token") &&
+           passage->token_refusals + 1 < passage_member_count(passage);
+}
+
+/* Returns true if the call has failed, a second one is safe, and that may succeed. A change that etcd may have begun is never
+ * repeated. A client that requires a leader wants to know at once that there is none. */
+static bool is_worth_repeating(const struct passage *passage)
+{
+    bool is_harmless = passage->is_stream || call_method(passage->call)->is_repeatable;
+
+    if (passage->is_under_way)
+        return false;
+    if (another_may_know_token(passage))
+        return true;
+    if (passage_waited_ms(passage) + RETRY_MS >= passage->relay->services->request_timeout_ms &&
+        (passage->is_stream || !passage->is_untouched))
+        return false;
+    return passage->is_untouched ||
+           (is_harmless && passage->status == GRPC_UNAVAILABLE &&
+            !(passage->call->requires_leader && etcd_says(passage, "no leader")));
+}
+
+static void passage_answer(struct passage *passage)
+{
+    const struct method *method = call_method(passage->call);
+    enum relayed_verdict verdict = passage_judge(passage);
+
+    if (verdict == RELAYED_WAITS)
+        return;
+    if (verdict == RELAYED_UNKNOWN) {
+        passage_fail_unknown(passage);
+    } else if (verdict == RELAYED_REPEATS || passage_change_proof(passage) ||
+               is_worth_repeating(passage)) {
+        bool tries_token = another_may_know_token(passage);
+
+        passage->token_refusals += tries_token;
+        passage_drop_queue(passage);
+        relay_hearing_end(&passage->hearing);
+        passage->is_sent = passage->has_end = false;
+        if (!passage->is_unary)
+            passage->waiting_since_ms = tasks_now_ms(passage_tasks(passage));
+        tasks_add_in(passage_tasks(passage), &passage->task, tries_token ? 0 : RETRY_MS);
+    } else if (passage->status != GRPC_OK) {
+        passage_end(passage, passage->status, passage->text);
+    } else if (passage->spools.first != NULL) {
+        passage_reply_in_pieces(passage);
+    } else if (passage->queue.size == 0 ||
+               grpc_prefix_length(passage->queue.data) != passage->queue.size - GRPC_ROOM_BYTES) {
+        passage_end(passage, GRPC_INTERNAL, "decree: etcd's answer is not one message");
+    } else if (method->login != METHOD_IS_NO_LOGIN ? passage_adopt_token(passage)
+               : changes_users(passage->call)      ? passage_settle_users(passage)
+                                                   : true) {
+        passage_reply(passage);
+    }
+}
+
+static void passage_forget_taken(struct passage *passage)
+{
+    size_t taken = passage->taken;
+
+    if (taken == 0 || taken < passage->queue.size - taken)
+        return;
+    memmove(passage->queue.data, passage->queue.data + taken, passage->queue.size - taken);
+    passage->queue.size -= taken;
+    passage->relay->queued_bytes -= taken;
+    passage->cleared -= taken;
+    passage->clearing = passage->clearing > taken ? passage->clearing - taken : 0;
+    passage->taken = 0;
+    if (passage->queue.size == 0)
+        byte_buffer_reset(&passage->queue, BYTE_BUFFER_FIRST_BYTES);
+}
+
+static void passage_keep_unanswered(struct passage *passage)
+{
+    uint8_t prefix[GRPC_ROOM_BYTES];
+
+    if (passage->unanswered.size + sizeof(prefix) + passage->request.size > REPEATED_BYTES_MAX)
+        passage_forbid_repeat(passage);
+    if (passage->is_under_way)
+        return;
+    grpc_prefix_write(prefix, (uint32_t)passage->request.size);
+    byte_buffer_append(&passage->unanswered, prefix, sizeof(prefix));
+    byte_buffer_append(&passage->unanswered, passage->request.data, passage->request.size);
+    if (passage->unanswered.failed)
+        passage_forbid_repeat(passage);
+}
+
+/* Passes on the message that a stream has taken from its client. Returns false if that has to wait, or the passage has ended. */
+static bool passage_pass_on(struct passage *passage)
+{
+    if (!passage->borrows_certificate && needs_certificate(passage->call)) {
+        passage_end(passage, GRPC_UNAVAILABLE,
+                    "decree: authentication is on now; open this stream again");
+        return false;
+    }
+    if (!passage_hear(passage))
+        return false;
+    if (passage->relay->port.send(passage->upstream, passage->request.data,
+                                  passage->request.size) != 0) {
+        tasks_poll(passage_tasks(passage), &passage->task);
+        return false;
+    }
+    passage_keep_unanswered(passage);
+    passage->has_request = false;
+    byte_buffer_release(&passage->request);
+    relay_hearing_end(&passage->hearing);
+    return true;
+}
+
+static void passage_go_on(struct passage *passage)
+{
+    if (passage->cleared < passage->queue.size && !passage->is_busy)
+        passage_wake(passage);
+    else if (!passage->has_request || passage->upstream == NULL || !passage_pass_on(passage))
+        return;
+    else if (passage->call->half_closed)
+        passage->relay->port.half_close(passage->upstream);
+    else
+        grpc_stream_resume(passage->call);
+}
+
+/* A renewal counts only if etcd still had the data after it. Events are true whenever they come. */
+static void passage_stream(struct passage *passage)
+{
+    struct byte_buffer *queue = &passage->queue;
+    int error = 0;
+
+    if (call_method(passage->call)->metric != METHOD_RENEWALS)
+        passage->cleared = queue->size;
+    else if (passage->cleared < queue->size && passage_confirm(passage))
+        passage->cleared = passage->clearing;
+    while (passage->taken < passage->cleared && error == 0) {
+        uint32_t size = grpc_prefix_length(queue->data + passage->taken);
+
+        error = queue->data[passage->taken] != 0
+                    ? relay_spools_send(&passage->spools, passage->call)
+                    : grpc_stream_send(passage->call,
+                                       queue->data + passage->taken + GRPC_ROOM_BYTES, size);
+        passage->taken += error == 0 ? GRPC_ROOM_BYTES + size : 0;
+    }
+    passage_forget_taken(passage);
+    if (error > 0)
+        passage_wake(passage);
+    else if (error != 0 && error != DECREE_FULL)
+        passage_fail(passage, ETCD_NO_MEMORY);
+    else if (queue->size == 0 && passage->has_end)
+        passage_end(passage, passage->status, passage->text);
+    else
+        passage_go_on(passage);
+}
+
+/* The stream keeps its proof, because its messages were judged for that one. */
+static void passage_reopen(struct passage *passage)
+{
+    if (tasks_now_ms(passage_tasks(passage)) < passage->ended_ms + RETRY_MS ||
+        passage_member_count(passage) == 0) {
+        tasks_poll(passage_tasks(passage), &passage->task);
+    } else if (passage_confirm(passage)) {
+        passage->token_refusals += another_may_know_token(passage);
+        passage_send(passage);
+    }
+}
+
+static void passage_run(struct task *task)
+{
+    struct passage *passage = list_owner(task, struct passage, task);
+    const struct migration *migration = relay_migration(passage->relay);
+
+    if (!grpc_is_awaited(passage->call))
+        (void)passage_release(passage);
+    else if (!passage->is_sent)
+        passage_depart(passage);
+    else if (passage->is_stream && !migration_relays_streams(migration))
+        passage_end(passage, GRPC_UNAVAILABLE, PASSAGE_MOVED_TEXT);
+    else if (passage->is_stream && passage->has_end && is_worth_repeating(passage))
+        passage_reopen(passage);
+    else if (passage->is_stream)
+        passage_stream(passage);
+    else if (passage->has_end)
+        passage_answer(passage);
+    else if (!passage->is_unary && migration_serves(migration))
+        passage_go_home(passage); /* its key has come along, so it keeps its place in the queue */
+}
+
+static void passage_drop(struct task *task)
+{
+    passage_fail(list_owner(task, struct passage, task), ETCD_STOPPED);
+}
+
+/* ---- handlers ---- */
+
+static struct passage *passage_new(struct grpc_call *call)
+{
+    const struct member_memory *memory = call_backend(call)->memory;
+    struct passage *passage = calloc(1, sizeof(*passage));
+
+    if (passage == NULL) {
+        etcd_fail(call, ETCD_NO_MEMORY);
+        return NULL;
+    }
+    passage->relay = call_relay(call);
+    passage->call = call;
+    passage->spools.heap = memory != NULL ? &memory->spool_heap : NULL;
+    passage->hearing = (struct relay_hearing){
+        .relay = passage->relay, .call = call, .task = &passage->task};
+    passage->is_unary = call_method(call)->stream == NULL;
+    passage->is_stream = grpc_is_stream(call);
+    passage->waiting_since_ms = tasks_now_ms(call_tasks(call));
+    if (call_method(call)->metric == METHOD_WRITES)
+        passage->due_ms = draw_due_ms(passage->relay, passage->waiting_since_ms);
+    list_init(&passage->link);
+    list_append(&passage->relay->passages, &passage->link);
+    task_init(&passage->task, passage_run, passage_drop);
+    return passage;
+}
+
+static void passage_take_request(struct passage *passage, const uint8_t *message, size_t size)
+{
+    byte_buffer_append(&passage->request, message, size);
+    passage->has_request = true;
+    if (passage->request.failed)
+        passage_fail(passage, ETCD_NO_MEMORY);
+    else
+        passage_wake(passage);
+}
+
+static int relay_call(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct passage *passage = passage_new(call);
+
+    if (passage == NULL)
+        return 0;
+    grpc_keep(call);
+    passage_take_request(passage, message, size);
+    return 0;
+}
+
+static void relay_on_open(struct grpc_call *call)
+{
+    *passage_place(call) = passage_new(call);
+    if (*passage_place(call) != NULL)
+        passage_wake(*passage_place(call));
+}
+
+/* The message of a lock is never taken, so the method's own handler can still get it. */
+static int relay_on_message(struct grpc_call *call, const uint8_t *message, size_t size)
+{
+    struct passage *passage = *passage_place(call);
+
+    if (passage != NULL && !passage->is_stream && !passage->has_request) {
+        passage_take_request(passage, message, size);
+        return DECREE_FULL;
+    }
+    if (passage == NULL || passage->has_request || passage->upstream == NULL)
+        return DECREE_FULL;
+    byte_buffer_append(&passage->request, message, size);
+    passage->has_request = true;
+    passage->waiting_since_ms = tasks_now_ms(passage_tasks(passage));
+    if (passage->request.failed)
+        passage_fail(passage, ETCD_NO_MEMORY);
+    else
+        (void)passage_pass_on(passage);
+    return 0;
+}
+
+static void relay_on_half_close(struct grpc_call *call)
+{
+    struct passage *passage = *passage_place(call);
+
+    if (passage != NULL && passage->upstream != NULL && !passage->has_request)
+        passage->relay->port.half_close(passage->upstream);
+    else if (passage != NULL && !passage->is_sent)
+        passage_end(passage, GRPC_INTERNAL, "unexpected EOF");
+}
+
+static void relay_on_writable(struct grpc_call *call)
+{
+    if (*passage_place(call) != NULL)
+        passage_wake(*passage_place(call));
+}
+
+static void relay_on_gone(struct grpc_call *call)
+{
+    if (*passage_place(call) != NULL)
+        passage_free(*passage_place(call));
+    *passage_place(call) = NULL;
+}
+
+/* ---- all passages ---- */
+
+int passages_set_detour(struct grpc_server *calls)
+{
+    static const struct grpc_stream_handler handler = {.open = relay_on_open,
+                                                       .message = relay_on_message,
+                                                       .half_close = relay_on_half_close,
+                                                       .writable = relay_on_writable,
+                                                       .gone = relay_on_gone};
+
+    return grpc_set_detour(calls, relay_call, &handler);
+}
+
+void passages_wake(struct relay *relay)
+{
+    for (struct list_link *at = relay->passages.next; at != &relay->passages; at = at->next)
+        passage_wake(list_owner(at, struct passage, link));
+}
+
+void passages_wake_hearings(struct relay *relay)
+{
+    for (struct list_link *at = relay->passages.next; at != &relay->passages; at = at->next) {
+        struct passage *passage = list_owner(at, struct passage, link);
+
+        if (passage->hearing.ticket != 0 && !passage->hearing.is_judged)
+            passage_wake(passage);
+    }
+}
+
+void passages_end(struct relay *relay)
+{
+    while (!list_alone(&relay->passages))
+        passage_fail(list_owner(relay->passages.next, struct passage, link), ETCD_STOPPED);
+}

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: MIT */
+/* relay_link.h -- the connections over which a member passes calls on to etcd (relay_port.h).
+ *
+ * The link keeps a connection to each URL of etcd, as etcd's own client does. So when one member of etcd stops, the next call does
+ * not wait for a dial. Each second, a linearizable read on each connection shows whether that member serves.
+ *
+ * Calls stay with one member for as long as it serves, because each member lets a token expire that it does not see. A connection
+ * that has received GOAWAY gets no new calls, and is closed after its last one.
+ */
+#ifndef DECREE_SERVER_RELAY_LINK_H
+#define DECREE_SERVER_RELAY_LINK_H
+
+#include "linked_list.h"
+#include "loop_part.h"
+#include "relay_port.h"
+#include "source_tls.h"
+
+#define RELAY_LINK_URLS_MAX 64u
+
+struct relay_connection;
+
+struct relay_url {
+    struct relay_connection *connection; /* NULL: no connection to this URL takes new calls */
+    uint64_t dial_ms;                    /* the next dial does not begin before this time */
+};
+
+struct relay_link { /* the fields are for relay_link.c alone */
+    uv_loop_t *loop;
+    struct loop_part *owner;             /* each connection holds it */
+    Decree__V1__MigrationSource *source; /* NULL: there is none */
+    uint64_t source_sum;
+    struct source_tls tls;
+    struct relay_url urls[RELAY_LINK_URLS_MAX];
+    size_t url_count, chosen;
+    struct list_link connections;      /* also those that only finish their calls */
+    char failure[2 * LINK_TEXT_BYTES]; /* the last one, with its URL */
+};
+
+void relay_link_init(struct relay_link *link, uv_loop_t *loop, struct loop_part *owner);
+
+/* bytes is a packed MigrationSource, or empty. Members of decree pass different numbers, and so spread over those of etcd. */
+void relay_link_set_source(struct relay_link *link, struct kv_bytes bytes, uint64_t number);
+
+/* Dials, probes and closes; to be called several times a second. A link that is not wanted still finishes its calls, because their
+ * outcome matters. Returns true if a connection is left. */
+bool relay_link_tend(struct relay_link *link, bool is_wanted);
+
+/* These are the functions of struct relay_port. */
+size_t relay_link_count(const struct relay_link *link);
+struct relay_call *relay_link_begin(struct relay_link *link, const struct relay_request *request);
+int relay_link_send(struct relay_call *call, const uint8_t *message, size_t size);
+void relay_link_half_close(struct relay_call *call);
+void relay_link_cancel(struct relay_call *call);
+
+/* Returns why no member of etcd serves, or an empty text if one does. */
+const char *relay_link_trouble(const struct relay_link *link);
+
+/* Begins to close all connections. */
+void relay_link_close(struct relay_link *link);
+
+/* To be called after the loop has ended. */
+void relay_link_release(struct relay_link *link);
+
+#endif
