@@ -8,3 +8,6 @@ test_mover_seeds = executable('test_mover_seeds', 'test_mover_seeds.c', dependen
 test('server-mover_seeds', test_mover_seeds, suite: 'server', timeout: 120)
 test('server-mover', test_mover, suite: 'server', timeout: 120)
 test('server-pace', executable('test_pace', 'test_pace.c', dependencies: [etcd_dep, cmocka_dep]), suite: 'server')
+
+test_relay_rights = executable('test_relay_rights', 'test_relay_rights.c', dependencies: [etcd_dep, cmocka_dep])
+test('etcd-relay_rights', test_relay_rights, suite: 'etcd')

@@ -23,8 +23,9 @@ static void on_keys(void *owner, const uint8_t *message, size_t size)
     struct relay_hearing *hearing = owner;
 
     hearing->is_answered = true;
-    if (!relay_rights_cover_lease(hearing->call, hearing->relay->port.users->kv,
-                                  hearing->leases.access, (struct kv_bytes){message, size}))
+    if (!relay_rights_cover_lease(hearing->relay->port.users->kv,
+                                  relay_rights_caller(hearing->call), hearing->leases.access,
+                                  (struct kv_bytes){message, size}))
         hearing->verdict = ETCD_PERMISSION_DENIED;
 }
 
@@ -79,6 +80,7 @@ static void note_renewal(struct relay_hearing *hearing)
 static void judge_request(struct relay_hearing *hearing, struct byte_buffer *message)
 {
     const struct relay_users *users = hearing->relay->port.users;
+    const struct grpc_call *call = hearing->call;
 
     if (hearing->ticket == 0 && !hearing->has_renewed)
         hearing->ticket = ask_for_users(hearing->relay);
@@ -88,7 +90,10 @@ static void judge_request(struct relay_hearing *hearing, struct byte_buffer *mes
     if (users->kv == NULL || (users->has_failed && !hearing->has_renewed))
         hearing->verdict = ETCD_NOT_MASTER;
     else
-        hearing->verdict = relay_rights_judge(hearing->call, users->kv, message, &hearing->leases);
+        hearing->verdict = relay_rights_judge(
+            users->kv, relay_rights_caller(call),
+            grpc_method_descriptor(call->server, call_method(call)->path)->input, message,
+            &hearing->leases);
     if (hearing->verdict == ETCD_OK && call_method(hearing->call)->metric == METHOD_RENEWALS)
         note_renewal(hearing);
 }

@@ -2,41 +2,49 @@
 /* relay_rights.c -- see relay_rights.h. */
 #include "relay_rights.h"
 
-#include "arena.h"
 #include "array.h"
 #include "election.pb-c.h"
 #include "kv_auth.h"
 #include "lock.pb-c.h"
-#include "protobuf_wire.h"
+#include "lock_keys.h"
 #include "rpc.pb-c.h"
 #include "services.h"
+#include "txn_request.h"
 
 #define DECODED_BYTES_MAX ((size_t)64 << 20)
-#define LEASES_MAX 1024u /* of one request */
+#define LEASES_MAX 1024u   /* of one request */
+#define TXN_OPS_MAX 65536u /* etcd applies its own, lower limit */
+
+#define IS(name) (((const ProtobufCMessage *)request)->descriptor == &name##__descriptor)
+#define AS(type) ((const type *)request)
 
 struct judge {
-    const struct kv *kv;
+    const struct kv *users;
     struct command_caller caller;
     struct arena *arena;
     struct relay_leases *leases;
 };
 
-static bool may_use(const struct judge *judge, enum auth_access access, ProtobufCBinaryData key,
-                    ProtobufCBinaryData end)
+static struct kv_bytes bytes_of(ProtobufCBinaryData data)
 {
-    return kv_permits_keys(judge->kv, &judge->caller, access, (struct kv_bytes){key.data, key.len},
-                           (struct kv_bytes){end.data, end.len}) == KV_OK;
+    return (struct kv_bytes){data.data, data.len};
 }
 
-static bool may_use_key(const struct judge *judge, enum auth_access access, ProtobufCBinaryData key)
+static enum etcd_error verdict_of(bool is_allowed)
 {
-    return may_use(judge, access, key, (ProtobufCBinaryData){0});
+    return is_allowed ? ETCD_OK : ETCD_PERMISSION_DENIED;
+}
+
+static bool may_use(const struct judge *judge, enum auth_access access, struct kv_bytes key,
+                    struct kv_bytes end)
+{
+    return kv_permits_keys(judge->users, &judge->caller, access, key, end) == KV_OK;
 }
 
 /* Only etcd knows which keys a lease has now, so this notes the question. */
-static bool may_use_lease(const struct judge *judge, enum auth_access access, int64_t id)
+static bool note_lease(void *context, enum auth_access access, int64_t id)
 {
-    struct relay_leases *leases = judge->leases;
+    struct relay_leases *leases = context;
 
     leases->access = access;
     for (size_t i = 0; i < leases->count; i++)
@@ -51,115 +59,142 @@ static bool may_use_lease(const struct judge *judge, enum auth_access access, in
     return true;
 }
 
-/* The keys of a lock or an election begin with its name and a slash. */
+/* ---- requests that are commands: the store judges them, as if it had to apply them ---- */
+
+static enum etcd_error judge_command(const struct judge *judge, struct command command)
+{
+    command.caller = judge->caller;
+    return etcd_error_of_kv(kv_judge_with_leases(
+        judge->users, &command, &(struct kv_lease_judge){note_lease, judge->leases}));
+}
+
+static enum etcd_error judge_txn(const struct judge *judge, const struct byte_buffer *message)
+{
+    struct txn_request *txn;
+    struct command decoded;
+    uint8_t *encoded;
+    size_t size;
+    enum etcd_error error = txn_request_read(judge->arena, TXN_OPS_MAX, message->data,
+                                             message->size, &txn);
+
+    if (error != ETCD_OK || txn == NULL)
+        return error != ETCD_OK ? error : ETCD_MALFORMED_REQUEST;
+    size = command_size(&txn->command);
+    encoded = arena_alloc(judge->arena, size);
+    if (encoded == NULL)
+        return ETCD_NO_MEMORY;
+    command_encode(&txn->command, encoded, size);
+    return command_decode(encoded, size, &decoded) ? judge_command(judge, decoded)
+                                                   : ETCD_MALFORMED_REQUEST;
+}
+
+static enum etcd_error judge_put(const struct judge *judge, const Etcdserverpb__PutRequest *put)
+{
+    return judge_command(judge, (struct command){.op = COMMAND_PUT,
+                                                 .u.put = {.key = bytes_of(put->key),
+                                                           .lease = put->lease,
+                                                           .prev_kv = put->prev_kv}});
+}
+
+static enum etcd_error judge_deletion(const struct judge *judge, ProtobufCBinaryData key,
+                                      ProtobufCBinaryData end, bool prev_kv)
+{
+    return judge_command(
+        judge, (struct command){.op = COMMAND_DELETE_RANGE,
+                                .u.delete_range = {bytes_of(key), bytes_of(end), prev_kv}});
+}
+
+/* ---- locks and elections ---- */
+
+/* etcd chooses the key below the name, so the caller needs the right for all of them. */
 static bool may_contend(const struct judge *judge, enum auth_access access,
-                        ProtobufCBinaryData name)
+                        ProtobufCBinaryData name, int64_t lease)
 {
     uint8_t *bytes = arena_alloc(judge->arena, 2 * name.len + 2);
-    ProtobufCBinaryData key = {name.len + 1, bytes};
+    struct lock_prefix prefix;
 
     if (bytes == NULL)
         return false;
-    if (name.len > 0)
-        memcpy(bytes, name.data, name.len);
-    bytes[name.len] = '/';
-    memcpy(bytes + key.len, bytes, key.len);
-    bytes[2 * key.len - 1]++;
-    return may_use(judge, AUTH_READ, key, (ProtobufCBinaryData){key.len, bytes + key.len}) &&
-           may_use(judge, access, key, (ProtobufCBinaryData){key.len, bytes + key.len});
+    prefix = lock_prefix_write(bytes, bytes_of(name));
+    return may_use(judge, access, (struct kv_bytes){prefix.begin, prefix.size},
+                   (struct kv_bytes){prefix.end, prefix.size}) &&
+           note_lease(judge->leases, AUTH_WRITE, lease);
 }
 
-static bool may_request(const struct judge *judge, const void *request);
-
-static bool may_run_ops(const struct judge *judge, Etcdserverpb__RequestOp *const *ops,
-                        size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (ops[i]->request_case != ETCDSERVERPB__REQUEST_OP__REQUEST__NOT_SET &&
-            !may_request(judge, ops[i]->request_txn))
-            return false;
-    return true;
-}
-
-static bool may_run_txn(const struct judge *judge, const Etcdserverpb__TxnRequest *txn)
-{
-    for (size_t i = 0; i < txn->n_compare; i++)
-        if (!may_use(judge, AUTH_READ, txn->compare[i]->key, txn->compare[i]->range_end))
-            return false;
-    return may_run_ops(judge, txn->success, txn->n_success) &&
-           may_run_ops(judge, txn->failure, txn->n_failure);
-}
-
-static bool may_put(const struct judge *judge, const Etcdserverpb__PutRequest *put)
-{
-    return may_use_key(judge, AUTH_WRITE, put->key) &&
-           may_use_lease(judge, AUTH_WRITE, put->lease) &&
-           (!put->prev_kv || may_use_key(judge, AUTH_READ, put->key));
-}
-
-static bool may_delete(const struct judge *judge, const Etcdserverpb__DeleteRangeRequest *deletion)
-{
-    return may_use(judge, AUTH_WRITE, deletion->key, deletion->range_end) &&
-           (!deletion->prev_kv || may_use(judge, AUTH_READ, deletion->key, deletion->range_end));
-}
-
-static bool may_watch(const struct judge *judge, const Etcdserverpb__WatchRequest *watch)
-{
-    return watch->request_union_case != ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST ||
-           may_use(judge, AUTH_READ, watch->create_request->key, watch->create_request->range_end);
-}
-
+/* etcd renews the lease in both calls that name a leader. */
 static bool may_lead(const struct judge *judge, const V3electionpb__LeaderKey *leader)
 {
-    return leader != NULL && may_use_key(judge, AUTH_READ, leader->key) &&
-           may_use_key(judge, AUTH_WRITE, leader->key) &&
-           may_use_lease(judge, AUTH_WRITE, leader->lease);
+    return leader != NULL &&
+           may_use(judge, AUTH_READ_WRITE, bytes_of(leader->key), (struct kv_bytes){0}) &&
+           note_lease(judge->leases, AUTH_WRITE, leader->lease);
 }
-
-#define IS(name) (((const ProtobufCMessage *)request)->descriptor == &name##__descriptor)
-#define AS(type) ((const type *)request)
 
 static bool may_request_lock(const struct judge *judge, const void *request)
 {
     if (IS(v3lockpb__lock_request))
-        return may_contend(judge, AUTH_WRITE, AS(V3lockpb__LockRequest)->name) &&
-               may_use_lease(judge, AUTH_WRITE, AS(V3lockpb__LockRequest)->lease);
-    if (IS(v3lockpb__unlock_request))
-        return may_use_key(judge, AUTH_WRITE, AS(V3lockpb__UnlockRequest)->key);
+        return may_contend(judge, AUTH_READ_WRITE, AS(V3lockpb__LockRequest)->name,
+                           AS(V3lockpb__LockRequest)->lease);
     if (IS(v3electionpb__campaign_request))
-        return may_contend(judge, AUTH_WRITE, AS(V3electionpb__CampaignRequest)->name) &&
-               may_use_lease(judge, AUTH_WRITE, AS(V3electionpb__CampaignRequest)->lease);
+        return may_contend(judge, AUTH_READ_WRITE, AS(V3electionpb__CampaignRequest)->name,
+                           AS(V3electionpb__CampaignRequest)->lease);
     if (IS(v3electionpb__leader_request))
-        return may_contend(judge, AUTH_READ, AS(V3electionpb__LeaderRequest)->name);
+        return may_contend(judge, AUTH_READ, AS(V3electionpb__LeaderRequest)->name, 0);
     if (IS(v3electionpb__proclaim_request))
         return may_lead(judge, AS(V3electionpb__ProclaimRequest)->leader);
     return IS(v3electionpb__resign_request) &&
            may_lead(judge, AS(V3electionpb__ResignRequest)->leader);
 }
 
-/* All other requests are for root alone. */
-static bool may_request(const struct judge *judge, const void *request)
+/* ---- all requests ---- */
+
+static bool may_watch(const struct judge *judge, const Etcdserverpb__WatchRequest *watch)
+{
+    return watch->request_union_case != ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST ||
+           may_use(judge, AUTH_READ, bytes_of(watch->create_request->key),
+                   bytes_of(watch->create_request->range_end));
+}
+
+/* These requests are no commands. Those that no line names are for root alone. */
+static bool may_ask(const struct judge *judge, const void *request)
 {
     if (IS(etcdserverpb__range_request))
-        return may_use(judge, AUTH_READ, AS(Etcdserverpb__RangeRequest)->key,
-                       AS(Etcdserverpb__RangeRequest)->range_end);
-    if (IS(etcdserverpb__put_request))
-        return may_put(judge, request);
-    if (IS(etcdserverpb__delete_range_request))
-        return may_delete(judge, request);
-    if (IS(etcdserverpb__txn_request))
-        return may_run_txn(judge, request);
+        return may_use(judge, AUTH_READ, bytes_of(AS(Etcdserverpb__RangeRequest)->key),
+                       bytes_of(AS(Etcdserverpb__RangeRequest)->range_end));
     if (IS(etcdserverpb__watch_request))
         return may_watch(judge, request);
-    if (IS(etcdserverpb__lease_revoke_request))
-        return may_use_lease(judge, AUTH_WRITE, AS(Etcdserverpb__LeaseRevokeRequest)->id);
     if (IS(etcdserverpb__lease_keep_alive_request))
-        return may_use_lease(judge, AUTH_WRITE, AS(Etcdserverpb__LeaseKeepAliveRequest)->id);
+        return note_lease(judge->leases, AUTH_WRITE, AS(Etcdserverpb__LeaseKeepAliveRequest)->id);
     if (IS(etcdserverpb__lease_time_to_live_request))
         return !AS(Etcdserverpb__LeaseTimeToLiveRequest)->keys ||
-               may_use_lease(judge, AUTH_READ, AS(Etcdserverpb__LeaseTimeToLiveRequest)->id);
-    return IS(etcdserverpb__lease_grant_request) || may_request_lock(judge, request);
+               note_lease(judge->leases, AUTH_READ, AS(Etcdserverpb__LeaseTimeToLiveRequest)->id);
+    return may_request_lock(judge, request);
 }
+
+/* The message has the bytes of the request that etcd will get. */
+static enum etcd_error judge_request(const struct judge *judge, const void *request,
+                                     const struct byte_buffer *message)
+{
+    if (IS(etcdserverpb__txn_request))
+        return judge_txn(judge, message);
+    if (IS(etcdserverpb__put_request))
+        return judge_put(judge, request);
+    if (IS(etcdserverpb__delete_range_request))
+        return judge_deletion(judge, AS(Etcdserverpb__DeleteRangeRequest)->key,
+                              AS(Etcdserverpb__DeleteRangeRequest)->range_end,
+                              AS(Etcdserverpb__DeleteRangeRequest)->prev_kv);
+    if (IS(v3lockpb__unlock_request))
+        return judge_deletion(judge, AS(V3lockpb__UnlockRequest)->key, (ProtobufCBinaryData){0},
+                              false);
+    if (IS(etcdserverpb__lease_grant_request))
+        return judge_command(judge, (struct command){.op = COMMAND_LEASE_GRANT});
+    if (IS(etcdserverpb__lease_revoke_request))
+        return judge_command(
+            judge, (struct command){.op = COMMAND_LEASE_REVOKE,
+                                    .u.lease_revoke = AS(Etcdserverpb__LeaseRevokeRequest)->id});
+    return verdict_of(may_ask(judge, request));
+}
+
+/* ---- messages ---- */
 
 /* protobuf-c calls itself for each nested message, however deep they are. */
 static bool is_shallow(const uint8_t *message, size_t size, unsigned depth)
@@ -252,34 +287,33 @@ struct command_caller relay_rights_caller(const struct grpc_call *call)
     return (struct command_caller){CALLER_USER, {(const uint8_t *)name, strlen(name)}, UINT64_MAX};
 }
 
-enum etcd_error relay_rights_judge(struct grpc_call *call, const struct kv *users,
+enum etcd_error relay_rights_judge(const struct kv *users, struct command_caller caller,
+                                   const ProtobufCMessageDescriptor *type,
                                    struct byte_buffer *message, struct relay_leases *leases)
 {
-    const struct method *method = call_method(call);
     struct arena arena;
-    const struct judge judge = {users, relay_rights_caller(call), &arena, leases};
-    enum kv_error error = kv_permits_user(users, &judge.caller);
+    const struct judge judge = {users, caller, &arena, leases};
+    enum kv_error error = kv_permits_user(users, &caller);
     ProtobufCMessage *request;
     enum etcd_error verdict;
 
-    if (error != KV_OK || kv_permits_root(users, &judge.caller) == KV_OK)
+    if (error != KV_OK || kv_permits_root(users, &caller) == KV_OK)
         return etcd_error_of_kv(error);
-    if (method->keys == METHOD_HAS_TXN && !is_shallow(message->data, message->size, 0))
+    if (type == &etcdserverpb__txn_request__descriptor &&
+        !is_shallow(message->data, message->size, 0))
         return ETCD_MALFORMED_REQUEST;
     arena_init_small(&arena, DECODED_BYTES_MAX);
-    request = protobuf_c_message_unpack(grpc_method_descriptor(call->server, method->path)->input,
-                                        &arena.allocator, message->size, message->data);
-    verdict = request == NULL                ? ETCD_MALFORMED_REQUEST
-              : may_request(&judge, request) ? write_anew(request, message)
-                                             : ETCD_PERMISSION_DENIED;
+    request = protobuf_c_message_unpack(type, &arena.allocator, message->size, message->data);
+    verdict = request != NULL ? write_anew(request, message) : ETCD_MALFORMED_REQUEST;
+    if (verdict == ETCD_OK)
+        verdict = judge_request(&judge, request, message);
     arena_release(&arena);
     return verdict;
 }
 
-bool relay_rights_cover_lease(const struct grpc_call *call, const struct kv *users,
+bool relay_rights_cover_lease(const struct kv *users, struct command_caller caller,
                               enum auth_access access, struct kv_bytes answer)
 {
-    const struct command_caller caller = relay_rights_caller(call);
     struct wire_item item;
     struct reader reader;
 

@@ -125,10 +125,23 @@ static bool may_use_lease(const struct kv *kv, const struct account *user, enum 
     return true;
 }
 
-static bool may_perform(const struct kv *kv, const struct account *user, const struct command *op);
+struct applicant { /* a user that is not root */
+    const struct kv *kv;
+    const struct account *user;
+    const struct kv_lease_judge *leases; /* NULL: the store has them */
+};
 
-static bool may_perform_txn(const struct kv *kv, const struct account *user,
-                            const struct command_txn_body *body)
+static bool applicant_may_use_lease(const struct applicant *applicant, enum auth_access access,
+                                    int64_t id)
+{
+    if (applicant->leases == NULL)
+        return may_use_lease(applicant->kv, applicant->user, access, id);
+    return id == 0 || applicant->leases->permits(applicant->leases->context, access, id);
+}
+
+static bool may_perform(const struct applicant *applicant, const struct command *op);
+
+static bool may_perform_txn(const struct applicant *applicant, const struct command_txn_body *body)
 {
     struct reader reader;
 
@@ -136,34 +149,37 @@ static bool may_perform_txn(const struct kv *kv, const struct account *user,
     for (size_t i = 0; i < body->compare_count; i++) {
         struct command_compare compare = command_read_compare(&reader);
 
-        if (!may_use_keys(user, AUTH_READ, compare.key, compare.range_end))
+        if (!may_use_keys(applicant->user, AUTH_READ, compare.key, compare.range_end))
             return false;
     }
     for (size_t i = 0; i < body->success_count + body->failure_count; i++) {
         struct command op = command_read_op(&reader);
 
-        if (!may_perform(kv, user, &op))
+        if (!may_perform(applicant, &op))
             return false;
     }
     return true;
 }
 
-static bool may_perform(const struct kv *kv, const struct account *user, const struct command *op)
+static bool may_perform(const struct applicant *applicant, const struct command *op)
 {
     const struct command_delete_range *deletion = &op->u.delete_range;
     const struct command_put *put = &op->u.put;
+    const struct account *user = applicant->user;
 
     if (op->op == COMMAND_PUT)
         return may_use_keys(user, put->prev_kv ? AUTH_READ_WRITE : AUTH_WRITE, put->key,
                             (struct kv_bytes){NULL, 0}) &&
-               may_use_lease(kv, user, AUTH_WRITE, put->lease);
+               applicant_may_use_lease(applicant, AUTH_WRITE, put->lease);
     if (op->op == COMMAND_DELETE_RANGE)
         return may_use_keys(user, deletion->prev_kv ? AUTH_READ_WRITE : AUTH_WRITE, deletion->key,
                             deletion->range_end);
     if (op->op == COMMAND_RANGE)
         return may_use_keys(user, AUTH_READ, op->u.range.key, op->u.range.range_end);
+    if (op->op == COMMAND_LEASE_REVOKE)
+        return applicant_may_use_lease(applicant, AUTH_WRITE, op->u.lease_revoke);
     assert(op->op == COMMAND_TXN);
-    return may_perform_txn(kv, user, &op->u.txn_body);
+    return may_perform_txn(applicant, &op->u.txn_body);
 }
 
 /* ---- callers ---- */
@@ -228,16 +244,19 @@ enum kv_error kv_permits_lease(const struct kv *kv, const struct command_caller 
     return standing.verdict;
 }
 
-static enum kv_error kv_permits_op(const struct kv *kv, const struct command *command)
+static enum kv_error kv_permits_op(const struct kv *kv, const struct command *command,
+                                   const struct kv_lease_judge *leases)
 {
     struct standing standing = standing_of(kv, &command->caller, KV_PERMISSION_DENIED);
 
-    if (standing.user != NULL && may_perform(kv, standing.user, command))
+    if (standing.user != NULL &&
+        may_perform(&(struct applicant){kv, standing.user, leases}, command))
         return KV_OK;
     return standing.verdict;
 }
 
-enum kv_error kv_judge(const struct kv *kv, const struct command *command)
+enum kv_error kv_judge_with_leases(const struct kv *kv, const struct command *command,
+                                   const struct kv_lease_judge *leases)
 {
     const struct command_caller *caller = &command->caller;
 
@@ -246,11 +265,10 @@ enum kv_error kv_judge(const struct kv *kv, const struct command *command)
     case COMMAND_DELETE_RANGE:
     case COMMAND_RANGE:
     case COMMAND_TXN:
-        return kv_permits_op(kv, command);
+    case COMMAND_LEASE_REVOKE:
+        return kv_permits_op(kv, command, leases);
     case COMMAND_LEASE_GRANT:
         return kv_permits_user(kv, caller);
-    case COMMAND_LEASE_REVOKE:
-        return kv_permits_lease(kv, caller, AUTH_WRITE, command->u.lease_revoke);
     case COMMAND_COMPACT:
     case COMMAND_ALARM:
     case COMMAND_EXTENSION:
@@ -267,6 +285,11 @@ enum kv_error kv_judge(const struct kv *kv, const struct command *command)
         return KV_OK; /* only servers make these */
     }
     return KV_MALFORMED;
+}
+
+enum kv_error kv_judge(const struct kv *kv, const struct command *command)
+{
+    return kv_judge_with_leases(kv, command, NULL);
 }
 
 enum kv_error kv_permits_command(const struct kv *kv, const uint8_t *data, size_t size)

@@ -66,4 +66,13 @@ enum kv_error kv_permits_lease(const struct kv *kv, const struct command_caller 
 /* The judgement of kv_apply() and kv_query() on an encoded command, if it came now. */
 enum kv_error kv_permits_command(const struct kv *kv, const uint8_t *data, size_t size);
 
+struct kv_lease_judge { /* says whether the caller may use all keys of a lease; the id is not 0 */
+    bool (*permits)(void *context, enum auth_access access, int64_t id);
+    void *context;
+};
+
+/* The same judgement on a decoded command, for a store that has the users but not the leases. */
+enum kv_error kv_judge_with_leases(const struct kv *kv, const struct command *command,
+                                   const struct kv_lease_judge *leases);
+
 #endif
