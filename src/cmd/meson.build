@@ -15,7 +15,7 @@ cmd_sources = cmd_sim_sources + features_cmd + files(
   'check/check_tally.c', 'check/cmd_check.c',
   'completions/cmd_completion.c', 'completions/completion_words.c',
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_load.c',
-  'folder/base_file.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c',
+  'folder/base_file.c', 'folder/base_store.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c',
   'folder/folder_layout.c', 'folder/snapshot_annex.c', 'folder/recovery_trial.c',
   'folder/folder_remains.c', 'folder/folder_salvage.c', 'folder/lost_commands.c', 'folder/file_store.c', 'folder/snapshot_target.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c',

@@ -339,7 +339,8 @@ int host_store_load_base(struct host_store *store, char *error_text)
     if (error != 0)
         return error;
     kv_begin_cluster(stores->kv, 0);
-    store->folder.wants_list = store->folder.next_number != store->folder.first_number;
+    store->folder.wants_list = slab_folder_next(&store->folder, NULL) != NULL ||
+                               store->folder.next_number != store->folder.first_number;
     return 0;
 }
 

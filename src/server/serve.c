@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base_annex.h"
+#include "base_image.h"
 #include "console.h"
 #include "data_files.h"
 #include "etcd_front.h"
@@ -463,6 +464,16 @@ static int open_all(struct member *member, char *error_text)
     return sentence_explain(error_text, error);
 }
 
+/* A list is of no use once a checkpoint has replaced it, even if a repair has set that aside. */
+static bool base_is_obsolete(const struct member *member)
+{
+    const char *data_dir = member->options->data_dir;
+
+    return member->begins_with_base &&
+           (data_files_have_checkpoint(data_dir) ||
+            (member->lacks_base && base_image_form(data_dir) == BASE_IS_LIST));
+}
+
 static int member_run(struct member *member, char *error_text)
 {
     int error = open_all(member, error_text);
@@ -472,7 +483,7 @@ static int member_run(struct member *member, char *error_text)
         serve_stop(member);
     } else if (!member->stopping) {
         start_signals(member);
-        if (member->begins_with_base && data_files_have_checkpoint(member->options->data_dir))
+        if (base_is_obsolete(member))
             (void)snapshot_base_shrink(member->options->data_dir);
         serve_warn_of_hosts(member->options, &member->tls);
         member_notice_auth(member);
@@ -491,14 +502,14 @@ static int member_run(struct member *member, char *error_text)
     return error;
 }
 
-/* A repair that has not ended may have set the checkpoint aside. */
+/* A repair that has not ended may have set the checkpoint aside, and the slab files with it. */
 static bool base_is_replaced(const char *data_dir)
 {
     struct store_error ignored;
     struct standing standing;
 
     return data_files_have_checkpoint(data_dir) ||
-           (snapshot_base_is_shrunk(data_dir) &&
+           ((snapshot_base_is_shrunk(data_dir) || base_image_form(data_dir) == BASE_IS_LIST) &&
             start_read_standing(fs_system(), data_dir, &standing, &ignored) == 0 &&
             standing.doubt != 0);
 }

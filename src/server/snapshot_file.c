@@ -14,6 +14,7 @@
 #include <uv.h>
 
 #include "base_annex.h"
+#include "base_image.h"
 #include "data_files.h"
 
 #define PORTION_BYTES ((size_t)256 << 10)
@@ -278,6 +279,18 @@ int snapshot_base_find(const char *data_dir, const char *token, char *ret_token,
     return snapshot_base_token(token, *ret_found ? sum : NULL, ret_token, sentence);
 }
 
+bool snapshot_base_has_sum(const char *data_dir, const uint8_t *sum)
+{
+    char path[PATH_BYTES], ignored[SENTENCE_BYTES];
+    uint8_t found[SHA256_BYTES];
+    struct snapshot_file file = {.path = path, .sentence = ignored};
+    bool has_it = base_path(data_dir, path, ignored) == 0 && read_sum(&file, found) == 0 &&
+                  memcmp(found, sum, SHA256_BYTES) == 0;
+
+    close_file(&file);
+    return has_it;
+}
+
 int snapshot_base_load(const char *data_dir, const struct kv_options *options,
                        const struct logger *logger, struct kv **ret_kv, char *sentence)
 {
@@ -288,6 +301,8 @@ int snapshot_base_load(const char *data_dir, const struct kv_options *options,
 
     if (error != 0)
         return error;
+    if (base_image_form(data_dir) != BASE_IS_OTHER)
+        return base_image_load(data_dir, options, ret_kv, sentence);
     file.loader = snapshot_loader_new(options);
     error = read_all(&file, ret_kv, &summary);
     close_file(&file);

@@ -4,19 +4,19 @@
  *     the bytes of machines/kv/snapshot.h, a multiple of 512
  *     their SHA-256, 32 bytes
  *
- * A data directory that was restored from one has it as base.snapshot: its member's store begins as
+ * A data directory that was restored from one has it, or an image of it (base_image.h), as base.snapshot: its member's store begins as
  * that, and the log goes on from there. Members that began differently must not work together, so
  * the sum becomes a part of the cluster's token.
  */
 #ifndef DECREE_SERVER_SNAPSHOT_FILE_H
 #define DECREE_SERVER_SNAPSHOT_FILE_H
 
+#include "base_image.h"
 #include "logger.h"
 #include "sentence.h"
 #include "sha256.h"
 #include "snapshot.h"
 
-#define SNAPSHOT_BASE_NAME "base.snapshot"
 #define SNAPSHOT_TOKEN_BYTES 256u
 
 struct snapshot_summary {
@@ -42,6 +42,9 @@ int snapshot_base_token(const char *token, const uint8_t *sum, char *ret_token, 
  * the user calls it. Errors: INVALID, IO, CORRUPT. */
 int snapshot_base_find(const char *data_dir, const char *token, char *ret_token, bool *ret_found,
                        char *sentence);
+
+/* Returns true if the data directory has a base that ends with this sum. */
+bool snapshot_base_has_sum(const char *data_dir, const uint8_t *sum);
 
 /* Keeps only the sum of a base that was replaced, because the cluster's token still needs it. Errors:
  * IO; then the base stays. */

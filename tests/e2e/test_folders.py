@@ -174,11 +174,11 @@ def test_ctrl_c_leaves_no_half_restore_that_would_start(one, large):
         shutil.rmtree(one.data, ignore_errors=True)
         with subprocess.Popen(["env", "--default-signal=INT", *restore], stderr=subprocess.DEVNULL) as process:
             with contextlib.suppress(FileNotFoundError):
-                while process.poll() is None and not (part.exists() and part.stat().st_size > 0):
+                while process.poll() is None and not list(part.parent.glob("*.slabs")):
                     pass
             process.send_signal(signal.SIGINT)
-        if part.exists() and part.stat().st_blocks * 512 < 20 << 20:
+        if part.exists() and part.stat().st_size == 0:
             break
-    assert process.returncode == -signal.SIGINT and part.stat().st_blocks * 512 <= 2 << 20
+    assert process.returncode == -signal.SIGINT and not list(part.parent.glob("*.slabs"))
     assert "is incomplete" in one.refusal()
     run(*restore)

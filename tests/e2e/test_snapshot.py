@@ -247,8 +247,9 @@ def test_a_bump_tells_clients_that_have_seen_more(single, tmp_path, closing):
     with pytest.raises(Exception, match="compacted"):
         client.range(b"a", revision=11, timeout=20)
     assert client.put(b"a", b"10", timeout=20).header.revision == 1012
-    told = json.loads(decree("snapshot", "status", os.path.join(again.nodes[0].data, "base.snapshot"), "--json"))
-    assert told["revision"] == told["compactRevision"] == 1011 and told["totalKey"] == 1
+    save(again.nodes[0], tmp_path / "bumped", "--native")
+    told = json.loads(decree("snapshot", "status", tmp_path / "bumped", "--json"))
+    assert told["revision"] - 1 == told["compactRevision"] == 1011 and told["totalKey"] == 2  # the restored value, and the new one
     for options in (["--bump-revision", "5"], ["--mark-compacted"], ["--bump-revision", "x", "--mark-compacted"],
                     ["--bump-revision"]):
         decree("snapshot", "restore", tmp_path / "file", "--data", tmp_path / "none", *options, status=64)

@@ -346,8 +346,9 @@ def stopped(tmp_path_factory):
         a.stop()
         copy(a.data, parent / "a.saved")
         a.as_etcd().serves()
-        for i in range(3):
-            c.client.put(b"late", bytes([i]) * 900000)
+        for i in range(6):  # so many bytes that the base has slab files
+            lease = c.etcdctl("lease", "grant", 6000).stdout.split()[1]
+            c.client.put(b"late", bytes([i]) * 900000, lease=int(lease, 16))
         wanted = pairs(c.client)
         a.kill()
         c.stop()

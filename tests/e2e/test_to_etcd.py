@@ -347,8 +347,8 @@ def test_decree_as_etcdutl(servers, tmp_path, monkeypatch):
         assert run(tool, "defrag", "--data-dir", tool + ".data").stdout == ""
         run(tool, "snapshot", "status", "missing", status=1)
         run(tool, "snapshot", "restore", status=128)
-    run("./etcdutl", "snapshot", "restore", "backup", "--bump-revision", "1000", "--mark-compacted")
-    assert run("./etcdutl", "hashkv", "default.etcd/member/base.snapshot").stdout.endswith(", 1004, 1004\n")
+    bumped = run("./etcdutl", "snapshot", "restore", "backup", "--bump-revision", "1000", "--mark-compacted")
+    assert "to 'default.etcd' at revision 1004" in bumped.stderr
     assert run("./etcdutl", "version").stdout.startswith("etcdutl version: 3.5.")
     assert run("./etcdutl").stdout == run("./etcdutl", "--help").stdout != ""
     for words, text in [("defrag", "data-dir"), ("get a", "unknown command"), ("backup", "decree snapshot save"),

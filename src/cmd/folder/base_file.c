@@ -1,26 +1,30 @@
 /* SPDX-License-Identifier: MIT */
-/* base_file.c -- see base_file.h. The caller's thread fills one portion while another thread sums and writes the one before. */
+/* base_file.c -- see base_file.h. The caller's thread fills one portion of the snapshot while another thread sums the one before. */
 #include "base_file.h"
 
-#include <fcntl.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base_image.h"
+#include "base_store.h"
 #include "directory.h"
 #include "exit_status.h"
-#include "os.h"
+#include "fs_util.h"
+#include "progress.h"
 #include "sudden_end.h"
 #include "thread_util.h"
 
-#define PORTION_BYTES ((size_t)1 << 20)
-#define PORTIONS 3u
-#define FLUSH_BYTES ((uint64_t)8 << 20)
+#define PORTION_BYTES ((size_t)256 << 10)
+#define PORTIONS 8u
+#define POLL_MS 1u
+#define NUMBER_DIGITS 16u /* in the name of a slab file */
 
 struct portion {
     size_t size; /* 0 ends the thread */
-    int failure; /* a negative errno: this portion or an earlier one was not written */
     uint8_t data[PORTION_BYTES];
 };
 
@@ -28,37 +32,128 @@ struct base_file {
     const char *folder;
     const struct logger *logger;
     char *sentence;
-    int descriptor; /* -1: none */
+    struct base_store store;
+    struct kv *kv;                  /* NULL: it is not complete yet */
+    struct snapshot_loader *loader; /* NULL: no bytes have been added */
+    void (*report)(void *context, const struct slab_event *event); /* of the store's disk */
+    int disk_error; /* the errno of the last slab file, if that has failed */
     struct progress progress;
     bool has_thread, is_whole;
     pthread_t thread;
     uv_sem_t filled, emptied;
     size_t filling;
+    uint64_t summed_bytes;
+    struct sha256 *sha256; /* the thread has it while it runs */
     struct portion portions[PORTIONS];
-    /* The thread's, while it runs: */
-    struct sha256 *sha256;
-    uint64_t written, flushed;
-    int failure;
 };
 
-static volatile sig_atomic_t open_descriptor = -1;
+/* The handlers of signals and of the store have no other way to it. A process writes one base at a time. */
+static struct base_file *volatile unfinished;
 
-/* ---- the thread ---- */
+/* ---- slab files ---- */
 
-/* The disk begins at once, so that little is left for the sync at the end. */
-static void write_portion(struct base_file *file, const struct portion *portion)
+/* The handler of a signal calls this, so it cannot use snprintf(). */
+static void remove_own_slab_files(const struct base_file *file)
 {
-    sha256_add(file->sha256, portion->data, portion->size);
-    file->failure = fs_write_all(fs_system(), file->descriptor, portion->data, portion->size,
-                                 file->written);
-    file->written += portion->size;
-    if (file->written - file->flushed < FLUSH_BYTES)
+    const struct slab_folder *slabs = &file->store.store.folder;
+    size_t size = strlen(file->folder);
+    char path[FS_PATH_MAX + FS_NAME_MAX];
+
+    if (size >= FS_PATH_MAX)
         return;
-    os_begin_write_back(file->descriptor, file->flushed, file->written - file->flushed);
-    file->flushed = file->written;
+    memcpy(path, file->folder, size);
+    path[size++] = '/';
+    memcpy(path + size + NUMBER_DIGITS, FS_SLABS_ENDING, sizeof(FS_SLABS_ENDING));
+    for (uint64_t number = slabs->first_number; number != slabs->next_number; number++) {
+        for (unsigned i = 0; i < NUMBER_DIGITS; i++)
+            path[size + i] = "0123456789abcdef"[number >> 4 * (NUMBER_DIGITS - 1 - i) & 15];
+        (void)unlink(path);
+    }
 }
 
-static void *write_portions(void *argument)
+struct removal {
+    const char *folder;
+    uint64_t first_kept, end_of_kept;
+};
+
+static void remove_name(const char *folder, const char *name)
+{
+    char path[FS_PATH_MAX];
+
+    fs_path(path, folder, name);
+    (void)unlink(path);
+}
+
+static int remove_unless_kept(void *context, const char *name)
+{
+    const struct removal *removal = context;
+    uint64_t number = fs_slabs_number(name);
+
+    if (number != 0 && (number < removal->first_kept || number >= removal->end_of_kept))
+        remove_name(removal->folder, name);
+    return 0;
+}
+
+static void remove_slab_files(struct removal removal)
+{
+    (void)fs_system()->ops->list(fs_system(), removal.folder, remove_unless_kept, &removal);
+}
+
+/* The rename keeps the slab files marked as unfinished until they are gone. */
+void base_file_empty(const char *folder)
+{
+    char whole[FS_PATH_MAX], part[FS_PATH_MAX];
+
+    fs_path(whole, folder, SNAPSHOT_BASE_NAME);
+    fs_path(part, folder, BASE_PART_NAME);
+    (void)rename(whole, part);
+    if (truncate(part, 0) == 0)
+        remove_slab_files((struct removal){.folder = folder});
+}
+
+void base_file_remove(const char *folder)
+{
+    base_file_empty(folder);
+    remove_name(folder, BASE_PART_NAME);
+}
+
+static int fail_on_disk(const struct base_file *file, const char *what, int error)
+{
+    return sentence_fail(file->sentence, DECREE_IO, "cannot %s in '%.300s': %s%s", what,
+                         file->folder, strerror(error),
+                         store_errno_is_full(error) ? "; free some space, and try again" : "");
+}
+
+static int fail_in_store(const struct base_file *file)
+{
+    if (file->disk_error != 0)
+        return fail_on_disk(file, "write a slab file", file->disk_error);
+    if (slab_folder_spoiled_reads(&file->store.store.folder) > 0)
+        return fail_on_disk(file, "read a new slab file", EIO);
+    return sentence_explain(file->sentence, DECREE_NOMEM);
+}
+
+static void note_event(void *context, const struct slab_event *event)
+{
+    if (event->kind == SLAB_WRITE_FAILED || event->kind == SLAB_WRITES_AGAIN)
+        unfinished->disk_error = event->error;
+    unfinished->report(context, event);
+}
+
+/* After a slab file has failed, the store grows in memory. So the disk is the likely cause. */
+static void end_without_room(void *context, size_t size)
+{
+    struct base_file *file = unfinished;
+
+    remove_own_slab_files(file);
+    if (file->disk_error != 0)
+        sudden_end(exit_status(fail_in_store(file)), "%s", file->sentence);
+    base_store_end_without_room(context, size);
+}
+
+/* ---- opening ---- */
+
+static void *sum_portions(void *argument)
 {
     struct base_file *file = argument;
 
@@ -68,49 +163,78 @@ static void *write_portions(void *argument)
         uv_sem_wait(&file->filled);
         if (portion->size == 0)
             return NULL;
-        if (file->failure == 0)
-            write_portion(file, portion);
-        portion->failure = file->failure;
+        sha256_add(file->sha256, portion->data, portion->size);
         portion->size = 0;
         uv_sem_post(&file->emptied);
     }
 }
 
-/* ---- the caller ---- */
-
-static int fail_on_disk(const struct base_file *file, const char *what, int result)
+/* Slab files without a list are of no use, and their space may be needed. Those of a whole list stay until this base is whole. */
+static int mark_folder(const struct base_file *file)
 {
-    return sentence_fail(file->sentence, DECREE_IO,
-                         "cannot %s " SNAPSHOT_BASE_NAME " in '%.300s': %s%s", what, file->folder,
-                         strerror(-result),
-                         store_errno_is_full(-result) ? "; free some space, and try again" : "");
+    struct fs *fs = fs_system();
+    char path[FS_PATH_MAX];
+    struct stat status;
+    int descriptor, result;
+
+    fs_path(path, file->folder, BASE_PART_NAME);
+    if (stat(path, &status) == 0) {
+        if (status.st_size == 0)
+            remove_slab_files((struct removal){.folder = file->folder});
+        return 0;
+    }
+    result = fs->ops->open(fs, path, FS_OPEN_CREATE, &descriptor);
+    if (result != 0)
+        return fail_on_disk(file, "make " BASE_PART_NAME, -result);
+    fs->ops->close(fs, descriptor);
+    result = fs->ops->sync_directory(fs, file->folder);
+    return result == 0 ? 0 : fail_on_disk(file, "make " BASE_PART_NAME, -result);
 }
 
-int base_file_open(struct base_file **ret_file, const char *folder, const struct logger *logger,
-                   char *sentence)
+int base_file_open(struct base_file **ret_file, const char *folder,
+                   const struct memory_limit *limit, const struct logger *logger, char *sentence)
 {
     struct base_file *file = *ret_file = calloc(1, sizeof(*file));
-    char path[FS_PATH_MAX];
-    int result;
+    struct slab_disk *disk;
+    int error;
 
+    assert(unfinished == NULL);
     if (file == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
     file->folder = folder;
     file->logger = logger;
     file->sentence = sentence;
-    file->descriptor = -1;
     if (uv_sem_init(&file->filled, 0) != 0 || uv_sem_init(&file->emptied, PORTIONS - 1) != 0)
         abort(); /* neither allocates on Linux */
-    fs_path(path, folder, BASE_PART_NAME);
-    result = fs_system()->ops->open(fs_system(), path, FS_OPEN_CREATE, &file->descriptor);
-    if (result != 0)
-        return fail_on_disk(file, "make", result);
-    open_descriptor = file->descriptor;
+    error = mark_folder(file);
+    if (error == 0)
+        error = sentence_explain(sentence,
+                                 base_store_init(&file->store, limit, folder, HOST_STORE_SERVES));
+    if (error != 0)
+        return error;
+    disk = &file->store.store.folder.disk;
+    file->report = disk->report;
+    disk->report = note_event;
+    file->store.options.out_of_memory = end_without_room;
+    unfinished = file;
     file->sha256 = sha256_new();
     file->has_thread = file->sha256 != NULL &&
-                       thread_start(&file->thread, "base_file", write_portions, file) == 0;
+                       thread_start(&file->thread, "base_sum", sum_portions, file) == 0;
     return file->has_thread ? 0 : sentence_explain(sentence, DECREE_NOMEM);
 }
+
+const struct kv_options *base_file_options(const struct base_file *file)
+{
+    return &file->store.options;
+}
+
+void base_file_take_store(struct base_file *file, struct kv *kv)
+{
+    assert(file->kv == NULL && file->loader == NULL);
+    file->kv = kv;
+}
+
+/* ---- the bytes of the snapshot ---- */
 
 void base_file_expect(struct base_file *file, const char *work, uint64_t bytes)
 {
@@ -118,16 +242,38 @@ void base_file_expect(struct base_file *file, const char *work, uint64_t bytes)
     file->progress.logger = file->logger;
 }
 
+static int check_load(const struct base_file *file, enum snapshot_error error)
+{
+    uint64_t offset;
+
+    if (error == SNAPSHOT_OK)
+        return 0;
+    if (error == SNAPSHOT_NO_MEMORY)
+        return fail_in_store(file);
+    return sentence_fail(file->sentence, DECREE_CORRUPT,
+                         "the store for '%.300s' has come damaged: %s", file->folder,
+                         snapshot_loader_reason(file->loader, &offset));
+}
+
+/* Unless the file has its store already, the portion becomes a part of that. */
 static int hand_over(struct base_file *file)
 {
-    int failure;
+    const struct portion *portion = &file->portions[file->filling];
+    int error = 0;
 
-    progress_add(&file->progress, file->portions[file->filling].size);
+    if (file->kv == NULL && file->loader == NULL)
+        file->loader = snapshot_loader_new(&file->store.options);
+    if (file->kv == NULL)
+        error = check_load(file,
+                           file->loader != NULL
+                               ? snapshot_loader_add(file->loader, portion->data, portion->size)
+                               : SNAPSHOT_NO_MEMORY);
+    progress_add(&file->progress, portion->size);
+    file->summed_bytes += portion->size;
     uv_sem_post(&file->filled);
     uv_sem_wait(&file->emptied);
     file->filling = (file->filling + 1) % PORTIONS;
-    failure = file->portions[file->filling].failure;
-    return failure == 0 ? 0 : fail_on_disk(file, "write", failure);
+    return error;
 }
 
 int base_file_add(struct base_file *file, const uint8_t *data, size_t size)
@@ -148,41 +294,34 @@ int base_file_add(struct base_file *file, const uint8_t *data, size_t size)
     return error;
 }
 
-static int add_from_writer(struct base_file *file, struct snapshot_writer *writer,
-                           const struct etcd_snapshot *values)
-{
-    int error = 0;
-
-    while (snapshot_writer_measure(writer)) {}
-    base_file_expect(file, "writing the store", snapshot_writer_left(writer));
-    while (error == 0 && snapshot_writer_left(writer) > 0) {
-        struct portion *portion = &file->portions[file->filling];
-        size_t size;
-
-        if (!snapshot_writer_read(writer, portion->data + portion->size,
-                                  PORTION_BYTES - portion->size, &size))
-            return values != NULL && values->value_error != 0
-                       ? values->value_error
-                       : sentence_explain(file->sentence, DECREE_NOMEM);
-        portion->size += size;
-        if (portion->size == PORTION_BYTES)
-            error = hand_over(file);
-    }
-    return error;
-}
-
-int base_file_add_store(struct base_file *file, const struct kv *kv, struct etcd_snapshot *values)
+static int add_snapshot_of(struct base_file *file, const struct kv *kv, const char *work)
 {
     struct snapshot_writer *writer = snapshot_writer_new(kv);
-    int error;
+    int error = 0;
 
     if (writer == NULL)
         return sentence_explain(file->sentence, DECREE_NOMEM);
-    if (values != NULL)
-        snapshot_writer_map_values(writer, etcd_snapshot_value, values);
-    error = add_from_writer(file, writer, values);
+    while (snapshot_writer_measure(writer)) {}
+    base_file_expect(file, work, snapshot_writer_left(writer));
+    while (error == 0 && snapshot_writer_left(writer) > 0) {
+        struct portion *portion = &file->portions[file->filling];
+        size_t size = 0;
+
+        if (!snapshot_writer_read(writer, portion->data + portion->size,
+                                  PORTION_BYTES - portion->size, &size))
+            error = fail_in_store(file);
+        portion->size += size;
+        if (error == 0 && portion->size == PORTION_BYTES)
+            error = hand_over(file);
+    }
     snapshot_writer_free(writer);
-    return error == 0 && values != NULL ? etcd_file_check_unchanged(&values->file) : error;
+    return error;
+}
+
+int base_file_copy_store(struct base_file *file, const struct kv *kv)
+{
+    assert(file->kv == NULL);
+    return add_snapshot_of(file, kv, "writing the store");
 }
 
 static void end_thread(struct base_file *file)
@@ -193,27 +332,106 @@ static void end_thread(struct base_file *file)
     file->has_thread = false;
 }
 
-int base_file_end(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES], uint64_t *ret_bytes)
+int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES], uint64_t *ret_bytes)
 {
-    int result;
+    int error = file->kv != NULL ? add_snapshot_of(file, file->kv, "summing the store") : 0;
 
-    if (file->portions[file->filling].size > 0)
-        (void)hand_over(file);
+    if (error == 0 && file->portions[file->filling].size > 0)
+        error = hand_over(file);
+    if (error == 0 && file->kv == NULL)
+        error = check_load(file, file->loader != NULL
+                                     ? snapshot_loader_finish(file->loader, &file->kv)
+                                     : SNAPSHOT_NO_MEMORY);
+    if (error != 0)
+        return error;
     end_thread(file);
     sha256_end(file->sha256, ret_sum);
-    result = file->failure != 0 ? file->failure
-                                : fs_write_all(fs_system(), file->descriptor, ret_sum, SHA256_BYTES,
-                                               file->written);
-    if (result != 0)
-        return fail_on_disk(file, "write", result);
-    result = fs_system()->ops->sync(fs_system(), file->descriptor);
-    if (result != 0)
-        return fail_on_disk(file, "sync", result);
-    file->is_whole = true;
     if (ret_bytes != NULL)
-        *ret_bytes = file->written + SHA256_BYTES;
+        *ret_bytes = file->summed_bytes + SHA256_BYTES;
     return 0;
 }
+
+/* ---- the list ---- */
+
+/* The member would otherwise finish the compaction, and keep its files until then. */
+static void finish_compaction(struct kv *kv)
+{
+    while (!kv_is_tidy(kv)) {
+        if (kv_tidy(kv))
+            continue;
+        if (!kv_waits(kv))
+            return;
+        uv_sleep(POLL_MS);
+    }
+}
+
+/* The writer of a list returns nothing until the slab files are durable. */
+static int make_image(struct base_file *file, struct byte_buffer *image)
+{
+    struct image_writer *writer = image_should_be_list(file->kv) ? image_writer_new_list(file->kv)
+                                                                 : image_writer_new(file->kv);
+    bool is_sound = writer != NULL;
+
+    while (is_sound && !image_writer_is_done(writer)) {
+        uint8_t *room = byte_buffer_reserve(image, PORTION_BYTES);
+        size_t size = 0;
+
+        kv_tend_files(file->kv);
+        is_sound = room != NULL && image_writer_read(writer, room, PORTION_BYTES, &size);
+        byte_buffer_grew(image, size);
+        if (size == 0 && slab_folder_is_busy(&file->store.store.folder))
+            uv_sleep(POLL_MS);
+    }
+    image_writer_free(writer);
+    return is_sound ? 0 : fail_in_store(file);
+}
+
+static int write_part(const struct base_file *file, const struct byte_buffer *bytes)
+{
+    struct fs *fs = fs_system();
+    char path[FS_PATH_MAX];
+    int descriptor, result;
+
+    fs_path(path, file->folder, BASE_PART_NAME);
+    result = fs->ops->open(fs, path, FS_OPEN_CREATE, &descriptor);
+    if (result != 0)
+        return fail_on_disk(file, "make " SNAPSHOT_BASE_NAME, -result);
+    result = fs_write_all(fs, descriptor, bytes->data, bytes->size, 0);
+    if (result == 0)
+        result = fs->ops->sync(fs, descriptor);
+    if (result != 0)
+        (void)fs->ops->shrink(fs, descriptor, 0);
+    fs->ops->close(fs, descriptor);
+    return result == 0 ? 0 : fail_on_disk(file, "write " SNAPSHOT_BASE_NAME, -result);
+}
+
+int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTES])
+{
+    const struct slab_folder *slabs = &file->store.store.folder;
+    uint8_t tail[BASE_IMAGE_TAIL_BYTES];
+    struct byte_buffer bytes = {0};
+    int error;
+
+    assert(file->kv != NULL);
+    remove_slab_files((struct removal){file->folder, slabs->first_number, slabs->next_number});
+    finish_compaction(file->kv);
+    error = make_image(file, &bytes);
+    base_image_write_tail(sum, tail);
+    byte_buffer_append(&bytes, tail, sizeof(tail));
+    if (error == 0)
+        error = bytes.failed ? sentence_explain(file->sentence, DECREE_NOMEM)
+                             : write_part(file, &bytes);
+    byte_buffer_release(&bytes);
+    if (error != 0)
+        return error;
+    slab_files_cancel(file->store.store.files); /* the list needs no rewrite that is under way */
+    file->store.store.folder.disk.report = file->report;
+    file->is_whole = true;
+    unfinished = NULL;
+    return 0;
+}
+
+/* ---- the end ---- */
 
 void base_file_close(struct base_file *file)
 {
@@ -221,11 +439,14 @@ void base_file_close(struct base_file *file)
         return;
     if (file->has_thread)
         end_thread(file);
-    open_descriptor = -1;
-    if (file->descriptor >= 0 && !file->is_whole)
-        (void)fs_system()->ops->shrink(fs_system(), file->descriptor, 0);
-    if (file->descriptor >= 0)
-        fs_system()->ops->close(fs_system(), file->descriptor);
+    if (file->store.store.files != NULL)
+        slab_files_cancel(file->store.store.files);
+    snapshot_loader_free(file->loader);
+    kv_free(file->kv);
+    base_store_release(&file->store);
+    if (!file->is_whole)
+        remove_own_slab_files(file);
+    unfinished = NULL;
     uv_sem_destroy(&file->filled);
     uv_sem_destroy(&file->emptied);
     sha256_free(file->sha256);
@@ -244,8 +465,8 @@ int base_file_name(const char *folder, char *sentence)
 /* The first process of a container ignores the signal that it raises. */
 static void end_by_signal(int number)
 {
-    if (open_descriptor >= 0)
-        (void)!ftruncate(open_descriptor, 0);
+    if (unfinished != NULL)
+        remove_own_slab_files(unfinished);
     (void)raise(number);
     _exit(128 + number);
 }
@@ -260,36 +481,4 @@ void base_file_mind_signals(bool minds)
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
         if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
             (void)sigaction(numbers[i], &action, NULL);
-}
-
-/* ---- the store ---- */
-
-static void out_of_room(void *context, size_t size)
-{
-    (void)context;
-    sudden_end(
-        exit_status(DECREE_NOMEM),
-        "out of memory, of %zu bytes more; raise the limit of memory, or free space on the disk",
-        size);
-}
-
-int base_store_init(struct base_store *store, const struct memory_limit *limit, const char *folder)
-{
-    int error;
-
-    memset(store, 0, sizeof(*store));
-    error = member_memory_init(&store->memory, limit, 0, folder, NULL);
-    if (error == 0)
-        error = host_store_init(&store->store, folder, &store->memory, HOST_STORE_IS_SCRATCH);
-    if (error != 0)
-        return error;
-    store->options = host_store_options(&store->store);
-    store->options.out_of_memory = out_of_room;
-    return 0;
-}
-
-void base_store_release(struct base_store *store)
-{
-    host_store_release(&store->store);
-    member_memory_release(&store->memory);
 }

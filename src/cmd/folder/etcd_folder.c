@@ -241,21 +241,19 @@ struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder)
 }
 
 int etcd_folder_count_missing(struct etcd_folder *folder, const struct kv *kv,
-                              struct etcd_snapshot *snapshot, struct etcd_tail *ret_tail)
+                              struct etcd_tail *ret_tail)
 {
     const struct etcd_tail_options options = {
         .wal = &folder->wal,
         .payloads = etcd_folder_payloads(folder),
         .seems_closed = !folder_has_ending(folder->log, ".tmp"),
         .position = folder->position,
-        .kv = kv,
-        .value = snapshot->leaves_values ? etcd_snapshot_value : NULL,
-        .context = snapshot};
+        .kv = kv};
     int error = etcd_tail_count(&options, ret_tail);
 
     if (error == DECREE_NOMEM)
         return sentence_explain(folder->sentence, error);
-    return error != 0 ? error : snapshot->value_error;
+    return error;
 }
 
 /* ---- stamps ---- */

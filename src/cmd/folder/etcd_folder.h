@@ -44,7 +44,7 @@ struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder);
 
 /* kv was filled from snapshot, which is the folder's database. Errors: IO, NOMEM. */
 int etcd_folder_count_missing(struct etcd_folder *folder, const struct kv *kv,
-                              struct etcd_snapshot *snapshot, struct etcd_tail *ret_tail);
+                              struct etcd_tail *ret_tail);
 
 /* Finds the names NUMBER-NUMBER with this ending. The caller frees the items, after an error too. Errors: IO, NOMEM. */
 int etcd_folder_list(const char *path, const char *ending, struct etcd_names *names,

@@ -267,24 +267,8 @@ int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *sent
 
     if (error == 0)
         error = read_open_file(snapshot, kv);
-    if (!snapshot->leaves_values)
-        etcd_file_close(&snapshot->file);
+    if (error == 0)
+        error = etcd_file_check_unchanged(&snapshot->file);
+    etcd_file_close(&snapshot->file);
     return error;
-}
-
-struct kv_bytes etcd_snapshot_value(void *context, struct kv_bytes stored, bool needs_data)
-{
-    struct etcd_snapshot *snapshot = context;
-    struct kv_bytes value = {NULL, 0};
-    struct reader reader;
-    uint64_t at;
-
-    if (stored.size != ETCD_PLACE_BYTES)
-        return stored;
-    reader_init(&reader, stored.data, stored.size);
-    at = read_u64(&reader);
-    value.size = read_u32(&reader);
-    if (needs_data && snapshot->value_error == 0)
-        snapshot->value_error = etcd_file_see(&snapshot->file, at, value.size, &value.data);
-    return value;
 }

@@ -13,7 +13,7 @@
 struct etcd_snapshot {
     const char *path;
     bool skips_sum; /* a wrong SHA-256 is no error */
-    /* See etcd_database_options. The file then stays open, also after an error, until etcd_file_close(). */
+    /* See etcd_database_options. */
     bool leaves_values;
     const struct logger
         *logger; /* of a member that takes over this database; NULL: a command reads it */
@@ -22,15 +22,10 @@ struct etcd_snapshot {
     uint64_t sum_at; /* the place of the SHA-256, if it has one */
     struct etcd_database database;
     struct etcd_file file;
-    int value_error; /* of etcd_snapshot_value() */
 };
 
 /* Fills a new store, or only checks the file if kv is NULL. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM, INVALID (it is
  * something else), VERSION, CORRUPT, TOO_LARGE. */
 int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *sentence);
-
-/* With leaves_values: turns a value of the store into that of the file; see snapshot_writer_map_values(). context is the
- * snapshot. The bytes are valid until the next call. */
-struct kv_bytes etcd_snapshot_value(void *context, struct kv_bytes stored, bool needs_data);
 
 #endif

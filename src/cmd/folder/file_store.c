@@ -34,8 +34,6 @@ static int file_store_load_etcd(struct file_store *store, const char *path, bool
     if (store->kv == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
     error = etcd_snapshot_read(&snapshot, store->kv, sentence);
-    if (leaves_values)
-        etcd_file_close(&snapshot.file);
     return error != 0 ? error : snapshot_annex_read(path, store->kv, &store->annex, sentence);
 }
 
@@ -50,7 +48,7 @@ static int file_store_load(struct file_store *store, const char *path, const cha
     memset(store, 0, sizeof(*store));
     file_store_choose_folder(store, near);
     member_memory_prepare_process(&limit);
-    error = base_store_init(&store->base, &limit, store->folder);
+    error = base_store_init(&store->base, &limit, store->folder, HOST_STORE_IS_SCRATCH);
     if (error != 0)
         return sentence_explain(sentence, error);
     error = snapshot_file_load(path, options, &store->kv, &summary, sentence);

@@ -4,7 +4,7 @@
 #ifndef DECREE_CMD_FILE_STORE_H
 #define DECREE_CMD_FILE_STORE_H
 
-#include "base_file.h"
+#include "base_store.h"
 #include "snapshot_annex.h"
 
 struct file_store {

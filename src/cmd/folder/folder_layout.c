@@ -96,13 +96,15 @@ static int stop_at_remains(void *context, const char *name)
     return 1;
 }
 
-/* With any of the other files, the start itself finds what is missing. Slab files beside a base may be those of a first start
- * that was killed, unless the file "events" shows that a member has run. */
+/* With any of the other files, the start itself finds what is missing. Slab files beside a base, or beside a part of one,
+ * are its own, unless the file "events" shows that a member has run. */
 static bool has_only_remains(const char *folder, char ret_name[static FS_NAME_MAX])
 {
+    bool has_base = folder_has(folder, SNAPSHOT_BASE_NAME) ||
+                    folder_has(folder, SNAPSHOT_BASE_NAME ".part");
+
     return !folder_has(folder, IDENTITY_NAME) && !folder_has(folder, MEMBERS_NAME) &&
-           !folder_has(folder, ERASING_NAME) &&
-           (!folder_has(folder, SNAPSHOT_BASE_NAME) || folder_has(folder, "events")) &&
+           !folder_has(folder, ERASING_NAME) && (!has_base || folder_has(folder, "events")) &&
            !folder_has_ending(folder, SEGMENT_ENDING) &&
            fs_system()->ops->list(fs_system(), folder, stop_at_remains, ret_name) > 0;
 }

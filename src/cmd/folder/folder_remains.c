@@ -8,6 +8,7 @@
 #include "arithmetic.h"
 #include "array.h"
 #include "ballot.h"
+#include "base_image.h"
 #include "checkpoint.h"
 #include "directory.h"
 #include "end_mark.h"
@@ -329,8 +330,12 @@ static int read_base(struct folder_remains *remains, const struct directory *dir
     struct byte_buffer *saved = &remains->saved;
     int error = directory_read(directory, SNAPSHOT_BASE_NAME, SIZE_MAX, &saved->data, &saved->size);
 
-    remains->is_snapshot = remains->knows_slot = error == 0;
-    saved->size -= (size_t)min_u64(saved->size, SHA256_BYTES);
+    /* If the first bytes are damaged, the end still tells the two forms apart. */
+    remains->knows_slot = error == 0;
+    remains->is_snapshot = error == 0 && base_image_form(directory->path) == BASE_IS_OTHER &&
+                           !base_image_has_tail(saved->data, saved->size);
+    saved->size -= (size_t)min_u64(saved->size,
+                                   remains->is_snapshot ? SHA256_BYTES : BASE_IMAGE_TAIL_BYTES);
     return error;
 }
 

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base_file.h"
+#include "base_store.h"
 #include "folder_remains.h"
 #include "kv_salvage.h"
 #include "logger_stderr.h"
@@ -218,7 +218,8 @@ static int salvage_store(struct folder_salvage *work, const struct memory_limit 
 {
     struct kv_backend *backend = &work->store.store.backend;
     bool is_exact = true;
-    int error = sentence_explain(sentence, base_store_init(&work->store, limit, work->layout.home));
+    int error = sentence_explain(
+        sentence, base_store_init(&work->store, limit, work->layout.home, HOST_STORE_IS_SCRATCH));
 
     backend->stores.logger = &work->logger.logger;
     if (error == 0 && !work->remains.begins_empty)

@@ -11,6 +11,7 @@
 #include "array.h"
 #include "aside.h"
 #include "base_annex.h"
+#include "base_image.h"
 #include "checkpoint.h"
 #include "fs_util.h"
 #include "host_store.h"
@@ -68,7 +69,7 @@ static int note_slab_file(void *context, const char *name)
     return 0;
 }
 
-/* The files that the checkpoint names are no spares. */
+/* The files that the checkpoint or the base names are no spares. */
 static void drop_named_files(struct recovery_spares *spares, const struct slab_folder *folder)
 {
     const struct slab_file *file = NULL;
@@ -137,10 +138,18 @@ static int load_base(struct recovery_trial *trial)
     const char *data_dir = trial->options->data_dir;
     struct kv_stores *stores = &trial->store.backend.stores;
     struct kv *kv;
-    int error = snapshot_base_load(data_dir, &options, NULL, &kv, trial->base_text);
+    int error;
 
+    if (base_image_form(data_dir) == BASE_IS_LIST && folder_has_ending(data_dir, CHECKPOINT_ENDING))
+        return sentence_fail(
+            trial->base_text, DECREE_CORRUPT,
+            "the checkpoint in %.500s is damaged, and has replaced the slab files of " SNAPSHOT_BASE_NAME
+            "; recover another member",
+            data_dir);
+    error = snapshot_base_load(data_dir, &options, NULL, &kv, trial->base_text);
     if (error != 0)
         return error;
+    drop_named_files(trial->spares, &trial->store.folder);
     kv_free(stores->kv);
     stores->kv = kv;
     kv_begin_cluster(kv, 0);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot_restore.c -- decree snapshot restore: a data directory whose member begins as a snapshot.
  *
- *     DIR/base.snapshot   the file as it is, or written anew: with a bump, from a file of etcd, or from a damaged folder
+ *     DIR/base.snapshot   the list of the store (base_image.h), and the sum of its snapshot
+ *     DIR/NUMBER.slabs    the records of that store
  *     DIR/identity, ...   an empty journal of the cluster that this sum makes
  *     DIR/founders        its members. Without a list of them, the first start makes the journal
  *
@@ -38,7 +39,6 @@
 #include "snapshot_commands.h"
 #include "snapshot_file.h"
 
-#define PORTION_BYTES ((size_t)256 << 10)
 #define REVISION_MAX ((int64_t)1 << 61)
 
 struct restoring {
@@ -48,8 +48,8 @@ struct restoring {
     bool salvages; /* the file is the folder of a damaged member */
     struct etcd_snapshot etcd;
     /* Both stay until the process ends, because freeing millions of keys takes seconds. */
-    struct base_store store;
-    struct kv *kv;
+    struct base_file *base;
+    struct kv *salvaged;
     char spill_folder[FS_PATH_MAX]; /* the data directory, or the nearest one above that existed */
     bool may_unmark;      /* this run has marked the directory, and written nothing else */
     bool was_interrupted; /* an earlier run has marked it */
@@ -67,45 +67,16 @@ static const char *data_dir(const struct restoring *restoring)
 
 /* ---- writing the base ---- */
 
-/* The file as it is: it was read before, and must be what it was. */
-static int copy_file(struct restoring *restoring, const struct snapshot_summary *summary,
-                     struct base_file *base)
-{
-    uint64_t data_size = summary->file_bytes - SHA256_BYTES;
-    struct etcd_file file;
-    int error = etcd_file_open(&file, restoring->file, restoring->sentence);
-
-    base_file_expect(base, "writing the store", data_size);
-    for (uint64_t at = 0; error == 0 && at < data_size; at += PORTION_BYTES) {
-        size_t size = data_size - at < PORTION_BYTES ? (size_t)(data_size - at) : PORTION_BYTES;
-        const uint8_t *data;
-
-        error = etcd_file_see(&file, at, size, &data);
-        if (error == 0)
-            error = base_file_add(base, data, size);
-    }
-    etcd_file_close(&file);
-    return error;
-}
-
+/* A snapshot of decree names the cluster by its own sum, unless the restore has changed the store. */
 static int write_base(struct restoring *restoring, const struct kv *kv,
                       const struct snapshot_summary *summary)
 {
-    bool is_copy = restoring->bump == 0 && !restoring->is_of_etcd && !restoring->salvages;
-    struct base_file *base;
-    int error = base_file_open(&base, data_dir(restoring), NULL, restoring->sentence);
+    int error = restoring->salvages ? base_file_copy_store(restoring->base, kv) : 0;
 
-    if (error == 0)
-        error = is_copy ? copy_file(restoring, summary, base)
-                        : base_file_add_store(base, kv,
-                                              restoring->is_of_etcd ? &restoring->etcd : NULL);
-    if (error == 0)
-        error = base_file_end(base, restoring->sum, NULL);
-    base_file_close(base);
-    if (error == 0 && is_copy && memcmp(restoring->sum, summary->sum, SHA256_BYTES) != 0)
-        return sentence_fail(restoring->sentence, DECREE_IO,
-                             "'%.500s' changed during the restore; restore again", restoring->file);
-    return error;
+    memcpy(restoring->sum, summary->sum, SHA256_BYTES);
+    if (error == 0 && (restoring->bump > 0 || restoring->is_of_etcd || restoring->salvages))
+        error = base_file_sum(restoring->base, restoring->sum, NULL);
+    return error != 0 ? error : base_file_write(restoring->base, restoring->sum);
 }
 
 /* ---- the directory ---- */
@@ -148,7 +119,12 @@ static const char *marks[] = {"snap", "wal", NULL}; /* of folder_layout_mark() *
 
 static int stop_at_foreign_name(void *context, const char *name)
 {
-    return !is_leftover(name) && stop_at_other_name(context, name);
+    return !is_leftover(name) && fs_slabs_number(name) == 0 && stop_at_other_name(context, name);
+}
+
+static int stop_at_other_than_slabs(void *context, const char *name)
+{
+    return fs_slabs_number(name) == 0 && stop_at_other_name(context, name);
 }
 
 static int remove_leftover(void *folder, const char *name)
@@ -173,11 +149,13 @@ static bool was_interrupted(const struct folder_layout *layout)
 static bool has_other_files(const struct restoring *restoring, const char *folder,
                             const char **allowed, bool allows_leftovers)
 {
-    bool may_have_leftovers = allows_leftovers && strcmp(folder, data_dir(restoring)) == 0;
+    int (*stop)(void *context, const char *name) = stop_at_other_name;
 
-    return restoring->fs->ops->list(restoring->fs, folder,
-                                    may_have_leftovers ? stop_at_foreign_name : stop_at_other_name,
-                                    allowed) > 0;
+    if (strcmp(folder, data_dir(restoring)) == 0 && allows_leftovers)
+        stop = stop_at_foreign_name;
+    else if (strcmp(folder, data_dir(restoring)) == 0 && restoring->base != NULL)
+        stop = stop_at_other_than_slabs; /* the base has written them meanwhile */
+    return restoring->fs->ops->list(restoring->fs, folder, stop, allowed) > 0;
 }
 
 static int check_empty(struct restoring *restoring, bool allows_leftovers)
@@ -344,7 +322,7 @@ static int count_missing_writes(struct restoring *restoring, struct etcd_folder 
                              "etcd was about to replace '%.500s' by '%.500s'; restore that file",
                              restoring->file, folder->database.path);
     if (error == 0)
-        error = etcd_folder_count_missing(folder, kv, &restoring->etcd, &tail);
+        error = etcd_folder_count_missing(folder, kv, &tail);
     if (error != 0 || tail.count == 0)
         return error;
     return sentence_fail(
@@ -428,6 +406,10 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
         error = load_etcd(restoring, options, &kv);
     if (error != 0)
         return error;
+    if (restoring->salvages)
+        restoring->salvaged = kv;
+    else
+        base_file_take_store(restoring->base, kv);
     if (kv_revision(kv) > REVISION_MAX - restoring->bump)
         error = sentence_fail(restoring->sentence, DECREE_INVALID,
                               "--bump-revision would exceed the highest possible revision");
@@ -439,7 +421,6 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
         error = make_data(restoring, kv, &summary);
     }
     *ret_revision = kv_revision(kv);
-    restoring->kv = kv;
     return error;
 }
 
@@ -462,10 +443,11 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     restoring->etcd.path = restoring->file;
     member_memory_prepare_process(limit);
     base_file_mind_signals(true);
-    error = base_store_init(&restoring->store, limit, folder);
+    error = base_file_open(&restoring->base, data_dir(restoring), limit, NULL, restoring->sentence);
     if (error == 0)
-        error = restore_with(restoring, &restoring->store.options, ret_revision);
-    etcd_file_close(&restoring->etcd.file);
+        error = restore_with(restoring, base_file_options(restoring->base), ret_revision);
+    if (error != 0)
+        base_file_close(restoring->base);
     return error;
 }
 
@@ -493,8 +475,8 @@ static int restore_read_settings(struct restoring *restoring,
     restoring->file = serve->snapshot;
     restoring->to = arguments->to;
     restoring->bump = arguments->bump;
-    restoring->etcd = (struct etcd_snapshot){
-        .path = serve->snapshot, .skips_sum = arguments->skips_sum, .leaves_values = true};
+    restoring->etcd = (struct etcd_snapshot){.path = serve->snapshot,
+                                             .skips_sum = arguments->skips_sum};
     restoring->fs = fs_system();
     restoring->names_cluster = setting_text(serve, SETTING(cluster)) != NULL ||
                                setting_has_own(serve, SETTING(token));

@@ -58,7 +58,7 @@ int etcd_database_load(struct bolt_file file, struct etcd_database *database, st
 #define ETCD_PLACE_BYTES 12u
 
 struct etcd_database_options { /* all may be zero */
-    /* For a store that is only written to another file. Each value of ETCD_PLACE_BYTES or more stays in the database, and the
+    /* For a store whose values nobody reads. Each value of ETCD_PLACE_BYTES or more stays in the database, and the
      * store gets its place instead: 8 bytes where it begins, and 4 bytes of its size, both little-endian. */
     bool leaves_values;
     void (*expect)(void *context, uint64_t at); /* see struct bolt */

@@ -195,20 +195,15 @@ static enum outcome try_range(const struct trial *trial, struct kv_bytes range)
 }
 
 struct comparison {
-    const struct etcd_tail_options *options;
     struct kv_bytes compare;
     bool holds, is_unknown;
 };
 
-static int order_of_values(struct comparison *comparison, struct kv_bytes value)
+static int order_of_values(const struct comparison *comparison, struct kv_bytes value)
 {
-    const struct etcd_tail_options *options = comparison->options;
     struct kv_bytes wanted = etcd_field_bytes(comparison->compare, 7);
 
-    if (options->value != NULL)
-        value = options->value(options->context, value, true);
-    comparison->is_unknown |= value.data == NULL && value.size > 0;
-    if (comparison->is_unknown || value.size == 0 || wanted.size == 0)
+    if (value.size == 0 || wanted.size == 0)
         return (value.size > wanted.size) - (value.size < wanted.size);
     return key_compare(value, wanted);
 }
@@ -288,7 +283,7 @@ static bool next_op(struct reader *txn, uint32_t branch, struct wire_item *ret_o
 /* As in etcd, the compares of inner txns see the store as it was before the outer one. */
 static enum outcome try_txn(const struct trial *trial, struct kv_bytes txn, unsigned depth)
 {
-    struct comparison comparison = {.options = trial->options, .holds = true};
+    struct comparison comparison = {.holds = true};
     enum outcome outcome = OUTCOME_NOTHING;
     struct wire_item item;
     struct reader reader;

@@ -24,9 +24,6 @@ struct etcd_tail_options {
     bool seems_closed; /* nothing shows a crash, which is no proof of a clean stop */
     struct etcd_position position;
     const struct kv *kv; /* with the contents of the database */
-    /* Turns a value of the store into that of the database; no data after an error. NULL: they are the same. */
-    struct kv_bytes (*value)(void *context, struct kv_bytes stored, bool needs_data);
-    void *context;
 };
 
 struct etcd_tail {

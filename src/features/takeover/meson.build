@@ -4,7 +4,7 @@ features_server_rooms += include_directories('threads')
 features_server += files(
   'threads/serve_learners.c')
 features_cmd_rooms += include_directories('cmd')
-features_cmd += files('cmd/takeover_program.c',
+features_cmd += files('cmd/base_pieces.c', 'cmd/takeover_program.c',
   'cmd/etcd_view.c', 'cmd/takeover.c', 'cmd/takeover_own.c', 'cmd/takeover_peers.c', 'cmd/takeover_record.c')
 
 takeover_plan_lib = static_library('takeover_plan', 'plan/takeover_plan.c', dependencies: start_dep, pic: true)

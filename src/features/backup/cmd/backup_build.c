@@ -13,6 +13,7 @@
 #include "message_json.h"
 #include "output_finish.h"
 #include "progress.h"
+#include "sha256.h"
 #include "snapshot_target.h"
 
 #define PORTION_BYTES ((size_t)128 << 10)

@@ -39,19 +39,25 @@ static int fetch_base(struct takeover *takeover)
 
     start_report_begin(&report, START_REPORT_MS);
     start_report_detail(&report, "receiving the latest store");
-    takeover_remove(takeover, SNAPSHOT_BASE_NAME);
-    if (takeover->fetched == NULL)
-        error = base_file_open(&takeover->fetched, home, takeover->options->logger,
-                               takeover->sentence);
+    if (takeover->fetched == NULL) {
+        takeover_peers_forget_base(takeover->peers);
+        base_file_empty(home);
+        error = base_file_open(&takeover->fetched, home, &takeover->options->memory_limit,
+                               takeover->options->logger, takeover->sentence);
+    }
     if (error == 0)
         error = takeover_peers_fetch(takeover->peers, &takeover->source, takeover->fetched,
                                      &takeover->fetched_bytes, takeover->sentence);
     if (error == 0)
-        error = base_file_end(takeover->fetched, sum, NULL);
+        error = base_file_sum(takeover->fetched, sum, NULL);
+    if (error == 0 && memcmp(sum, takeover->source.sum, SHA256_BYTES) != 0)
+        error = DECREE_CORRUPT;
+    if (error == 0)
+        error = base_file_write(takeover->fetched, sum);
     if (error != DECREE_LOST)
         end_fetch(takeover);
     (void)start_report_end(&report);
-    if (error == 0 && memcmp(sum, takeover->source.sum, SHA256_BYTES) != 0)
+    if (error == DECREE_CORRUPT)
         return sentence_fail(
             takeover->sentence, DECREE_CORRUPT,
             "the store that %s has received is damaged; remove member/decree in the folder of its sender, and start both again",
@@ -202,8 +208,8 @@ static int become_newcomer(struct takeover *takeover, const struct roster *roste
     record->role = TAKEOVER_NEWCOMER;
     record->self_id = 1;
     record->claim.ready = 0;
-    takeover_remove(takeover, SNAPSHOT_BASE_NAME);
-    takeover_remove(takeover, BASE_PART_NAME);
+    end_fetch(takeover);
+    base_file_remove(takeover->layout->home);
     takeover_remove_annex(takeover);
     takeover->is_done = true;
     return takeover_record_write(record, takeover->layout->home, takeover->sentence);
@@ -264,6 +270,7 @@ static int open_peers(struct takeover *takeover)
     const struct takeover_member *self = takeover_find(&own->view, own->member_id);
     struct takeover_peers_options port = {.own = own,
                                           .folder = takeover->layout->home,
+                                          .memory_limit = &options->memory_limit,
                                           .host = options->cluster.members[0].host,
                                           .port = options->cluster.members[0].port,
                                           .tls = takeover->tls.peers,
@@ -396,11 +403,12 @@ static int lock_home(struct takeover *takeover)
 static void leave_home(const struct takeover *takeover, int error)
 {
     static const char *const names[] = {TAKEOVER_RECORD_NAME, TAKEOVER_RECORD_NAME ".new",
-                                        SNAPSHOT_BASE_NAME, BASE_PART_NAME, LOCK_NAME};
+                                        LOCK_NAME};
 
     if (takeover->lock < 0)
         return;
     if (error != 0 && takeover->record.role == TAKEOVER_UNDECIDED) {
+        base_file_remove(takeover->layout->home);
         for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
             takeover_remove(takeover, names[i]);
         takeover_remove_annex(takeover);

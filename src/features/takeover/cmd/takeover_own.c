@@ -112,17 +112,7 @@ static void describe_log(struct takeover *takeover, const struct etcd_tail *tail
 
 bool takeover_has_base(const struct takeover *takeover, const uint8_t *sum)
 {
-    char path[FS_PATH_MAX], ignored[SENTENCE_BYTES];
-    struct etcd_file file;
-    const uint8_t *found;
-    bool is_it;
-
-    fs_path(path, takeover->layout->home, SNAPSHOT_BASE_NAME);
-    is_it = etcd_file_open(&file, path, ignored) == 0 && file.size >= SHA256_BYTES &&
-            etcd_file_see(&file, file.size - SHA256_BYTES, SHA256_BYTES, &found) == 0 &&
-            memcmp(found, sum, SHA256_BYTES) == 0;
-    etcd_file_close(&file);
-    return is_it;
+    return snapshot_base_has_sum(takeover->layout->home, sum);
 }
 
 void takeover_remove(const struct takeover *takeover, const char *name)
@@ -139,16 +129,16 @@ void takeover_remove_annex(const struct takeover *takeover)
         takeover_remove(takeover, base_annex_names[i]);
 }
 
-/* A member that decides alone learns of a refusal before it writes anything large. */
-static int write_own_base(struct takeover *takeover, struct kv *kv, struct etcd_snapshot *snapshot)
+/* A member that decides alone learns of a refusal here. */
+static int write_own_base(struct takeover *takeover, struct base_file *file, const struct kv *kv,
+                          const struct etcd_snapshot *snapshot)
 {
     const struct takeover_claim *claims[] = {&takeover->record.claim};
     struct takeover_claim *own = &takeover->record.claim;
     struct takeover_plan plan;
-    struct base_file *file;
     struct etcd_tail tail;
     size_t alarm_count;
-    int error = etcd_folder_count_missing(&takeover->folder, kv, snapshot, &tail);
+    int error = etcd_folder_count_missing(&takeover->folder, kv, &tail);
 
     if (error != 0)
         return error;
@@ -161,13 +151,9 @@ static int write_own_base(struct takeover *takeover, struct kv *kv, struct etcd_
             takeover->options->logger, "takeover_note",
             "node=%s reason=\"etcd had raised an alarm, so the cluster refuses puts until `decree alarm disarm`\"",
             takeover->name);
-    takeover_remove(takeover, SNAPSHOT_BASE_NAME);
-    error = base_file_open(&file, takeover->layout->home, snapshot->logger, takeover->sentence);
+    error = base_file_sum(file, own->sum, &own->base_bytes);
     if (error == 0)
-        error = base_file_add_store(file, kv, snapshot);
-    if (error == 0)
-        error = base_file_end(file, own->sum, &own->base_bytes);
-    base_file_close(file);
+        error = base_file_write(file, own->sum);
     takeover_remove_annex(takeover);
     if (error == 0) /* etcd never changes these buckets, so all members have the same */
         error = snapshot_annex_restore(snapshot->path, takeover->layout->home, takeover->sentence);
@@ -178,32 +164,38 @@ static int convert(struct takeover *takeover)
 {
     struct etcd_snapshot snapshot = {.path = takeover->folder.database.path,
                                      .skips_sum = true,
-                                     .leaves_values = true,
                                      .logger = takeover->options->logger};
     struct snapshot_annex annex;
     struct start_report report;
-    struct base_store store;
-    int error = base_store_init(&store, &takeover->options->memory_limit, takeover->layout->home);
-    struct kv *kv = error == 0 ? kv_new(&store.options) : NULL;
+    struct base_file *file;
+    struct kv *kv = NULL;
+    int error;
 
     start_report_begin(&report, START_REPORT_MS);
-    error = kv != NULL ? etcd_snapshot_read(&snapshot, kv, takeover->sentence)
-                       : sentence_explain(takeover->sentence, DECREE_NOMEM);
+    base_file_empty(takeover->layout->home);
+    error = base_file_open(&file, takeover->layout->home, &takeover->options->memory_limit,
+                           snapshot.logger, takeover->sentence);
+    if (error == 0 && (kv = kv_new(base_file_options(file))) == NULL)
+        error = sentence_explain(takeover->sentence, DECREE_NOMEM);
+    if (error == 0) {
+        base_file_take_store(file, kv);
+        error = etcd_snapshot_read(&snapshot, kv, takeover->sentence);
+    }
     if (error == 0)
         error = snapshot_annex_read(snapshot.path, kv, &annex, takeover->sentence);
     if (error == 0)
-        error = write_own_base(takeover, kv, &snapshot);
+        error = write_own_base(takeover, file, kv, &snapshot);
+    base_file_close(file);
     (void)start_report_end(&report);
-    etcd_file_close(&snapshot.file);
-    kv_free(kv);
-    base_store_release(&store);
     return error;
 }
 
 int takeover_convert(struct takeover *takeover)
 {
-    int error = takeover_peers_leave(takeover->peers, takeover->sentence);
+    int error;
 
+    takeover_peers_forget_base(takeover->peers);
+    error = takeover_peers_leave(takeover->peers, takeover->sentence);
     if (error == 0)
         error = convert(takeover);
     takeover_peers_return(takeover->peers);

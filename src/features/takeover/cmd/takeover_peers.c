@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "arithmetic.h"
+#include "base_pieces.h"
 #include "http1.h"
 #include "http1_client.h"
 #include "listen_address.h"
@@ -50,6 +51,7 @@ struct takeover_peers {
     uint32_t count;
     struct takeover_peer *all[TAKEOVER_PEERS_MAX];
     struct takeover_claim incoming;
+    struct base_pieces pieces;
     uint8_t bytes[PIECE_BYTES];
 };
 
@@ -149,44 +151,31 @@ static void answer_claim(struct http_call *call)
     http_call_answer(call, 200, BINARY, peers->bytes, encode_own(peers));
 }
 
-/* Returns the number of bytes, or a negative errno; 0 if the base is another one. */
-static ssize_t read_piece(struct takeover_peers *peers, int file, const uint8_t *sum, uint64_t at)
-{
-    struct fs *fs = fs_system();
-    uint64_t size;
-
-    if (fs->ops->size(fs, file, &size) != 0 || size < SHA256_BYTES || at >= size - SHA256_BYTES ||
-        fs_read_all(fs, file, peers->bytes, SHA256_BYTES, size - SHA256_BYTES) != SHA256_BYTES ||
-        memcmp(peers->bytes, sum, SHA256_BYTES) != 0)
-        return 0;
-    return fs_read_all(fs, file, peers->bytes,
-                       (size_t)min_u64(size - SHA256_BYTES - at, PIECE_BYTES), at);
-}
-
+/* While the owner is away, it replaces the base. */
 static void answer_base(struct http_call *call)
 {
     struct takeover_peers *peers = http_call_context(call);
     const struct http_request *request = http_call_request(call);
-    char path[FS_PATH_MAX];
+    char reason[SENTENCE_BYTES] = "it does not have this base";
     struct reader reader;
     const uint8_t *sum;
-    ssize_t size = 0;
+    size_t size = PIECE_BYTES;
     uint64_t at;
-    int file;
 
     reader_init(&reader, request->body, request->body_size);
     sum = read_bytes(&reader, SHA256_BYTES);
     at = read_u64(&reader);
-    fs_path(path, peers->options.folder, SNAPSHOT_BASE_NAME);
-    if (reader_done(&reader) &&
-        fs_system()->ops->open(fs_system(), path, FS_OPEN_READ, &file) == 0) {
-        size = read_piece(peers, file, sum, at);
-        fs_system()->ops->close(fs_system(), file);
-    }
-    if (size > 0)
-        http_call_answer(call, 200, BINARY, peers->bytes, (size_t)size);
+    if (reader_done(&reader) && !peers->is_away &&
+        base_pieces_read(&peers->pieces, sum, at, peers->bytes, &size, reason))
+        http_call_answer(call, 200, BINARY, peers->bytes, size);
     else
-        http_call_fail(call, 404, size < 0 ? strerror((int)-size) : "it does not have this base");
+        http_call_fail(call, 404, reason);
+}
+
+void takeover_peers_forget_base(struct takeover_peers *peers)
+{
+    if (peers != NULL)
+        base_pieces_forget(&peers->pieces);
 }
 
 /* ---- calling ---- */
@@ -495,6 +484,8 @@ int takeover_peers_open(struct takeover_peers **ret_peers,
     }
     *ret_peers = peers->returning.data = peers;
     peers->options = *options;
+    peers->pieces.folder = options->folder;
+    peers->pieces.memory_limit = options->memory_limit;
     (void)uv_timer_init(&peers->loop, &peers->timer);
     peers->timer.data = peers;
     (void)uv_timer_start(&peers->timer, on_tick, 0, TICK_MS);
@@ -617,6 +608,7 @@ void takeover_peers_close(struct takeover_peers *peers)
     if (peers->server != NULL)
         http1_free(peers->server);
     (void)uv_loop_close(&peers->loop);
+    base_pieces_forget(&peers->pieces);
     for (uint32_t i = 0; i < peers->count; i++)
         free(peers->all[i]);
     free(peers);

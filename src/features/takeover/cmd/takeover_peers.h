@@ -6,7 +6,7 @@
  *     GET  /version          only etcd answers this
  *     POST /takeover/claim   the caller's claim (takeover_plan.h); the answer is the callee's, or 503 while it converts its
  *                          database
- *     POST /takeover/base    the 32 bytes sum of a base, and 8 bytes offset, little-endian; the answer is up to 1 MiB of it
+ *     POST /takeover/base    the 32 bytes sum of a base, and 8 bytes offset, little-endian; the answer is up to 1 MiB of its snapshot
  *
  * A member calls the others a few times in a second, and forgets a claim that is not repeated.
  */
@@ -25,7 +25,8 @@ struct takeover_peers_options { /* all borrowed */
     const struct takeover_claim
         *own;           /* the owner changes only its field ready, unless it is away */
     const char *folder; /* of this member's base */
-    const char *host;   /* to listen on */
+    const struct memory_limit *memory_limit;
+    const char *host; /* to listen on */
     uint16_t port;
     struct tls_policy tls;
     const struct logger *logger;
@@ -42,6 +43,9 @@ void takeover_peers_close(struct takeover_peers *peers);
  * else meanwhile. NULL is fine for both. Errors of leaving, with a sentence: NOMEM; the owner is not away then. */
 int takeover_peers_leave(struct takeover_peers *peers, char *sentence);
 void takeover_peers_return(struct takeover_peers *peers);
+
+/* Lets go of this member's base, which the owner is about to delete. NULL is fine. */
+void takeover_peers_forget_base(struct takeover_peers *peers);
 
 /* Returns true if another member has lately said that its claim is still to come. */
 bool takeover_peers_are_converting(const struct takeover_peers *peers);

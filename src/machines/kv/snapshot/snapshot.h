@@ -86,14 +86,6 @@ void snapshot_writer_free(struct snapshot_writer *writer); /* NULL is fine */
 /* Before the first measure: leaves the keyless change out, so that releases before 0.3.0 can read the snapshot. */
 void snapshot_writer_stay_released(struct snapshot_writer *writer);
 
-/* This is for a store that has only stand-ins for its values. Call it before the first measuring.
- * map returns the real value of a stand-in, and must include its data if needs_data is set. Missing
- * data then count as a lack of memory. */
-void snapshot_writer_map_values(struct snapshot_writer *writer,
-                                struct kv_bytes (*map)(void *context, struct kv_bytes stored,
-                                                       bool needs_data),
-                                void *context);
-
 /* Does about a millisecond of the work of measuring the snapshot's size. Returns true if there is
  * more to do. */
 bool snapshot_writer_measure(struct snapshot_writer *writer);

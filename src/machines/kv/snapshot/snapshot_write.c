@@ -32,9 +32,6 @@ struct snapshot_writer {
     uint8_t *small; /* the entries of the members, then those of the alarms */
     size_t members_bytes, small_bytes;
     struct snapshot_auth auth;
-    struct kv_bytes (*map)(void *context, struct kv_bytes stored,
-                           bool needs_data); /* may be NULL */
-    void *map_context;
     size_t auth_added; /* bytes, in this walk */
 
     enum snapshot_kind kind; /* what comes next */
@@ -289,15 +286,6 @@ static bool next_record(struct snapshot_writer *writer, struct record *ret_recor
            ret_record->revision.main <= writer->header.revision;
 }
 
-static bool map_value(struct snapshot_writer *writer, struct record *record)
-{
-    if (writer->map == NULL)
-        return true;
-    record->value = writer->map(writer->map_context, record->value, writer->measured);
-    writer->failed |= writer->measured && record->value.data == NULL && record->value.size > 0;
-    return !writer->failed;
-}
-
 static bool add_records(struct snapshot_writer *writer, uint32_t *visits)
 {
     for (; *visits > 0 && !chunk_is_full(writer) && !writer->failed; --*visits) {
@@ -308,10 +296,9 @@ static bool add_records(struct snapshot_writer *writer, uint32_t *visits)
             return false;
         if (!is_needed(writer, &record, position))
             continue;
-        if (writer->measured || writer->map != NULL)
+        if (writer->measured)
             (void)store_read_value_on(&writer->kv->store, position, &record);
-        if (map_value(writer, &record))
-            add_record(writer, &record);
+        add_record(writer, &record);
     }
     return true;
 }
@@ -412,15 +399,6 @@ void snapshot_writer_stay_released(struct snapshot_writer *writer)
 {
     assert(!writer->measured);
     writer->header.keyless = 0;
-}
-
-void snapshot_writer_map_values(struct snapshot_writer *writer,
-                                struct kv_bytes (*map)(void *context, struct kv_bytes stored,
-                                                       bool needs_data),
-                                void *context)
-{
-    writer->map = map;
-    writer->map_context = context;
 }
 
 void snapshot_writer_free(struct snapshot_writer *writer)

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: MIT */
+/* base_store.h -- the memory and the slab files for a store that a command loads. It has the same budget as a member's. */
+#ifndef DECREE_CMD_BASE_STORE_H
+#define DECREE_CMD_BASE_STORE_H
+
+#include "host_store.h"
+
+struct base_store {
+    struct member_memory memory;
+    struct host_store store;
+    /* For the store. They end the process when neither memory nor the disk has room. */
+    struct kv_options options;
+};
+
+/* folder must exist, and is borrowed; it takes what exceeds the memory. No file that is there already gets deleted. Errors: NOMEM.
+ * Release the store after an error too. */
+int base_store_init(struct base_store *store, const struct memory_limit *limit, const char *folder,
+                    enum host_store_use use);
+void base_store_release(struct base_store *store);
+
+/* The function out_of_memory of these options. */
+_Noreturn void base_store_end_without_room(void *context, size_t size);
+
+#endif

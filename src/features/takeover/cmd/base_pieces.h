@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: MIT */
+/* base_pieces.h -- gives other members this member's base as a snapshot, piece by piece.
+ *
+ * The folder has slab files and no snapshot. So the first request loads the store, and each member that reads gets a writer of
+ * snapshots. A store always yields the same bytes, so a new writer can skip to the place at which a reader continues.
+ */
+#ifndef DECREE_CMD_BASE_PIECES_H
+#define DECREE_CMD_BASE_PIECES_H
+
+#include "base_store.h"
+#include "snapshot_file.h"
+
+struct base_cursor {
+    struct snapshot_writer *writer; /* NULL: it is unused */
+    uint64_t at;
+};
+
+struct base_pieces { /* the owner sets the first two, which are borrowed, and zeros the rest */
+    const char *folder;
+    const struct memory_limit *memory_limit;
+    struct base_store store;
+    struct kv *kv; /* NULL: no base is loaded */
+    uint8_t sum[SHA256_BYTES];
+    struct base_cursor cursors[DECREE_MEMBERS_MAX];
+    size_t next_cursor; /* the one that a new reader takes */
+};
+
+/* Reads *size bytes of the snapshot with this sum, or fewer at its end, and sets *size to their number. Returns false if it has none.
+ * It then writes the reason, of SENTENCE_BYTES, unless the folder just has no such base or place. */
+bool base_pieces_read(struct base_pieces *pieces, const uint8_t *sum, uint64_t at, uint8_t *data,
+                      size_t *size, char *reason);
+
+/* Frees the store. The next read loads it again. */
+void base_pieces_forget(struct base_pieces *pieces);
+
+#endif

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: MIT */
+/* base_image.h -- the form of base.snapshot that a restore and a takeover write. The store's records are in slab files beside it,
+ * so the first start writes no value again.
+ *
+ *     an image (image.h): a list of the slab files, or the records themselves if they are few
+ *     8 bytes    checksum of the next 32 bytes: XXH3, seed 0, little-endian
+ *     32 bytes   the SHA-256 of the snapshot that the store came from, which names the cluster (snapshot_file.h)
+ *
+ * Until release 0.3.0, the file was that snapshot itself. Both forms end with the same sum, so their members share a cluster.
+ *
+ * A list stands for the member's first checkpoint. Its files may be freed as soon as a later one is durable, so it must not be
+ * loaded after that.
+ */
+#ifndef DECREE_SERVER_BASE_IMAGE_H
+#define DECREE_SERVER_BASE_IMAGE_H
+
+#include "image.h"
+#include "sha256.h"
+
+#define SNAPSHOT_BASE_NAME "base.snapshot"
+#define BASE_IMAGE_TAIL_BYTES (8u + SHA256_BYTES)
+
+enum base_form { BASE_IS_OTHER = 1, BASE_IS_IMAGE, BASE_IS_LIST };
+
+/* Judges by the first bytes. A file that is missing, unreadable, shrunk or a snapshot is BASE_IS_OTHER. */
+enum base_form base_image_form(const char *data_dir);
+
+void base_image_write_tail(const uint8_t sum[static SHA256_BYTES],
+                           uint8_t ret_tail[static BASE_IMAGE_TAIL_BYTES]);
+
+/* Returns true if these bytes of a whole file end with a sum and its checksum. */
+bool base_image_has_tail(const uint8_t *data, size_t size);
+
+/* The options have the slab files of data_dir as their folder. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM, VERSION, and
+ * CORRUPT, also if a slab file is missing or has a damaged table. */
+int base_image_load(const char *data_dir, const struct kv_options *options, struct kv **ret_kv,
+                    char *sentence);
+
+#endif
