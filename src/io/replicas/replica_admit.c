@@ -124,7 +124,7 @@ void replica_admitter_open(struct replica_admitter *admitter, uv_loop_t *loop, s
 void replica_admitter_close(struct replica_admitter *admitter)
 {
     for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
-        if (admitter->caller.calls[i] != NULL)
+        if (admitter->caller.calls[i].request != NULL)
             admission_end(&admitter->admissions[i]);
     replica_calls_cancel(&admitter->caller);
     admitter->host = NULL;

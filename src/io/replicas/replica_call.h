@@ -8,7 +8,10 @@
 #include "replica_plan.h"
 #include "tls_context.h"
 
-struct replica_call;
+struct replica_call {
+    struct replica_caller *caller;
+    struct http1_call *request; /* NULL: no call is open */
+};
 
 struct replica_caller { /* borrowed by its calls */
     uv_loop_t *loop;
@@ -18,7 +21,7 @@ struct replica_caller { /* borrowed by its calls */
     void (*done)(void *context, uint32_t number, const char *failure, const uint8_t *data,
                  size_t size);
     void *context;
-    struct replica_call *calls[DECREE_MEMBERS_MAX]; /* NULL: none is open */
+    struct replica_call calls[DECREE_MEMBERS_MAX];
 };
 
 /* The replica must have no open call. Returns false, and nothing follows, without memory. */

@@ -5,7 +5,7 @@ rpc_rooms = include_directories('.', 'grpc', 'http', 'http1', 'http2', 'json')
 # Every build has the client of HTTP/1.1, with which a new member asks its peers for the roster.
 rpc_parsers = {'llhttp': 'http1/http1_parser_llhttp.c', 'http-parser': 'http1/http1_parser_legacy.c',
   'none': 'http1/http1_parser_roster.c'}
-rpc_sources = files('client_socket.c', 'endpoints.c', 'http1/http1_client.c', 'http1/http1_reader.c', rpc_parsers[http_parser])
+rpc_sources = files('client_socket.c', 'endpoints.c', 'http1/http1_call.c', 'http1/http1_client.c', 'http1/http1_reader.c', rpc_parsers[http_parser])
 rpc_call_sources = files(
   'http_port.c', 'request_budget.c',
   'grpc/grpc_client.c', 'grpc/grpc_port.c', 'grpc/reply.c',

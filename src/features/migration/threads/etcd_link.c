@@ -10,7 +10,7 @@
 
 #include "grpc_client.h"
 #include "grpc_parse.h"
-#include "http1_client.h"
+#include "http1_call.h"
 #include "method_table.h"
 #include "protobuf_wire.h"
 #include "relay_port.h"
@@ -523,29 +523,21 @@ static void link_snapshot_close(void *context)
 struct fetching {
     struct byte_buffer *page;
     char *reason;
-    unsigned status;
-    bool is_over, is_closed;
+    bool is_over, has_page;
 };
 
-static void on_page(void *context, unsigned status, const uint8_t *body, size_t size)
+static void on_page(void *context, const struct http1_outcome *outcome)
 {
     struct fetching *fetching = context;
 
-    fetching->status = status;
     fetching->is_over = true;
-    if (status == 200)
-        byte_buffer_append(fetching->page, body, size);
-}
-
-static void on_page_closed(void *context, const char *reason)
-{
-    struct fetching *fetching = context;
-
-    fetching->is_over = fetching->is_closed = true;
-    if (fetching->status == 0)
-        (void)snprintf(fetching->reason, LINK_TEXT_BYTES, "%s", reason);
-    else if (fetching->status != 200)
-        (void)snprintf(fetching->reason, LINK_TEXT_BYTES, "the status is %u", fetching->status);
+    fetching->has_page = outcome->status == 200;
+    if (fetching->has_page)
+        byte_buffer_append(fetching->page, outcome->body, outcome->size);
+    else if (outcome->status == 0)
+        (void)snprintf(fetching->reason, LINK_TEXT_BYTES, "%s", outcome->reason);
+    else
+        (void)snprintf(fetching->reason, LINK_TEXT_BYTES, "the status is %u", outcome->status);
 }
 
 static bool link_metrics(void *context, const Decree__V1__MigrationSource *source, const char *url,
@@ -553,28 +545,28 @@ static bool link_metrics(void *context, const Decree__V1__MigrationSource *sourc
 {
     struct etcd_link *link = context;
     struct fetching fetching = {.page = page, .reason = reason};
-    const struct http1_client_sink sink = {.context = &fetching, .closed = on_page_closed};
-    const struct http1_client_request request = {
-        .method = "GET", .path = "/metrics", .done = on_page, .context = &fetching};
-    struct http1_client *client;
+    const struct http1_call_options options = {.path = "/metrics",
+                                               .timeout_ms = timeout_ms,
+                                               .answer_bytes_max = METRICS_BYTES_MAX,
+                                               .done = on_page,
+                                               .context = &fetching};
+    struct http1_call *call;
     struct endpoint endpoint;
 
     if (!link_find_endpoint(link, source, url, &endpoint, reason))
         return false;
-    client = http1_client_open(
-        &link->loop, &endpoint,
-        &(struct http1_client_options){.answer_bytes_max = METRICS_BYTES_MAX}, &sink);
-    if (client == NULL) {
+    uv_update_time(&link->loop);
+    call = http1_call_begin(&link->loop, &endpoint, &options);
+    if (call == NULL) {
         (void)snprintf(reason, LINK_TEXT_BYTES, "out of memory");
         return false;
     }
-    if (http1_client_send(client, &request) == 0)
-        link_wait(link, &fetching.is_over, timeout_ms);
-    if (!fetching.is_closed)
-        http1_client_close(client, "no answer in time");
-    while (!fetching.is_closed)
+    while (!fetching.is_over) {
+        if (atomic_load(&link->is_stopped))
+            http1_call_give_up(call, "the member stops");
         uv_run(&link->loop, UV_RUN_ONCE);
-    return fetching.status == 200 && !page->failed;
+    }
+    return fetching.has_page && !page->failed;
 }
 
 /* ---- the link ---- */

@@ -8,7 +8,7 @@
 #include "arithmetic.h"
 #include "base_pieces.h"
 #include "http1.h"
-#include "http1_client.h"
+#include "http1_call.h"
 #include "listen_address.h"
 #include "start_plan.h"
 #include "thread_util.h"
@@ -27,10 +27,10 @@ struct takeover_peer {
     struct takeover_peers *peers;
     uint64_t id;
     struct roster_contact contact; /* port 0: it has only called */
-    struct http1_client *client;   /* NULL: no call is under way */
-    uint64_t called_ms, heard_ms;  /* heard_ms 0: it has no claim */
+    struct http1_call *call;       /* NULL: none is under way */
+    http1_client_done *on_answer;  /* of that call */
+    uint64_t heard_ms;             /* 0: it has no claim */
     unsigned url;                  /* which of its URLs is called */
-    bool has_answered;             /* the present call */
     uint64_t telling, told;        /* own->ready, as it is on its way and as the peer has it */
     char reason[REASON_BYTES];
     struct takeover_claim claim;
@@ -198,11 +198,9 @@ static void choose_address(struct takeover_peer *peer, struct cluster_member *re
     ret_address->is_https = roster_contact_is_https(contact);
 }
 
-static struct http1_client *connect_to(struct takeover_peer *peer, void *context,
-                                       void (*closed)(void *context, const char *reason))
+static struct endpoint endpoint_of(struct takeover_peer *peer)
 {
     const struct tls_policy *tls = &peer->peers->options.tls;
-    const struct http1_client_sink sink = {.context = context, .closed = closed};
     struct endpoint endpoint = {.tls = NULL};
     struct cluster_member address;
 
@@ -214,32 +212,39 @@ static struct http1_client *connect_to(struct takeover_peer *peer, void *context
     (void)snprintf(endpoint.name, sizeof(endpoint.name),
                    strchr(address.host, ':') != NULL ? "[%s]:%u" : "%s:%u", address.host,
                    (unsigned)address.port);
-    return http1_client_open(&peer->peers->loop, &endpoint, NULL, &sink);
+    return endpoint;
 }
 
 /* A reason means that the peer has no claim any more. */
 static void end_call(struct takeover_peer *peer, const char *reason)
 {
-    peer->has_answered = true;
     (void)snprintf(peer->reason, sizeof(peer->reason), "%s", reason);
     if (reason[0] != '\0')
         peer->heard_ms = 0;
-    http1_client_close(peer->client, "answered");
+}
+
+static void on_call_done(void *context, const struct http1_outcome *outcome)
+{
+    struct takeover_peer *peer = context;
+
+    peer->call = NULL;
+    if (outcome->status != 0) {
+        peer->on_answer(peer, outcome->status, outcome->body, outcome->size);
+        return;
+    }
+    peer->url++;
+    (void)snprintf(peer->reason, sizeof(peer->reason), "it does not answer: %s", outcome->reason);
 }
 
 static void ask(struct takeover_peer *peer, const char *path, size_t body_size,
-                http1_client_done *done)
+                http1_client_done *on_answer)
 {
-    const struct http1_client_request request = {.method = body_size > 0 ? "POST" : "GET",
-                                                 .path = path,
-                                                 .content_type = body_size > 0 ? BINARY : NULL,
-                                                 .body = peer->peers->bytes,
-                                                 .body_size = body_size,
-                                                 .done = done,
-                                                 .context = peer};
+    const struct http1_call_options options = {path,    peer->peers->bytes,   body_size,
+                                               CALL_MS, .done = on_call_done, .context = peer};
+    const struct endpoint endpoint = endpoint_of(peer);
 
-    if (http1_client_send(peer->client, &request) != 0)
-        http1_client_close(peer->client, "not sent");
+    peer->on_answer = on_answer;
+    peer->call = http1_call_begin(&peer->peers->loop, &endpoint, &options);
 }
 
 static void on_claim(void *context, unsigned status, const uint8_t *body, size_t size)
@@ -250,19 +255,21 @@ static void on_claim(void *context, unsigned status, const uint8_t *body, size_t
     if (status == 503) {
         peer->peers->converting_ms = uv_now(&peer->peers->loop);
         end_call(peer, "it is reading the folder of its etcd");
+    } else if (status == 200) {
+        peer->told = peer->telling;
+        end_call(peer, take_claim(peer->peers, body, size, &reason) == peer ? "" : reason);
+    } else {
+        (void)snprintf(peer->reason, sizeof(peer->reason),
+                       "it answers the claim with the status %u", status);
     }
-    if (status != 200)
-        return;
-    peer->told = peer->telling;
-    end_call(peer, take_claim(peer->peers, body, size, &reason) == peer ? "" : reason);
 }
 
 static void on_version(void *context, unsigned status, const uint8_t *body, size_t size)
 {
-    if (status != 0)
-        end_call(context, size > 0 && memmem(body, size, "etcdserver", strlen("etcdserver")) != NULL
-                              ? "etcd still runs there; stop it, and start decree on its folder"
-                              : "another program answers there");
+    (void)status;
+    end_call(context, size > 0 && memmem(body, size, "etcdserver", strlen("etcdserver")) != NULL
+                          ? "etcd still runs there; stop it, and start decree on its folder"
+                          : "another program answers there");
 }
 
 static void take_roster(struct takeover_peer *peer, const uint8_t *body, size_t size)
@@ -285,7 +292,7 @@ static void on_roster(void *context, unsigned status, const uint8_t *body, size_
 {
     struct takeover_peer *peer = context;
 
-    if (status != 0 && !has_claim(peer->peers)) {
+    if (!has_claim(peer->peers)) {
         end_call(peer, "");
     } else if (status == 503 && size == strlen(START_TAKEOVER_TEXT) &&
                memcmp(body, START_TAKEOVER_TEXT, size) == 0) {
@@ -295,40 +302,17 @@ static void on_roster(void *context, unsigned status, const uint8_t *body, size_
         take_roster(peer, body, size);
     } else if (status == 503) {
         end_call(peer, "it is starting");
-    } else if (status != 0) {
+    } else {
         ask(peer, "/version", 0, on_version);
     }
 }
 
-static void on_call_closed(void *context, const char *reason)
-{
-    struct takeover_peer *peer = context;
-
-    peer->client = NULL;
-    if (peer->has_answered)
-        return;
-    peer->url++;
-    (void)snprintf(peer->reason, sizeof(peer->reason), "it does not answer: %s", reason);
-}
-
 static void call_all(struct takeover_peers *peers)
 {
-    uint64_t now_ms = uv_now(&peers->loop);
-
     peers->announced = peers->options.own->ready;
-    for (uint32_t i = 0; i < peers->count; i++) {
-        struct takeover_peer *peer = peers->all[i];
-
-        if (peer->client != NULL && now_ms - peer->called_ms > CALL_MS)
-            http1_client_close(peer->client, "no answer in time");
-        if (peer->client != NULL || peer->contact.port == 0)
-            continue;
-        peer->called_ms = now_ms;
-        peer->has_answered = false;
-        peer->client = connect_to(peer, peer, on_call_closed);
-        if (peer->client != NULL)
-            ask(peer, "/roster", 0, on_roster);
-    }
+    for (uint32_t i = 0; i < peers->count; i++)
+        if (peers->all[i]->call == NULL && peers->all[i]->contact.port != 0)
+            ask(peers->all[i], "/roster", 0, on_roster);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -407,6 +391,7 @@ int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_cla
     struct takeover_peer *peer = peer_find(peers, source->member_id);
     struct fetching fetching = {
         .file = file, .size = source->base_bytes - SHA256_BYTES, .loop = &peers->loop};
+    struct endpoint endpoint;
 
     fetching.sentence = sentence;
     fetching.asked = fetching.received = *received;
@@ -415,7 +400,10 @@ int takeover_peers_fetch(struct takeover_peers *peers, const struct takeover_cla
     fetching.moved_ms = uv_now(&peers->loop);
     if (peer == NULL || peer->contact.port == 0)
         return sentence_fail(sentence, DECREE_LOST, "it has no address");
-    fetching.client = connect_to(peer, &fetching, on_fetch_closed);
+    endpoint = endpoint_of(peer);
+    fetching.client = http1_client_open(
+        &peers->loop, &endpoint, NULL,
+        &(struct http1_client_sink){&fetching, .closed = on_fetch_closed});
     if (fetching.client == NULL)
         return sentence_explain(sentence, DECREE_NOMEM);
     base_file_expect(file, "receiving the latest store", fetching.size - *received);
@@ -600,8 +588,7 @@ void takeover_peers_close(struct takeover_peers *peers)
     uv_close((uv_handle_t *)&peers->timer, NULL);
     uv_close((uv_handle_t *)&peers->returning, NULL);
     for (uint32_t i = 0; i < peers->count; i++)
-        if (peers->all[i]->client != NULL)
-            http1_client_close(peers->all[i]->client, "the takeover has ended");
+        http1_call_cancel(peers->all[i]->call);
     if (peers->server != NULL)
         http1_close(peers->server, TICK_MS, on_port_closed, NULL);
     while (uv_run(&peers->loop, UV_RUN_DEFAULT) != 0) {}

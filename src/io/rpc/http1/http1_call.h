@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+/* http1_call.h -- one HTTP/1.1 request, on a connection of its own and with a time limit. All of it happens on the loop's thread. */
+#ifndef DECREE_RPC_HTTP1_CALL_H
+#define DECREE_RPC_HTTP1_CALL_H
+
+#include "http1_client.h"
+
+struct http1_call;
+
+struct http1_outcome { /* borrowed for the callback */
+    unsigned status;   /* 0: no answer has come */
+    const uint8_t *body;
+    size_t size;
+    /* Without an answer: */
+    const char *reason;
+    bool handshake_failed; /* so the server has seen no request */
+    bool was_hung_up;      /* the server has accepted the connection, and has ended it in time */
+};
+
+struct http1_call_options { /* all of it is copied */
+    const char *path;       /* with its query */
+    const void *body; /* a request with a body is a POST of binary data, and any other is a GET */
+    size_t body_size;
+    uint64_t timeout_ms;     /* includes the lookup of the name, and the handshake */
+    size_t answer_bytes_max; /* 0: as in struct http1_client_options */
+    /* Comes once, from the loop, when the connection has closed. The caller must not use the call any more then. */
+    void (*done)(void *context, const struct http1_outcome *outcome);
+    void *context;
+};
+
+/* Returns NULL, and makes no callback, when out of memory. The call frees itself in a later turn of the loop. */
+struct http1_call *http1_call_begin(uv_loop_t *loop, const struct endpoint *endpoint,
+                                    const struct http1_call_options *options);
+
+/* Ends the call early. Its callback follows, with this reason. */
+void http1_call_give_up(struct http1_call *call, const char *reason);
+
+/* Ends the call without its callback. The endpoint's TLS context is needed until the loop has closed it. NULL is fine. */
+void http1_call_cancel(struct http1_call *call);
+
+#endif
