@@ -2,7 +2,8 @@
 """How fast decree reads a database of etcd of --file-bytes, beside the time that the disk needs for it.
 
 Each turn begins with the file out of the page cache. The floor of `snapshot status` reads the file; that of a restore and of a
-takeover copies it, and syncs the copy. A takeover ends when the member is ready. decree gets 1 GiB of memory, by ulimit -d.
+takeover copies it, and syncs the copy. Both end when the member is ready, so a restore includes its first start.
+decree gets 1 GiB of memory, by ulimit -d.
 """
 import os
 import shutil
@@ -54,12 +55,18 @@ def timed(bench: Bench, database: str, *command: object) -> list[Figure]:
 def measure(bench: Bench, folder: str, value_bytes: int) -> None:
     database, new, peer = f"{folder}/member/snap/db", f"{folder}/new", f"http://127.0.0.1:{free_port()}"
     decree = bench.built("decree")
+    serve = (decree, "serve", "--listen", "127.0.0.1:0", "--data")
 
-    def turn(*command: object) -> Callable[[], list[Figure]]:
+    def turn(*command: object, then: tuple[object, ...] = ()) -> Callable[[], list[Figure]]:
         def run() -> list[Figure]:
             os.mkdir(new)
             try:
-                return timed(bench, database, *command)
+                first = timed(bench, database, *command)
+                if not then:
+                    return first
+                second = timed(bench, database, *then)
+                return [Figure("time", first[0].value + second[0].value, "us"),
+                        Figure("anonymous memory", max(first[1].value, second[1].value), "bytes")]
             finally:
                 for made in new, f"{folder}/member/decree":
                     shutil.rmtree(made, ignore_errors=True)
@@ -70,8 +77,8 @@ def measure(bench: Bench, folder: str, value_bytes: int) -> None:
     read = turn("dd", f"if={database}", "of=/dev/null", "bs=1M")
     copy = turn("dd", f"if={database}", f"of={new}/copy", "bs=1M", "conv=fsync")
     for name, ours, floor in (("status", turn(decree, "snapshot", "status", database), read),
-                              ("restore", turn(decree, "snapshot", "restore", database, "--data", new), copy),
-                              ("takeover", turn(decree, "serve", "--data", folder, "--listen", "127.0.0.1:0"), copy)):
+                              ("restore", turn(decree, "snapshot", "restore", database, "--data", new, then=(*serve, new)), copy),
+                              ("takeover", turn(*serve, folder), copy)):
         title = f"{name} of {bench.options.file_bytes / 1e9:g} GB, values of {value_bytes} bytes"
         bench.compare(title, {"decree": ours, "floor": floor})
 
