@@ -6,6 +6,7 @@
  *     8 bytes    checksum of the next 32 bytes: XXH3, seed 0, little-endian
  *     32 bytes   the SHA-256 of the snapshot that the store came from, which names the cluster (snapshot_file.h)
  *
+ * Commit eadb766e is the first that writes this form.
  * Until release 0.3.0, the file was that snapshot itself. Both forms end with the same sum, so their members share a cluster.
  *
  * A list stands for the member's first checkpoint. Its files may be freed as soon as a later one is durable, so it must not be
