@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stddef.h>
 
+#include "arithmetic.h"
 #include "folder_damage.h"
 #include "random_range.h"
 
@@ -441,7 +442,8 @@ static void on_leader_loss(void *context, uint64_t life, void *memory)
 static void on_adopted(struct faults *faults, struct sim_node *node)
 {
     const struct sim_options *options = faults->cluster->options;
-    uint64_t soon_ns = random_magnitude(&faults->prng, options->delay, 4 * options->heartbeat);
+    uint64_t soon_ns = random_magnitude(&faults->prng, options->delay,
+                                        max_u64(options->delay, 4 * options->heartbeat));
 
     if (prng_chance(&faults->prng, (uint32_t)options->leader_loss))
         world_at(faults->cluster->world, faults_now(faults) + soon_ns, on_leader_loss, faults,
