@@ -463,7 +463,7 @@ static bool keep_wish(struct mover *mover)
         progress->wish_identity != mover->view.identity)
         return mover_fail(
             mover, MOVER_DROPS_WISH,
-            "decree was recovered during the cut-over, so etcd goes on serving; see --cut-over and --cancel");
+            "decree was recovered during the cut-over, so etcd still serves; see --cut-over and --cancel");
     progress->wish_order = mover->state.order;
     progress->wish_identity = mover->view.identity;
     return true;
