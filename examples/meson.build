@@ -30,6 +30,7 @@ example_sharded_store = executable('sharded_store', 'sharded_store.c', include_d
 
 sqlite_dep = dependency('sqlite3', version: '>=3.37', required: false) # only this example needs it
 if sqlite_dep.found()
-  example_sqlite = executable('sqlite_shell', 'sqlite_shell.c', 'sqlite_machine.c', include_directories: public_inc,
+  example_sqlite = executable('sqlite_shell', 'sqlite_shell.c', 'sqlite_machine.c', 'sqlite_connection.c',
+    include_directories: public_inc,
     dependencies: [node_dep.partial_dependency(link_args: true, links: true), sqlite_dep, thread_dep])
 endif

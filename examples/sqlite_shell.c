@@ -8,7 +8,7 @@
  * run together at COMMIT, and an error undoes all of them. A script stops at its first error. A member keeps its files
  * in ./sqlite-NAME.
  *
- *     cc -o sqlite_shell sqlite_shell.c sqlite_machine.c $(pkg-config --cflags --libs decree sqlite3)
+ *     cc -o sqlite_shell sqlite_shell.c sqlite_machine.c sqlite_connection.c $(pkg-config --cflags --libs decree sqlite3)
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -168,6 +168,15 @@ static int print_row(void *context, int count, char **values, char **names)
     return puts(values[0]) < 0;
 }
 
+/* The dump of a member's own file has that member's private table. */
+static bool dumps_position(const char *sql)
+{
+    sql += strspn(sql, " \r\n");
+    return sqlite3_strglob("CREATE TABLE decree_position(*", sql) == 0 ||
+           sqlite3_strglob("INSERT INTO decree_position VALUES(*", sql) == 0 ||
+           sqlite3_strglob("INSERT INTO \"decree_position\" VALUES(*", sql) == 0;
+}
+
 static void run_statement(struct shell *shell, const char *sql)
 {
     sqlite3_str *open = shell->transaction;
@@ -193,7 +202,11 @@ static void run_statement(struct shell *shell, const char *sql)
             propose(shell, sqlite3_str_value(open));
         sqlite3_free(sqlite3_str_finish(open));
         shell->transaction = NULL;
-    } else {
+        if (!has_foreign_keys(shell))
+            fputs(
+                "sqlite_shell: foreign keys stay off in this shell until PRAGMA foreign_keys=ON;\n",
+                stderr);
+    } else if (!dumps_position(sql)) {
         sqlite3_str_appendall(open, sql);
     }
 }

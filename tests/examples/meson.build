@@ -15,6 +15,7 @@ test('example-sharded_store', import('python').find_installation(), suite: ['exa
 
 if sqlite_dep.found()
   sqlite_simulation = executable('test_sqlite_machine', 'test_sqlite_machine.c', '../../examples/sqlite_machine.c',
+    '../../examples/sqlite_connection.c',
     c_args: '-DMILLION_STEPS_MAX=1', include_directories: '../../examples', dependencies: [sim_dep, sqlite_dep, thread_dep])
   test('example-sqlite-simulated', sqlite_simulation, suite: 'examples', timeout: 120)
   test('example-sqlite-simulated-long', sqlite_simulation, args: '60', suite: 'slow', timeout: 600)

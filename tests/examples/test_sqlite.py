@@ -83,7 +83,9 @@ class SqliteTest(unittest.TestCase):
             ("INSERT INTO t(v) SELECT file FROM pragma_database_list;", "cannot be replicated"),
             ("INSERT INTO t(v) SELECT pgsize FROM dbstat;", "no such table"),
             ("ANALYZE;", "cannot be replicated"),
-            ("VACUUM;", "VACUUM"),
+            ("VACUUM;", "VACUUM cannot be replicated"),
+            ("BEGIN; PRAGMA writable_schema=ON; COMMIT;", "virtual tables"),
+            ("BEGIN; CREATE TABLE early(v REFERENCES late); INSERT INTO early VALUES (1); COMMIT;", "foreign_keys=OFF"),
             ("VACUUM INTO 'other.db';", "VACUUM"),
             ("CREATE TEMP TABLE u(v);", "cannot be replicated"),
             ("CREATE TABLE temp.u(v);", "cannot be replicated"),
@@ -139,6 +141,22 @@ class SqliteTest(unittest.TestCase):
         dump = "\n".join(["PRAGMA foreign_keys=OFF;", *source.iterdump(), "SELECT count(*) FROM bosses;"])
         self.assertGreater(len(dump), 2 << 20)
         self.assertEqual(self.script(dump), (0, ["3002"]))
+
+    def test_the_dump_of_a_member(self):
+        self.script("CREATE TABLE t(v); INSERT INTO t VALUES (7);")
+        with contextlib.closing(sqlite3.connect(self.folder + "/sqlite-n1/main.db")) as file:
+            dump = "\n".join(file.iterdump())
+        self.assertIn("decree_position", dump)
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.assertEqual(self.script(dump + "SELECT v FROM t;"), (0, ["7"]))
+
+    def test_a_migration_that_breaks_a_key_is_undone(self):
+        status, lines = self.script("""
+            CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p);
+            INSERT INTO p VALUES (1); INSERT INTO c VALUES (1);
+            PRAGMA foreign_keys=OFF; BEGIN; DELETE FROM p; PRAGMA foreign_key_check; COMMIT;""")
+        self.assertEqual((status, lines), (1, ["Error: a row of c violates its FOREIGN KEY to p, so the transaction is undone"]))
+        self.assertEqual(self.script("SELECT id FROM p;"), (0, ["1"]))
 
     def test_a_restart_does_not_change_the_plan(self):
         entries = ",".join(f"n{i + 1}=127.0.0.1:{port}" for i, port in enumerate(free_ports(2)))

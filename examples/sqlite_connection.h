@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: MIT */
+/* sqlite_connection.h -- a connection to SQLite on which the same SQL has the same effect at all members.
+ *
+ * It takes the time and the random numbers from the head of a command, and refuses what cannot be replicated.
+ */
+#ifndef SQLITE_CONNECTION_H
+#define SQLITE_CONNECTION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <sqlite3.h>
+
+struct connection {
+    sqlite3_vfs vfs; /* first; the usual one, with another clock and with watched files */
+    sqlite3_vfs *usual;
+    char vfs_name[32];
+    sqlite3 *db;
+    bool is_guarded, has_written; /* a user's statement runs; an earlier one has written */
+    bool is_marked;               /* The command has a mark; see sqlite_machine.h. */
+    bool changes_schema;          /* The command has touched the schema or the statistics. */
+    bool checks_keys;             /* The present statement is PRAGMA foreign_key_check. */
+    bool is_disk_full;
+    char *new_table; /* The present statement creates this table. */
+    const char *refusal;
+    int million_steps;
+    uint64_t now_ms, random[4];
+};
+
+/* Returns SQLite's code. The connection must be closed also after an error. */
+int connection_open(struct connection *connection, const char *path, int flags);
+void connection_close(struct connection *connection);
+
+/* Runs one of the machine's own queries, whose answer is a number. */
+int connection_ask(struct connection *connection, const char *sql, sqlite3_int64 *ret_number);
+
+/* Runs the user's statements, and adds their rows or their error to the answer. Returns SQLite's code. */
+int connection_run(struct connection *connection, const uint8_t *head, const char *sql,
+                   sqlite3_str *answer);
+
+#endif
