@@ -2,7 +2,8 @@
 """The fingerprint of a replicated class: a short text that changes when the class may behave differently.
 
 It covers the class, its bases and the classes of its values. From their functions it follows the global names, closures and
-defaults, to the program's other functions, classes and constants. Python's library and installed packages count only by name.
+defaults, to the program's other functions, classes and constants. The code of Python's library and of installed packages counts
+only by name. An object of Python's library counts by what pickle would store. _witness.py catches what all this misses.
 
 A function counts by its syntax tree, without docstrings and annotations, so comments, line numbers and the release of Python
 do not count. If its source is missing, or is no longer what the interpreter runs, its bytecode counts instead.
@@ -13,6 +14,7 @@ import ast
 import collections
 import contextlib
 import dataclasses
+import decimal
 import dis
 import enum
 import functools
@@ -28,11 +30,16 @@ from collections.abc import Iterable, Iterator
 from types import FunctionType, ModuleType
 from typing import Any
 
-from ._values import DEPTH_MAX, TEXTS
+from ._values import DEPTH_MAX, TEXTS, is_named_tuple
 
 IGNORED_FIELDS = {"annotation", "returns", "type_comment", "type_params", "kind", "ctx"}
 DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
-WRAPPED = ("__wrapped__", "__func__", "func", "args", "keywords", "fget", "fset", "fdel")
+WRAPPED = ("__wrapped__", "__func__", "func", "args", "keywords", "fget", "fset", "fdel", "__self__")
+ATTRIBUTE_LOADS = ("LOAD_ATTR", "LOAD_METHOD")
+# The objects of these modules belong to a process or to a release of Python, so their contents do not count.
+OPAQUE_MODULES = {"asyncio", "builtins", "concurrent", "contextvars", "dataclasses", "functools", "io", "itertools", "logging",
+                  "multiprocessing", "os", "queue", "random", "socket", "subprocess", "tempfile", "threading", "typing",
+                  "weakref"}
 LIBRARY_FOLDER = sysconfig.get_path("stdlib") + os.sep
 
 
@@ -78,6 +85,11 @@ def parse(source: str) -> tuple[set[types.CodeType], dict[int, list[ast.AST]]]:
     return codes, dict(definitions)
 
 
+def settings_of(context: decimal.Context) -> tuple[Any, ...]:
+    return (context.prec, context.rounding, context.Emin, context.Emax, context.capitals, context.clamp,
+            sorted(trap.__name__ for trap, is_set in context.traps.items() if is_set))
+
+
 class Survey:
     """Turns all that a class can reach into nested lists of plain values."""
 
@@ -85,19 +97,29 @@ class Survey:
         self._packages = {kind.__module__.partition(".")[0] for kind in classes} - {"decree", *sys.stdlib_module_names}
         self._seen: dict[int, tuple[int, object]] = {}
         self._waiting: collections.deque[Any] = collections.deque()  # functions and classes
+        self._needs_subclasses = False
+        self.classes: list[type] = []  # of the program, as far as they were reached
+        self.named: list[tuple[str, object]] = []  # the global variables and attributes of classes that were reached
 
     def run(self, classes: Iterable[type]) -> list[Any]:
-        found = [self._value(kind, 0) for kind in classes]
-        while self._waiting:
-            each = self._waiting.popleft()
-            found.append(self._class(each) if isinstance(each, type) else self._function(each))
+        """A class that an earlier one reaches adds nothing. So it makes no difference whether types lists it."""
+        found = []
+        for kind in classes:
+            if kind not in self.classes:
+                found.append(self._value(kind, 0))
+            while self._waiting:
+                each = self._waiting.popleft()
+                found.append(self._class(each) if isinstance(each, type) else self._function(each))
+                if self._needs_subclasses and not self._waiting:
+                    found.append([self._value(tuple(type.__subclasses__(base)), 0) for base in self.classes])
         return found
 
     def _is_own(self, module: object) -> bool:
         package = str(module).partition(".")[0]
         if package in self._packages or package == "__main__":
             return True
-        path = getattr(sys.modules.get(str(module)), "__file__", None)
+        names = getattr(sys.modules.get(str(module)), "__dict__", {})
+        path = names.get("__file__") or next(iter(names.get("__path__", ())), None)  # A namespace package has no file.
         return (path is not None and package != "decree" and not path.startswith(LIBRARY_FOLDER)
                 and not {"site-packages", "dist-packages"} & set(path.split(os.sep)))
 
@@ -119,30 +141,57 @@ class Survey:
         return step.argval.co_name if isinstance(step.argval, types.CodeType) else self._value(step.argval, 0)
 
     def _function(self, function: FunctionType) -> Any:
-        steps = [step for code in codes_in(function.__code__) for step in dis.get_instructions(code)]
+        steps = [step for code in codes_in(function.__code__) for step in dis.get_instructions(code)
+                 if step.opname != "EXTENDED_ARG"]
         names = sorted({step.argval for step in steps if step.opname in ("LOAD_GLOBAL", "LOAD_NAME")})
-        attributes = sorted({step.argval for step in steps if step.opname in ("LOAD_ATTR", "LOAD_METHOD")})
+        attributes = sorted({step.argval for step in steps if step.opname in ATTRIBUTE_LOADS})
+        passed = {step.argval for step, after in zip(steps, steps[1:]) if type(step.argval) is str
+                  and step.opname != "LOAD_CONST" and (after.opname not in ATTRIBUTE_LOADS or after.argval == "__dict__")}
+        self._needs_subclasses = self._needs_subclasses or "__subclasses__" in attributes
+        if {"globals", "eval"} & set(names):
+            # The other variables of the module, such as the member's name, may differ at each start.
+            names = sorted({*names, *(name for name, value in function.__globals__.items()
+                                      if name.isupper() or isinstance(value, (type, FunctionType)))})
         reached = {name: function.__globals__[name] for name in names if name in function.__globals__ and not is_special(name)}
         for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
             with contextlib.suppress(ValueError):  # The cell may be empty.
                 reached[name] = cell.cell_contents
         return (self._body(function), self._value((function.__defaults__, function.__kwdefaults__), 0),
-                [(name, self._through_modules(value, attributes, ())) for name, value in reached.items()],
-                self._wrapped(function, 0), hasattr(function, "decree_reads"))
+                [(name, self._through_modules(name, value, attributes, passed, ())) for name, value in reached.items()],
+                self._wrapped(function, 0), self._variables(function, 0))
 
-    def _through_modules(self, value: Any, attributes: list[str], way: tuple[object, ...]) -> Any:
-        """Of a module of the program, only those names count that the function mentions."""
-        if type(value) is not ModuleType or not self._is_own(value.__name__) or value in way:
+    def _through_modules(self, name: str, value: Any, attributes: list[str], passed: set[str], way: tuple[object, ...]) -> Any:
+        """Of a module of the program, only those names count that the function mentions, unless it passes the module on."""
+        if type(value) is not ModuleType or not self._is_own(value.__name__) or value in way or name in passed:
+            self.named.append((name, value))
             return self._value(value, 0)
-        return [(name, self._through_modules(vars(value)[name], attributes, (*way, value)))
-                for name in attributes if name in vars(value) and not is_special(name)]
+        return [(each, self._through_modules(each, vars(value)[each], attributes, passed, (*way, value)))
+                for each in attributes if each in vars(value) and not is_special(each)]
+
+    def _variables(self, owner: object, depth: int) -> Any:
+        variables = [(name, vars(owner)[name]) for name in sorted(vars(owner)) if not is_special(name)]
+        self.named += variables
+        return [(name, self._value(value, depth)) for name, value in variables]
+
+    def _reduced(self, value: Any, depth: int) -> Any:
+        """Returns what pickle would store, or None if it would refuse."""
+        try:
+            with warnings.catch_warnings(action="ignore"):
+                parts = value.__reduce_ex__(4)
+            if not isinstance(parts, str):
+                parts = (*parts[1:3], *(list(items or ()) for items in parts[3:5]))
+        except Exception:
+            return None
+        return self._value(parts, depth)
 
     def _class(self, kind: Any) -> Any:
+        self.classes.append(kind)
         entries = {name: value for name, value in vars(kind).items()
                    if not is_special(name) or self._is_own_function(unwrap(value))}
         if issubclass(kind, enum.Enum):
             entries = {name: value for name, value in entries.items() if self._is_own_function(unwrap(value))}
             entries |= {name: member.value for name, member in kind.__members__.items()}
+        self.named += [(f"{kind.__name__}.{name}", value) for name, value in entries.items()]
         if dataclasses.is_dataclass(kind):
             options = getattr(kind, "__dataclass_params__")
             entries["dataclass"] = options.eq, options.order, options.frozen, options.unsafe_hash, [
@@ -191,9 +240,18 @@ class Survey:
         if issubclass(kind, (list, bytearray, collections.deque)):
             return "list", self._value(tuple(value), depth)
         if self._is_own(kind.__module__):
-            return self._value((kind, getattr(object, "__getstate__")(value) if kind.__new__ is object.__new__ else None), depth)
+            if kind.__new__ is not object.__new__:
+                return self._value(kind, depth), self._reduced(value, depth)
+            return self._value((kind, getattr(object, "__getstate__")(value)), depth)
         if kind.__module__ in ("fractions", "zoneinfo", "datetime"):
             return str(value)
+        if kind is decimal.Context:
+            return settings_of(value)
+        if kind is ModuleType and self._is_own(value.__name__):
+            return self._variables(value, depth)
+        package = str(kind.__module__).partition(".")[0]
+        if package in sys.stdlib_module_names and package.lstrip("_") not in OPAQUE_MODULES:
+            return kind.__name__, self._reduced(value, depth)
         has_name = kind in (FunctionType, types.BuiltinFunctionType, ModuleType)
         return (value if has_name else kind).__name__, None if kind is ModuleType else self._wrapped(value, depth)
 
@@ -217,6 +275,33 @@ def unwrap(value: Any) -> Any:
     return value
 
 
-def fingerprint(kind: type, value_classes: Iterable[type]) -> str:
-    classes = [kind, *sorted(value_classes, key=lambda each: each.__name__)]
-    return hashlib.blake2b(ascii(Survey(classes).run(classes)).encode(), digest_size=8).hexdigest()
+def constants_in(named: Iterable[tuple[str, Any]], kinds: set[type]) -> dict[str, object]:
+    """Returns the objects of these classes that have a name of their own, or are in a dict, list or tuple that has one."""
+    found: dict[str, dict[int, object]] = {}
+    for name, value in named:
+        items = value.items() if type(value) is dict else enumerate(value) if type(value) in (list, tuple) else ()
+        for path, each in [(name, value), *((f"{name}[{sort_key(key)}]", item) for key, item in items if type(item) in kinds)]:
+            if type(each) in kinds:
+                found.setdefault(path, {})[id(each)] = each
+    # The plain names come last, so an object with several names is written with one of them.
+    return {path: each for path in sorted(found, key=lambda path: ("[" not in path, path)) if len(found[path]) == 1
+            for each in found[path].values()}
+
+
+@dataclasses.dataclass(frozen=True)
+class Program:
+    """What the package knows of the program around a replicated class."""
+
+    code: str  # the fingerprint
+    context: decimal.Context  # in which methods run
+    class_names: set[str]  # of the classes that the fingerprint covers, whether types lists them or not
+    constants: dict[str, object]  # the objects of listed classes, by their names in the program
+
+
+def survey_program(kind: type, value_classes: Iterable[type]) -> Program:
+    listed, context = sorted(value_classes, key=lambda each: each.__name__), decimal.getcontext().copy()
+    survey = Survey([kind, *listed])
+    found = survey.run([kind, *listed]), settings_of(context)
+    plain = {each for each in listed if not issubclass(each, enum.Enum) and not is_named_tuple(each)}
+    return Program(hashlib.blake2b(ascii(found).encode(), digest_size=8).hexdigest(), context,
+                   {each.__name__ for each in survey.classes}, constants_in(survey.named, plain))

@@ -3,7 +3,7 @@
 import hashlib
 import time
 
-from ._errors import Error
+from ._errors import EndedError, Error, Fate
 from ._library import call_explained, library
 from ._machine import NotSaved
 from ._node import Node
@@ -11,10 +11,9 @@ from ._session import RETRY_SECONDS
 from ._threads import pause
 from ._upgrades import Upgrades
 from ._waiting import Deadline
+from ._witness import DIGEST_VERSION, REST_FACTOR
 
-DIGEST_VERSION = 0x70790001  # A program that passes a digest of its own has another version.
-REST_FACTOR = 20  # After a digest, so many times its duration pass before the next.
-BYTES_PER_SLOT = 64  # Apart from that, each command pays for the digest of so many bytes.
+BYTES_PER_SLOT = 64  # Apart from the rests, each command pays for the digest of so many bytes.
 DRAIN_SECONDS = 1.0
 SAVE_MS = 10_000
 
@@ -31,6 +30,8 @@ def compare_contents(node: Node[Upgrades]) -> None:
         if changes != machine.changes and (began >= rests_until or adapter.slot & -adapter.slot >= size // BYTES_PER_SLOT):
             contents = machine.contents()
             changes, known = machine.changes, contents and hashlib.blake2b(contents).digest()
+            if machine.calls > 0:
+                machine.witness.note(contents)
             size = len(contents) if contents else 1 << 62
             rests_until = began + REST_FACTOR * (time.monotonic() - began)
         if changes != machine.changes or not known:
@@ -52,5 +53,10 @@ def save_before_close(node: Node[Upgrades]) -> None:
             except Error as error:
                 session.logger.warning("the state was not saved, so the next start may need the same class: %s", error)
 
+    def note_end(error: EndedError) -> None:
+        """A replay might give the same wrong state, so the next start has to ask the peers for theirs."""
+        if error.fate == Fate.DIVERGED:
+            machine.witness.note_wrong()
+
     session, machine = node._session, node.machine
-    session.before_close = save
+    session.before_close, session.after_end = save, note_end

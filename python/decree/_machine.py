@@ -75,6 +75,7 @@ class Adapter:
         self.machine = machine
         self._callbacks = callbacks
         self.slot = 0  # of the last command
+        self._after_apply = getattr(machine, "decree_applied", None)  # The machine of Replicated has it.
         self._is_changed = False
         self._coming_version: int | None = None  # of the state that is being loaded
         self._result: object = None
@@ -124,6 +125,8 @@ class Adapter:
                 self._result = self.machine.apply(ctypes.string_at(command, size))
             except Rejected as rejection:
                 self._rejection = rejection
+            if self._after_apply is not None:
+                self._after_apply(slot, ctypes.string_at(command, size))
 
     def finish_proposal(self, code: int, _slot: int, _result: int) -> Any:
         """The completion of a command comes directly after its apply."""

@@ -23,6 +23,7 @@ from ._values import BUILT_IN, Codec, Unknown, attributes_of, set_attributes
 F = TypeVar("F", bound=Callable[..., Any])
 
 STATE_VERSION = 1
+REPORT_SECONDS = 10.0  # While the state cannot be saved or compared, that is logged so often.
 CONTAINER_METHODS = ("__bool__", "__contains__", "__delitem__", "__getitem__", "__iter__", "__len__", "__setitem__")
 
 
@@ -194,7 +195,16 @@ class Objects:
         self._first_names = [] if hasattr(target, "__setstate__") else list(attributes_of(target))
         self._cached = [name for name in dir(type(target))
                         if isinstance(inspect.getattr_static(type(target), name), functools.cached_property)]
-        self._has_warned = False
+        self._reports_at = 0.0
+
+    def _report(self, text: str) -> None:
+        if time.monotonic() >= self._reports_at:
+            self._reports_at = time.monotonic() + REPORT_SECONDS
+            self._logger.error("%s", text)
+
+    def _report_unsaved(self, error: Exception) -> None:
+        self._report("the state cannot be saved, so the journal grows, the class cannot change, and nothing notices if members "
+                     f"differ: {error}")
 
     def _parse(self, call: bytes) -> tuple[str, str, tuple[Any, ...], dict[str, Any]]:
         try:
@@ -251,8 +261,11 @@ class Objects:
         """Returns bytes that are equal for equal states, or None if this state has no such bytes."""
         try:
             head = self.codec.canonical((attributes_of(self.target), self._locks.last, self._locks.holders), self.target)
-        except (TypeError, ValueError):
+        except (TypeError, ValueError) as error:
+            self._report_unsaved(error)
             return None
+        if head is None:
+            self._report("nothing notices if members differ, because a set has objects with equal attributes; use a list")
         return head and head + self._tables()
 
     def save(self) -> bytes:
@@ -260,9 +273,7 @@ class Objects:
             state = STATE_VERSION, attributes_of(self.target), self._first_names, (self._locks.last, self._locks.holders)
             head = self.codec.encode(state, self.target, is_state=True)
         except (TypeError, ValueError) as error:
-            if not self._has_warned:
-                self._logger.error("the state cannot be saved, so the journal grows: %s", error)
-            self._has_warned = True
+            self._report_unsaved(error)
             raise NotSaved from None
         return head + b"\n" + self._tables()
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
 from ._calls import Caller
-from ._code import fingerprint
+from ._code import survey_program
 from ._errors import InvalidError, LockedError, TimedOutError
 from ._keeping import compare_contents, save_before_close
 from ._node import Node
@@ -18,6 +18,7 @@ from ._objects import CONTAINER_METHODS, Objects
 from ._upgrades import CODE, Upgrades
 from ._values import Codec
 from ._waiting import Deadline, Future
+from ._witness import Witness
 
 CHECK_SECONDS = 10  # A member that is alone answers a read at once, unless its disk is full.
 
@@ -108,10 +109,14 @@ class Replicated:
         Deadline(timeout)
         types = tuple(types)
         logger = options.get("logger") or logging.getLogger("decree")
-        objects = Objects(Nothing() if target is None else target, Codec(types), logger)
+        target, codec = Nothing() if target is None else target, Codec(types)
+        program = survey_program(type(target), types)
+        codec.name_constants(program.constants)
+        machine = Upgrades(Objects(target, codec, logger), dataclasses.replace(program, code=code or program.code),
+                           Witness(options.get("data_dir")), logger)
         options.setdefault("ids_by_name", options.get("hub") is None)
         try:
-            node = Node(Upgrades(objects, code or fingerprint(type(objects.target), types), logger), **options)
+            node = Node(machine, **options)
         except LockedError as error:
             raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                               "for gunicorn, use --preload") from None

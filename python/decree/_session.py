@@ -71,6 +71,7 @@ class Session:
         self.callbacks = Callbacks(self._on_failure)
         self.claim: contextlib.AbstractContextManager[None] = contextlib.nullcontext()  # held from open to close
         self.before_close: Callable[[], None] = lambda: None  # The keeper runs it while the node still works.
+        self.after_end: Callable[[EndedError], None] = lambda error: None  # The keeper runs it in the place of before_close.
         self.cleanups = contextlib.ExitStack()  # run after the close
         self.failure: BaseException | None = None
         self.ended: EndedError | None = None
@@ -134,7 +135,9 @@ class Session:
             pause(RETRY_SECONDS)
         try:
             try:
-                if self.failure is None and self.ended is None:
+                if self.ended is not None:
+                    self.after_end(self.ended)
+                elif self.failure is None:
                     self.before_close()
             finally:
                 getattr(library(), f"decree_{self.kind}_close")(self.handle)

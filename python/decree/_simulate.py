@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """Tests a machine in a simulated cluster, under faults."""
 import ctypes
+import decimal
 import enum
 import itertools
 import logging
@@ -12,6 +13,7 @@ from typing import Any, TypeVar
 
 from . import _abi
 from ._callbacks import Callbacks, describe
+from ._code import survey_program
 from ._convert import U32_MAX, to_bytes, to_integer, to_optional, wrong_type
 from ._errors import ConflictError, Rejected, SimulationError, TooLargeError
 from ._library import decode, error_of, library
@@ -193,8 +195,13 @@ class Simulator:
 
 
 class SimulatedObjects(Objects):
+    context: decimal.Context
+    outcomes: dict[bool, Exception | None]  # of all machines: the last exception, by whether the call has returned
+
     def apply(self, call: bytes) -> tuple[Any, Exception | None]:
-        result, error = super().apply(call)
+        with decimal.localcontext(self.context):
+            result, error = super().apply(call)
+        self.outcomes[error is None] = error
         return self.codec.decode(self.codec.encode(result)), error
 
     def save(self) -> bytes:
@@ -212,10 +219,12 @@ def is_for_replicated(make: Callable[[], object]) -> bool:
         return False
 
 
-def for_objects(functions: dict[str, Any], codec: Codec) -> dict[str, Any]:
+def for_objects(functions: dict[str, Any], types: tuple[type, ...], outcomes: dict[bool, Exception | None]) -> dict[str, Any]:
     """Turns the functions for the class of a Replicated into those for a machine."""
     def machine() -> Objects:
-        return SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"))
+        objects = SimulatedObjects(functions["machine"](), codec, logging.getLogger("decree"))
+        objects.context, objects.outcomes = program.context, outcomes
+        return objects
 
     def command(random: Random, client: int) -> bytes:
         call = functions["command"](random, client)
@@ -238,6 +247,8 @@ def for_objects(functions: dict[str, Any], codec: Codec) -> dict[str, Any]:
     def on_target(function: Callable[[Any], object]) -> Callable[[Objects], object]:
         return lambda objects: function(objects.target)
 
+    codec, program = Codec(types), survey_program(type(functions["machine"]()), types)
+    codec.name_constants(program.constants)
     methods = machine().methods["object"]
     adapted: dict[str, Any] = {"digest": digest, "machine": machine, "command": command, "done": done}
     adapted |= {name: on_target(functions[name]) for name in ("digest", "check", "end") if name in functions}
@@ -257,6 +268,7 @@ def simulate(machine: Callable[[], M], command: Callable[[Random, int], Any], *,
     """Runs machines in simulated clusters with crashes, partitions, failing disks and changes of members.
 
     Raises SimulationError if two machines differ after the same commands, or if one of your functions raises an exception.
+    With the class of a Replicated, it also does so if every call has raised one.
     All machines share this process and its clock, so a use of hash(), of the order of a set, or of a deadline may pass.
 
     machine()               makes a new machine, or a new object for Replicated; usually its class
@@ -285,8 +297,9 @@ def simulate(machine: Callable[[], M], command: Callable[[Random, int], Any], *,
                  **{name: function for name, function in optional.items() if function is not None}}
     for name, function in functions.items():
         check_function(name, function, ARGUMENT_COUNTS[name])
+    outcomes: dict[bool, Exception | None] = {}
     if types is not None or is_for_replicated(machine):
-        functions = for_objects(functions, Codec(types or ()))
+        functions = for_objects(functions, tuple(types or ()), outcomes)
     if not isinstance(without, Faults):
         raise wrong_type("without", "a decree.Faults", without)
     simulator = Simulator(functions, _abi.decree_sim_options(
@@ -302,4 +315,8 @@ def simulate(machine: Callable[[], M], command: Callable[[Random, int], Any], *,
         raise error from simulator.callbacks.failure
     if code != 0:
         raise error_of(code, result.text)
+    if True not in outcomes and (last := outcomes.get(False)) is not None:
+        error = SimulationError(f"every call has raised an exception, so nothing was tested; the last was {describe(last)}")
+        error.seed = seed or 1
+        raise error from last
     return Simulation(decode(result.text), *(getattr(result, field.name) for field in fields(Simulation)[1:]))

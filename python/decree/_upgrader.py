@@ -28,6 +28,7 @@ LOOK_SECONDS = 1.0  # While the members differ, each looks so often whether one 
 RESUME_SECONDS = 10.0  # A state that could not be saved is asked for again after this time.
 COURTESY_SECONDS = 0.1  # After another member's step has lost, this one waits so much longer than its own round takes.
 REMEDY = ("Start the earlier program once more, and stop it cleanly when this member has the state; nothing is lost. "
+          "If it logs that the state cannot be saved, first add the class that it names to its types, and change nothing else. "
           'If the change cannot alter what any call does, pass code="{code}" to Replicated instead')
 
 
@@ -99,6 +100,11 @@ class Upgrader:
         """Says why calls wait, if the reason is this member's code."""
         if not self._machine.lacks_state:
             return None
+        if self._machine.has_strayed:
+            return ("the old calls have given another state than they did before, and no running member has the right one. If "
+                    "the program has changed, start the earlier one once more, and stop it cleanly; nothing is lost. If a "
+                    "method is not deterministic, or you accept what the calls give now, delete the file "
+                    f"{self._machine.witness.path}, and start again")
         code = self._machine.progress.code
         return (f"the class has changed from the code {code} to {self._machine.code}. Calls that ran under the earlier code "
                 f"must not run again under this one, and no running member has a state that includes them. "

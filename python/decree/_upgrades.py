@@ -9,6 +9,9 @@ The replicated state names the code in force, by the fingerprint of _code.py, an
     SHARED   The log has changes to the bytes of the state, which members with any code can follow. A call runs only at the
              member that takes it. When all members have announced the same code, one of them puts that in force.
 
+A member also lacks the state if its replay has not reached what _witness.py has noted. And since release 0.3.0 ignores the
+program's decimal context, a member that has one of its own announces its code once before it takes calls.
+
 Each step raises the revision, and a change counts only if it was made from the present revision. So of two members that run
 calls at the same time, one has to run its calls again. _upgrader.py proposes the steps.
 
@@ -28,17 +31,20 @@ ccb9aa75 is the first that writes these forms.
 """
 import contextlib
 import dataclasses
+import decimal
 import json
 import logging
 import re
 from collections.abc import Callable
 from typing import Any
 
+from ._code import Program, settings_of
 from ._errors import LostError, Rejected, VersionError
 from ._exact import MissingZone
 from ._machine import NotSaved
 from ._objects import Objects
 from ._values import Unknown
+from ._witness import Witness, digest_of
 
 CALLS, FROZEN, SHARED = "calls", "frozen", "shared"
 CODE = "[0-9a-zA-Z._-]{1,64}"
@@ -91,8 +97,11 @@ class Progress:
 
 
 class Upgrades:
-    def __init__(self, objects: Objects, code: str, logger: logging.Logger) -> None:
-        self.objects, self.code, self._logger = objects, code, logger
+    def __init__(self, objects: Objects, program: Program, witness: Witness, logger: logging.Logger) -> None:
+        self.objects, self.code, self.witness, self._logger = objects, program.code, witness, logger
+        self._program = program
+        self._has_own_context = settings_of(program.context) != settings_of(decimal.Context())
+        self.has_strayed = False  # This member lacks the state because its replay has reached another one.
         self.target = self.decree_target = objects.target  # No other node may use it.
         self.codec, self.methods = objects.codec, objects.methods
         self.progress = Progress()
@@ -108,10 +117,16 @@ class Upgrades:
 
     @property
     def takes_calls(self) -> bool:
-        return self.progress.mode == CALLS and self.progress.code == self.code and not self.lacks_state
+        return (self.progress.mode == CALLS and self.progress.code == self.code and not self.lacks_state
+                and (self.progress.revision > 0 or not self._has_own_context))
+
+    def _in_context(self) -> contextlib.AbstractContextManager[Any]:
+        if self.progress.code is None:  # Release 0.3.0 has run these calls in the context of its thread.
+            return contextlib.nullcontext()
+        return decimal.localcontext(self._program.context if self.progress.revision > 0 else decimal.Context())
 
     def _set_image(self, image: bytes) -> None:
-        self.image, self.lacks_state, self.calls = image, False, 0
+        self.image, self.lacks_state, self.has_strayed, self.calls = image, False, False, 0
 
     def _load_image(self) -> None:
         if self.image is not None and self._loaded != self.image:
@@ -124,8 +139,10 @@ class Upgrades:
         try:
             self._load_image()
         except Exception as error:
-            raise VersionError(f"this program cannot load the state, which other code has saved: {error}. "
-                               "Keep the classes and enum values that the state still uses") from error
+            reason = f"it needs {error.needed}" if isinstance(error, Unknown) and error.needed else error
+            raise VersionError(f"this program cannot load the state, which other code has saved: {reason}. Nothing is lost. "
+                               "Keep the classes and enum members that the state uses, and list them in types, also when "
+                               "you return to an earlier release") from error
 
     def state(self) -> bytes:
         if self.lacks_state:
@@ -142,9 +159,23 @@ class Upgrades:
         elif command.startswith(STEP):
             counts = self._step(*parse_step(command))
         else:
-            return self._call(command)
+            with self._in_context():
+                return self._call(command)
         self.on_step()
         return counts
+
+    def decree_applied(self, slot: int, command: bytes) -> None:
+        """Runs after each apply, before the caller gets its result."""
+        noted = self.witness.reach(slot, command)
+        if self.calls == 0 or self.lacks_state:
+            return
+        if noted is None:
+            self.witness.note_if_cheap(self.objects.contents)
+        elif noted != digest_of(self.objects.contents() or b""):
+            self.lacks_state = self.has_strayed = True
+            self._logger.warning("the calls up to slot %d have not given this member the right state, so it needs that of a "
+                                 "peer; a method is not deterministic, or the program has changed", slot)
+            self.on_step()
 
     def _call(self, call: bytes) -> tuple[Any, Exception | None]:
         if self.progress.mode != CALLS:
@@ -162,12 +193,14 @@ class Upgrades:
             except (Unknown, TypeError) as error:
                 if isinstance(error.__cause__, MissingZone):  # That concerns only this member.
                     raise
+                if isinstance(error, Unknown) and error.unlisted in self._program.class_names:
+                    raise  # A member with the same code may have listed this class, and has run the call.
                 return None, VersionError(f"the call does not fit the code in force: {error}")
         return self.objects.apply(call)
 
     def _announce(self, member: str, code: str, lacks_state: bool) -> bool:
         progress = self.progress
-        if progress.mode == CALLS and code == progress.code and not lacks_state:
+        if progress.mode == CALLS and code == progress.code and not lacks_state and progress.revision > 0:
             return False
         progress.mode = SHARED if progress.mode == SHARED else FROZEN
         progress.announced[member] = [code, lacks_state]
@@ -215,7 +248,9 @@ class Upgrades:
         self.open_image()
         self._loaded = None
         for index, call in enumerate(calls):
-            finish(index, *self.objects.apply(call))
+            with self._in_context():
+                outcome = self.objects.apply(call)
+            finish(index, *outcome)
         self._loaded = self.objects.save()
         return self._loaded
 
@@ -223,7 +258,8 @@ class Upgrades:
         if not self.takes_calls and self.progress.mode != SHARED:
             raise Postponed
         self.open_image()
-        return self.objects.query(call)
+        with self._in_context():
+            return self.objects.query(call)
 
     # ---- the state ----
 
@@ -239,6 +275,8 @@ class Upgrades:
     def save(self) -> bytes:
         progress = self.progress
         if progress.code is None and self.is_new:
+            raise NotSaved
+        if self.calls > 0 and self.witness.awaited is not None:  # The replay may yet turn out to be wrong.
             raise NotSaved
         state = self.state()
         if progress.revision > 0 or progress.pieces:

@@ -11,15 +11,23 @@ then the keys and values of a defaultdict; the bytes of a bytearray; the value o
 dict of attributes of another class, or what its __getstate__ returns if it has __setstate__. Commit 6e11e43a is the first
 that writes these bytes.
 
+Further parts, which release 0.3.0 ignores, keep a meaning when the program changes. After the value of an enum comes its name;
+for a Flag, the names of its bits with "|" between them, and the bits that have no name. In a state, the attributes of a
+constant of the program are followed by its name.
+
 Values that those forms would change have the forms of _exact.py. A reader of release 0.3.0 takes their names for classes that
 it lacks, so it stops instead of computing with another value.
 """
 import base64
 import collections
+import contextlib
+import dataclasses
 import datetime
 import decimal
 import enum
+import functools
 import json
+import operator
 import types
 import uuid
 from collections.abc import Callable, Iterable, ItemsView, KeysView, ValuesView
@@ -47,6 +55,11 @@ BUILT_IN = {kind.__name__: kind
 class Unknown(Exception):
     """The bytes are well-formed, but need a class, method or field that this program lacks."""
 
+    def __init__(self, text: str, needed: str = "", unlisted: str = "") -> None:
+        super().__init__(text)
+        self.needed = needed  # what is missing, in words that blame no other member
+        self.unlisted = unlisted  # the name of the class, if the option types lacks it
+
 
 def attributes_of(value: Any) -> Any:
     state = value.__getstate__()
@@ -64,6 +77,39 @@ def has_nan(key: Any) -> bool:
 
 def is_named_tuple(kind: type) -> bool:
     return issubclass(kind, tuple) and hasattr(kind, "_make")
+
+
+def can_be_listed(kind: Any) -> bool:
+    return isinstance(kind, type) and (issubclass(kind, enum.Enum) or is_named_tuple(kind) or kind.__new__ is object.__new__)
+
+
+def names_of(member: enum.Enum) -> list[Any]:
+    if not isinstance(member, enum.Flag):
+        return [member.name] if type(member).__members__.get(member.name) is member else []
+    bits = [each for each in type(member) if each.value & member.value]
+    return ["|".join(str(each.name) for each in bits), member.value - sum(each.value for each in bits)]
+
+
+def member_of(kind: Any, value: object, name: str | None = None, unnamed_bits: int = 0) -> Any:
+    if name is None:
+        return build(kind, kind, value)
+    names = [each for each in name.split("|") if each] if issubclass(kind, enum.Flag) else [name]
+    for each in names:
+        if each not in kind.__members__:
+            raise Unknown(f"another member has another version of the class {kind.__name__}, with {each}; upgrade this program",
+                          f"the enum member {kind.__name__}.{each}")
+    if issubclass(kind, enum.Flag):
+        return build(kind, kind, functools.reduce(operator.or_, (kind[each].value for each in names), unnamed_bits))
+    return kind[name]
+
+
+def add_new_fields(value: Any) -> None:
+    """The dataclass may have gained fields since the value was written."""
+    for field in dataclasses.fields(value):
+        if field.default_factory is not dataclasses.MISSING and not hasattr(value, field.name):
+            object.__setattr__(value, field.name, field.default_factory())
+        elif field.default is not dataclasses.MISSING and not hasattr(value, field.name):
+            object.__setattr__(value, field.name, field.default)
 
 
 def dump(tree: Any) -> bytes:
@@ -85,19 +131,43 @@ class Codec:
     def __init__(self, classes: Iterable[type] = ()) -> None:
         self.kinds: dict[str, Any] = dict(BUILT_IN)
         for kind in classes:
-            if not isinstance(kind, type) or not (issubclass(kind, enum.Enum) or is_named_tuple(kind)
-                                                  or kind.__new__ is object.__new__):
+            if not can_be_listed(kind):
                 raise TypeError(f"types takes plain classes, dataclasses, named tuples and enums, not {kind!r}")
             if self.kinds.setdefault(f"class:{kind.__name__}", kind) is not kind:
                 raise TypeError(f"types has two classes named {kind.__name__}")
         self.names = {kind: name for name, kind in self.kinds.items()}
+        self._constants: dict[str, tuple[object, bytes]] = {}  # by name, each with its bytes at the start
+        self._constant_names: dict[int, str] = {}  # by id
+
+    def _plain_bytes(self, value: object) -> bytes:
+        with contextlib.suppress(TypeError, ValueError):
+            return dump(Writer(self.names, (), takes_views=False).write(value, 0))
+        return b""
+
+    def name_constants(self, constants: dict[str, object]) -> None:
+        """A state that refers to one of these objects still refers to it after a load, unless a method has changed it."""
+        self._constants = {name: (value, self._plain_bytes(value)) for name, value in constants.items()}
+        self._constant_names = {id(value): name for name, value in constants.items()}
+
+    def _name_of(self, value: object) -> str | None:
+        name = self._constant_names.get(id(value))
+        return name if name is not None and self._plain_bytes(value) == self._constants[name][1] else None
+
+    def _constant_for(self, name: str, copy: object) -> object:
+        """An object that is compared by its contents keeps them, even if the constant has others now."""
+        constant, first = self._constants.get(name, (None, b""))
+        if type(constant) is not type(copy) or self._plain_bytes(constant) != first:
+            return copy
+        return constant if type(copy).__eq__ is object.__eq__ or self._plain_bytes(copy) == first else copy
 
     def encode(self, value: object, *known: object, is_state: bool = False) -> bytes:
         """known are objects that the reader has already. Raises TypeError or ValueError.
 
         The view of a dict becomes a list, except in a state, where it would have to follow its dict.
         """
-        data = dump(Writer(self.names, known, takes_views=not is_state).write(value, 0))
+        writer = Writer(self.names, known, takes_views=not is_state)
+        writer.name_of = self._name_of if is_state and self._constants else None
+        data = dump(writer.write(value, 0))
         if b'["class:' in data:  # The program's classes may fail to read it, and such bytes would stop all members for ever.
             try:
                 self.decode(data, *known, checks_keys=True)
@@ -118,7 +188,7 @@ class Codec:
     def decode(self, data: bytes, *known: object, checks_keys: bool = False) -> Any:
         """Raises Unknown, or ValueError for malformed bytes."""
         try:
-            reader = Reader(self.kinds, known)
+            reader = Reader(self.kinds, known, self._constant_for)
             value = reader.read(json.loads(data.decode(errors="surrogatepass")), 0)
             if checks_keys:
                 reader.check_keys()
@@ -132,6 +202,7 @@ class Codec:
 class Writer:
     def __init__(self, names: dict[type, str], known: Iterable[object], takes_views: bool, compares: bool = False) -> None:
         self.names, self.takes_views, self.compares = names, takes_views, compares
+        self.name_of: Callable[[object], str | None] | None = None  # gives the name of a constant
         self.has_twins = False  # A set has items that only their identity tells apart.
         self.seen = {id(each): (number, each) for number, each in enumerate(known)}  # It keeps them alive, so no id comes twice.
         self.owned: set[int] = set()  # the ids of the __dict__ of objects
@@ -163,14 +234,20 @@ class Writer:
         if kind not in self.names and self.takes_views and isinstance(value, (KeysView, ValuesView, ItemsView)):
             return self.write(list(value), depth)
         if kind not in self.names:
-            raise TypeError(f"the class {kind.__name__} cannot be replicated; use plain values, or list it in the option types")
+            advice = ", or list it in the option types" if can_be_listed(kind) else " in its place, such as a tuple, list or str"
+            raise TypeError(f"the class {kind.__name__} cannot be replicated; use plain values{advice}")
         if kind in TEXTS:
             return [self.names[kind], TEXTS[kind][0](value)]
         if self.compares and getattr(getattr(kind, "__dataclass_params__", None), "frozen", False):
             return [self.names[kind], self.write(attributes_of(value), depth + 1)]
         if not isinstance(value, (tuple, frozenset, enum.Enum)):
             self.seen[id(value)] = len(self.seen), value
-        return [self.names[kind], *[self.write(part, depth + 1) for part in self.parts(value, depth)]]
+        tree = [self.names[kind], *[self.write(part, depth + 1) for part in self.parts(value, depth)]]
+        if isinstance(value, enum.Enum):
+            tree += [self.write(part, depth + 1) for part in names_of(value)]
+        elif self.name_of is not None and (name := self.name_of(value)) is not None:
+            tree.append(name)
+        return tree
 
     def sort_key(self, value: Any, depth: int) -> str:
         """Describes an item of a set by its contents. repr() would not do, because it may show an address or a set."""
@@ -226,12 +303,13 @@ def build(kind: type, function: Callable[..., Any], *arguments: object) -> Any:
     except MemoryError:
         raise
     except Exception as error:
-        raise Unknown(f"another member has another version of the class {kind.__name__}; upgrade this program") from error
+        raise Unknown(f"another member has another version of the class {kind.__name__}; upgrade this program",
+                      f"another version of the class {kind.__name__}") from error
 
 
 class Reader:
-    def __init__(self, kinds: dict[str, Any], known: Iterable[object]) -> None:
-        self.kinds = kinds
+    def __init__(self, kinds: dict[str, Any], known: Iterable[object], constant_for: Callable[[str, object], object]) -> None:
+        self.kinds, self.constant_for = kinds, constant_for
         self.seen = list(known)
         self.keyed: list[tuple[Any, int]] = []  # each set and dict, with the number of keys that it was given
 
@@ -242,7 +320,9 @@ class Reader:
 
     def kind(self, name: str) -> Any:
         if name not in self.kinds and name.startswith("class:"):
-            raise Unknown(f"another member uses the class {name.removeprefix('class:')}, which the option types lacks here")
+            name = name.removeprefix("class:")
+            needed = f"the class {name}, which the option types lacks here"
+            raise Unknown(f"another member uses {needed}", needed, unlisted=name)
         return self.kinds[name]
 
     def read(self, tree: Any, depth: int) -> Any:
@@ -262,7 +342,7 @@ class Reader:
         if kind in TEXTS:
             return TEXTS[kind][1](tree[1])
         if issubclass(kind, enum.Enum):
-            return build(kind, kind, next(parts))
+            return member_of(kind, *parts)
         if is_named_tuple(kind):
             return build(kind, kind._make, list(parts))
         if kind is tuple:
@@ -277,6 +357,7 @@ class Reader:
             next(parts)
         else:
             value = kind() if kind.__name__ == tree[0] else object.__new__(kind)
+        number = len(self.seen)
         self.seen.append(value)
         if kind in MAPPINGS:
             for key in parts:
@@ -290,4 +371,8 @@ class Reader:
         else:
             state = next(parts)
             build(kind, set_attributes, value, state if hasattr(value, "__setstate__") else dict(state.items()))
+            if dataclasses.is_dataclass(kind):
+                build(kind, add_new_fields, value)
+            if len(tree) > 2:
+                value = self.seen[number] = self.constant_for(tree[2], value)
         return value

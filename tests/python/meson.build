@@ -4,7 +4,8 @@ if with_python
   python_environment = e2e_environment + {'DECREE_LIBRARY': decree_shared.full_path(), 'FAILING_DISK': failing_disk.full_path(),
     'PYTHONPATH': meson.project_source_root() / 'python', 'CC': ' '.join(cc.cmd_array())}
   python_files = files('test_abi.py', 'test_arguments.py', 'test_failures.py', 'test_install.py', 'test_lifetime.py',
-    'test_log.py', 'test_node.py', 'test_replicated.py', 'test_simulate.py', 'test_sockets.py', 'test_upgrades.py', 'test_values.py')
+    'test_log.py', 'test_node.py', 'test_replicated.py', 'test_simulate.py', 'test_sockets.py', 'test_upgrades.py',
+    'test_values.py', 'test_changes.py')
   python_suites = ['python', 'processes', 'unsanitized']
   test('python', e2e_python, suite: python_suites, timeout: 300, depends: [decree_shared, failing_disk], env: python_environment,
     priority: 1, args: [pytest, python_files, '-k', 'not gevent and not under_kills'])

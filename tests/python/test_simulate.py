@@ -124,6 +124,6 @@ def test_the_class_of_a_replicated():
     assert {type(each.error) for each in done if each.command} >= {type(None), ValueError} and type(ends[0]) is Account
     assert all(each.result >= 0 and (each.command or ["book"])[0] == "book" for each in done if each.error is None)
     for call, words in [(("stamp",), "DECREE_SIM_SEED"), (("keep",), "range cannot be replicated"),
-                        (b"book", "must return a tuple")]:
+                        (b"book", "must return a tuple"), (("book", "text"), "every call has raised.*TypeError")]:
         with pytest.raises(decree.SimulationError, match=words):
-            decree.simulate(Account, lambda random, client: call, **SMALL)
+            decree.simulate(Account, lambda random, client: call, seeds=1, **SMALL)

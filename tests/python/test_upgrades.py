@@ -15,7 +15,7 @@ import pytest
 import decree
 from bank import new_account
 from bed import NAMES, QUICK, WAIT
-from decree._code import fingerprint
+from decree._code import survey_program
 from ports import free_ports
 
 SOURCE = '''
@@ -72,7 +72,7 @@ def test_only_what_can_change_a_call_counts(tmp_path):
         names = {"__name__": "__main__"}
         exec(compile(source, str(path), "exec"), names)
         path.write_text(later or source)
-        return fingerprint(names["Account"], [names["Entry"]])
+        return survey_program(names["Account"], [names["Entry"]]).code
 
     numbers = itertools.count()
     first = code_of(SOURCE)
@@ -130,8 +130,12 @@ def test_after_a_kill_other_code_is_refused_with_its_remedies(tmp_path):
     with decree.Replicated(new_account(1), data_dir=tmp_path) as account:
         assert account.balance == 10
     book_and_die()
-    with decree.Replicated(new_account(1), data_dir=tmp_path, code=re.search('code="(.*?)"', str(caught.value))[1]) as account:
-        assert account.balance == 19  # The user has vouched for it.
+    code = re.search('code="(.*?)"', str(caught.value))[1]
+    with pytest.raises(decree.VersionError, match="another state") as caught:  # The user has vouched for it, and was wrong.
+        decree.Replicated(new_account(1), data_dir=tmp_path, code=code)
+    os.remove(re.search("delete the file (.*?), ", str(caught.value))[1])
+    with decree.Replicated(new_account(1), data_dir=tmp_path, code=code) as account:
+        assert account.balance == 19
 
 
 def test_a_state_that_the_new_code_cannot_load_is_refused(tmp_path):

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: MIT
+"""A member's note of the state that it has reached. The next start checks its replay against it.
+
+No fingerprint sees every change of a program, and a method may read a clock. Then a replay reaches another state than the one
+that callers were told of. The note finds that out, whatever the cause. It is written before the caller gets its result, unless
+the digests would take more than a twentieth of the time. It is not synced: after a power cut an older note, or none, is left.
+
+The file has the version of the digest (4 bytes), a slot (8), the CRC-32 of its command (4), the digest of the state after it
+(16), and the CRC-32 of all that (4), little-endian. A digest of zeros says that the state differed from that of a majority.
+"""
+import contextlib
+import hashlib
+import os
+import struct
+import time
+import zlib
+from collections.abc import Callable
+
+FILE_NAME = "python.witness"
+DIGEST_VERSION = 0x70790001  # A program that passes a digest of its own has another version.
+REST_FACTOR = 20  # After a digest, so many times its duration pass before the next.
+CREDIT_SECONDS = 1.0  # A burst of calls may owe so much of that rest.
+NOTE = struct.Struct("<IQI16s")
+WRONG = bytes(16)
+
+
+def digest_of(contents: bytes) -> bytes:
+    return hashlib.blake2b(contents, digest_size=len(WRONG)).digest()
+
+
+def sealed(note: bytes) -> bytes:
+    return note + zlib.crc32(note).to_bytes(4, "little")
+
+
+class Witness:
+    def __init__(self, data_dir: object = None) -> None:
+        self.path = ""
+        if isinstance(data_dir, (str, bytes, os.PathLike)):
+            self.path = os.path.abspath(os.path.join(os.fsdecode(data_dir), FILE_NAME))
+        self.awaited: tuple[int, int, bytes] | None = None  # the note of the last run, until the replay has reached it
+        self._last = 0, 0  # the slot and the CRC of the last command
+        self._rests_until = 0.0
+        with contextlib.suppress(OSError, ValueError, struct.error), open(self.path, "rb") as file:
+            data = file.read(NOTE.size + 4)
+            version, slot, crc, digest = NOTE.unpack_from(data)
+            if data == sealed(data[:NOTE.size]) and version == DIGEST_VERSION:
+                self.awaited = slot, crc, digest
+
+    def reach(self, slot: int, command: bytes) -> bytes | None:
+        """Returns the digest that the last run had after this command, if it has noted one."""
+        self._last = slot, zlib.crc32(command)
+        if self.awaited is None or slot < self.awaited[0]:
+            return None
+        awaited, self.awaited = self.awaited, None
+        return awaited[2] if awaited[:2] == self._last else None
+
+    def _write(self, slot: int, crc: int, digest: bytes) -> None:
+        with contextlib.suppress(OSError):  # The earlier note stays true.
+            descriptor = os.open(self.path, os.O_WRONLY | os.O_CREAT, 0o600)
+            try:
+                os.write(descriptor, sealed(NOTE.pack(DIGEST_VERSION, slot, crc, digest)))
+            finally:
+                os.close(descriptor)
+
+    def note(self, contents: bytes | None) -> None:
+        if self.path and contents and self.awaited is None:
+            self._write(*self._last, digest_of(contents))
+
+    def note_if_cheap(self, contents: Callable[[], bytes | None]) -> None:
+        now = time.monotonic()
+        if self.path and self.awaited is None and now + CREDIT_SECONDS >= self._rests_until:
+            began = time.thread_time()
+            self.note(contents())
+            self._rests_until = max(now, self._rests_until) + REST_FACTOR * (time.thread_time() - began)
+
+    def note_wrong(self) -> None:
+        if self.path:
+            self._write(*(self.awaited or self._last)[:2], WRONG)
