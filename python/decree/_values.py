@@ -13,7 +13,7 @@ that writes these bytes.
 
 Further parts, which release 0.3.0 ignores, keep a meaning when the program changes. After the value of an enum comes its name;
 for a Flag, the names of its bits with "|" between them, and the bits that have no name. In a state, the attributes of a
-constant of the program are followed by its name.
+constant of the program are followed by its name. Commit 5d60385f is the first that writes these parts.
 
 Values that those forms would change have the forms of _exact.py. A reader of release 0.3.0 takes their names for classes that
 it lacks, so it stops instead of computing with another value.

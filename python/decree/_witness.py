@@ -7,6 +7,7 @@ the digests would take more than a twentieth of the time. It is not synced: afte
 
 The file has the version of the digest (4 bytes), a slot (8), the CRC-32 of its command (4), the digest of the state after it
 (16), and the CRC-32 of all that (4), little-endian. A digest of zeros says that the state differed from that of a majority.
+Commit 5d60385f is the first that writes it.
 """
 import contextlib
 import hashlib
