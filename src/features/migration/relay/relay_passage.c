@@ -841,7 +841,7 @@ static struct passage *passage_new(struct grpc_call *call)
         etcd_fail(call, ETCD_NO_MEMORY);
         return NULL;
     }
-    passage->relay = call_relay(call);
+    passage->relay = call_services(call)->hooks.follower; /* relay_open() has put it there */
     passage->call = call;
     passage->spools.heap = memory != NULL ? &memory->spool_heap : NULL;
     passage->hearing = (struct relay_hearing){
