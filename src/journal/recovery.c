@@ -584,7 +584,9 @@ static int recovery_run(struct recovery *recovery)
     if (result != 0 || (result = check_no_salvage(recovery)) != 0)
         return result;
     if (highest == 0)
-        return recovery_corrupt(recovery, position_make(1, 0), "the file is missing");
+        return store_error_set(recovery->error, DECREE_CORRUPT, 0,
+                               "%s lacks its journal: all files NUMBER.journal are missing",
+                               journal->directory);
     if ((result = find_first(recovery, highest)) != 0)
         return result;
     for (uint64_t number = recovery->first; number <= highest; number++)

@@ -468,10 +468,10 @@ static int explain_incomplete(const struct host_store *store, int otherwise, cha
             strerror(damage.read_error));
     return sentence_fail(
         error_text, DECREE_CORRUPT,
-        "%.400s is damaged, missing or unreadable, and no other member has its keys; "
+        "%.400s is %s, and no other member has its keys; "
         "put back a copy of this file, or restore a snapshot. To give up the damaged records, and get a "
         "list of them, start once with --accept-damaged-values",
-        path);
+        path, access(path, F_OK) == 0 ? "damaged" : "missing");
 }
 
 int host_store_explain(const struct host_store *store, int error, char *error_text)

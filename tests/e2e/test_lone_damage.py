@@ -154,8 +154,8 @@ def start_somehow(cluster):
     if serves(cluster):
         return ""
     advice = node.text_of_log().splitlines()[-1]
-    if "start once with --accept-damaged-values" in advice:
-        assert serves(cluster, "--accept-damaged-values"), node.text_of_log()
+    if flags := re.search("start once with ((?:--force-new-cluster )?--accept-damaged-values)", advice):
+        assert serves(cluster, *flags[1].split()), node.text_of_log()
         return ""
     result = run_remedy(node.data, "recover", "--data", node.data) if "decree recover" in advice else None
     if result and result.returncode == 0:
@@ -308,7 +308,8 @@ def test_slab_files_outlive_their_checkpoint_and_the_end_of_the_journal(make_clu
             path.unlink()
     for name in ["0000000001.journal"] * keeps_beginning + ["base.snapshot"] * bool(base_bytes):
         shutil.copy(tmp_path / name, folder)
-    assert "decree recover" in refused_start(cluster, "--memory-limit", "64MiB")
+    advice = refused_start(cluster, "--memory-limit", "64MiB")
+    assert "--accept-damaged-values --data NEW_DIR" in advice and "decree recover" not in advice
     assert "--accept-damaged-values --data NEW_DIR" in refusal(node.data, "recover", "--data", node.data)
     node.data = str(tmp_path / "new")
     report = run("snapshot", "restore", str(folder), "--accept-damaged-values", "--data", node.data).stderr

@@ -14,7 +14,7 @@ import pytest
 from etcd_files import database, put
 from nodes import DECREE
 from rpc import messages
-from test_checkpoint import value_of, values
+from test_checkpoint import compact, value_of, values
 from test_slab_files import ALL, SMALL_JOURNAL, fill, flip, slab_files
 from wait import wait_until
 
@@ -278,6 +278,60 @@ def test_a_start_that_a_damaged_slab_file_stops_changes_nothing(make_cluster, te
     node.kill()
     flip(node.data, text)
     assert "start once with --accept-damaged-values" in refused_start(cluster)
+
+
+@pytest.mark.parametrize("key, text", [("small", b"a small value"), ("k008", value_of(8))], ids=["small", "large"])
+def test_a_salvage_with_a_whole_checkpoint_loses_only_the_damaged_record(make_cluster, tmp_path, key, text):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = cluster.nodes[0]
+    node.client.put(b"small", b"a small value")
+    node.client.put(b"gone", b"deleted later")
+    fill(cluster)
+    compact(node, node.client.delete(b"gone").header.revision)
+    node.kill()
+    flip(node.data, text)
+    damaged, node.data = node.data, str(tmp_path / "new")
+    before = contents(damaged)
+    report = run("snapshot", "restore", damaged, "--accept-damaged-values", "--data", node.data).stderr
+    assert re.findall(r'(write_lost|write_in_doubt) (\S+)', report) == [("write_lost", f'key="{key}"')]
+    assert contents(damaged) == before
+    cluster.started()
+    assert {pair.key for pair in node.client.range(b"g", b"t").kvs} == {*ALL, b"small"} - {key.encode()}
+
+
+def test_damage_in_a_slab_file_and_in_the_journal_gets_one_remedy_at_once(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    cluster.nodes[0].client.put(b"small", b"a small value")
+    node = fill(cluster)
+    node.client.put(b"before", b"1")
+    revision = node.client.put(b"lost", b"in the gap").header.revision
+    node.client.put(b"after", b"1")
+    node.kill()
+    flip(node.data, b"a small value")
+    for segment in pathlib.Path(node.data).glob("*.journal"):
+        segment.write_bytes(segment.read_bytes().replace(b"in the gap", b"IN THE GAP"))
+    remedy = "--force-new-cluster --accept-damaged-values"
+    for said in refused_start(cluster), refused_start(cluster, "--accept-damaged-values"), *refused_recoveries(cluster):
+        assert remedy in said and "snapshot restore" not in said and "run `decree recover" not in said
+    node.start(cluster.spec, [*cluster.arguments, *remedy.split()])
+    wait_until(lambda: "ready name=" in node.text_of_log(), 120, "the member serves")
+    assert re.search(f'write_lost key="lost" .* after_revision={revision - 1} ', node.text_of_log())
+    assert values(node) == ALL
+
+
+def test_a_refusal_says_which_files_are_missing(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.kill()
+    path = slab_files(node.data)[0]
+    whole = path.read_bytes()
+    path.unlink()
+    said = refused_start(cluster)
+    assert f"{path.name} is missing, and" in said and "slab_damaged" not in said
+    path.write_bytes(whole)
+    for segment in pathlib.Path(node.data).glob("*.journal"):
+        segment.unlink()
+    assert "all files NUMBER.journal are missing" in refused_start(cluster)
 
 
 @pytest.mark.parametrize("end", ["kill", "terminate"])

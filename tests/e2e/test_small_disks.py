@@ -90,6 +90,9 @@ def test_a_member_that_its_peers_have_filled_returns_when_the_live_data_fit(make
     wait_until(lambda: "compact --all" in subprocess.run([DECREE, "diagnose", "--no-probe", "--endpoints", large.endpoint],
                                                          capture_output=True, text=True, timeout=60).stdout,
                60, "diagnose names the remedy", pause=0.3)
+    wait_until(lambda: f"The disk of {small.name} is full, so it cannot keep up" in subprocess.run(
+        [DECREE, "events", "--endpoints", large.endpoint], capture_output=True, text=True, timeout=60).stdout,
+               60, "the events have the moment", pause=0.3)
     assert "store_given_up" not in small.text_of_log()
     if event in ("restart", "replacement", "ballast"):
         small.kill()
@@ -111,6 +114,7 @@ def test_a_member_that_its_peers_have_filled_returns_when_the_live_data_fit(make
     if small.process is None:
         cluster.start(small)
     wait_until_back(small)
+    assert "slab_damaged" not in small.text_of_log()
     assert event == "ballast" or "journal_stuck" not in small.text_of_log()
     subprocess.run([DECREE, "member", "status", "--wait", "--endpoints", large.endpoint], check=True, timeout=120)
     cluster.nodes[2].kill()

@@ -32,7 +32,14 @@ static void log_loss(void *context, const struct kv_loss *loss)
 
     if (loss->last != INT64_MAX)
         (void)snprintf(last, sizeof(last), "%" PRId64, loss->last);
-    if (loss->key.size > 0)
+    if (loss->file != 0 && loss->key.size > 0)
+        log_error(logger, "write_lost",
+                  "key=\"%s\" revision=%" PRId64
+                  " reason=\"the record is damaged, perhaps in its key too\""
+                  " hint=\"unless a later write has replaced it, the key is gone or has an earlier "
+                  "value; put or delete it again\"",
+                  shown_bytes(loss->key.data, loss->key.size).text, loss->first);
+    else if (loss->key.size > 0)
         log_error(
             logger, "write_lost",
             "key=\"%s\" revision=%" PRId64
@@ -44,7 +51,7 @@ static void log_loss(void *context, const struct kv_loss *loss)
             logger, "write_lost",
             "first_revision=%" PRId64
             " last_revision=%s reason=\"records between these revisions may be missing, and their keys "
-            "cannot be read\" hint=\"compare with a backup\"",
+            "cannot be read\" hint=\"keys may be gone or have earlier values; compare with a backup\"",
             loss->first, last);
 }
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "array.h"
 #include "aside.h"
@@ -115,6 +116,13 @@ static int trial_load_next(void *context, void *load, const uint8_t *data, size_
     return 0;
 }
 
+/* The start will log these losses itself. */
+static void ignore_loss(void *context, const struct kv_loss *loss)
+{
+    (void)context;
+    (void)loss;
+}
+
 static int trial_load_end(void *context, void *load, bool accept)
 {
     struct recovery_trial *trial = context;
@@ -126,6 +134,8 @@ static int trial_load_end(void *context, void *load, bool accept)
     trial->load_error = trial->next_error != 0 ? trial->next_error : error;
     trial->has_checkpoint = true;
     drop_named_files(trial->spares, &trial->store.folder);
+    if (trial->options->accepts_damage && trial->load_error == 0)
+        (void)kv_give_up_damage(trial->store.backend.stores.kv, ignore_loss, NULL);
     note_damaged_table(trial);
     return 0;
 }
@@ -222,10 +232,10 @@ static int judge(const struct recovery_trial *trial, char *error_text)
             strerror(trial->damage.read_error));
     return sentence_fail(
         error_text, DECREE_CORRUPT,
-        "%.400s is damaged or missing, so the new cluster would not start; put back a copy of this "
+        "%.400s is %s, so the new cluster would not start; put back a copy of this "
         "file, or recover another member. To give up the damaged records, and get a list of them, "
-        "start this member once with --force-new-cluster --accept-damaged-values",
-        path);
+        "start this member once with " RECOVERY_DESPITE_DAMAGE,
+        path, access(path, F_OK) == 0 ? "damaged" : "missing");
 }
 
 static int find_slab_files(struct recovery_trial *trial, char *error_text)
@@ -354,4 +364,20 @@ int recovery_trial_run(const struct recovery_trial_options *options, char *error
         error = set_spares_aside(&spares, options->data_dir, error_text);
     free(spares.numbers);
     return error;
+}
+
+enum recovery_outlook recovery_trial_foresee(const struct recovery_trial_options *options,
+                                             bool *ret_is_log_damaged)
+{
+    struct fs *fs = options->fs != NULL ? options->fs : fs_system();
+    struct recovery_spares spares = {.count = 0};
+    struct engine_recovery log = {.decided = 0};
+    char text[SENTENCE_BYTES] = "";
+    int error = run_once(options, fs, NULL, &log, &spares, text);
+
+    free(spares.numbers);
+    *ret_is_log_damaged = log.damaged;
+    if (error != DECREE_CORRUPT)
+        return RECOVERY_MAY_WORK;
+    return strstr(text, RECOVERY_DESPITE_DAMAGE) != NULL ? RECOVERY_NEEDS_LOSSES : RECOVERY_FAILS;
 }

@@ -26,4 +26,16 @@ struct recovery_trial_options { /* all borrowed */
  * Errors, with a text of SENTENCE_BYTES: as host_recover(), and as snapshot_base_load(). */
 int recovery_trial_run(const struct recovery_trial_options *options, char *error_text);
 
+#define RECOVERY_DESPITE_DAMAGE "--force-new-cluster --accept-damaged-values"
+
+enum recovery_outlook {
+    RECOVERY_MAY_WORK,
+    RECOVERY_NEEDS_LOSSES, /* It works only with RECOVERY_DESPITE_DAMAGE. */
+    RECOVERY_FAILS         /* Too little of the folder is whole. */
+};
+
+/* Lets a refusal choose its advice. It logs nothing and changes no file. */
+enum recovery_outlook recovery_trial_foresee(const struct recovery_trial_options *options,
+                                             bool *ret_is_log_damaged);
+
 #endif

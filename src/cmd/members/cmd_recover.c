@@ -286,7 +286,8 @@ int cmd_recover(int argc, char **argv)
     logger_stderr_init(&logger, DECREE_LOG_ERROR, LOG_FORMAT_TEXT);
     error = recover_folder(&recover, &logger.logger, error_text);
     if (error != 0) {
-        if ((error == DECREE_CORRUPT && !recover_is_of_log(recover.data)) ||
+        if ((error == DECREE_CORRUPT && !recover_is_of_log(recover.data) &&
+             strstr(error_text, RECOVERY_DESPITE_DAMAGE) == NULL) ||
             (error == DECREE_NOT_FOUND &&
              (folder_has_saved_state(recover.layout.home) ||
               folder_has_ending(recover.layout.home, SEGMENT_ENDING))) ||

@@ -15,6 +15,7 @@
 #include "failpoint_port.h"
 #include "folder_salvage.h"
 #include "member_memory.h"
+#include "recovery_trial.h"
 #include "replica_start.h"
 #include "serve_arguments.h"
 #include "serve_folder.h"
@@ -167,6 +168,37 @@ static int advise_salvage(const struct folder_layout *layout, int error, char *s
     return error;
 }
 
+/* A start stops at the first damage, so its refusal may name a remedy that other damage defeats. */
+static void correct_remedy(const struct serve_options *options, char *sentence)
+{
+    char *recover = strstr(sentence, ", or run `decree recover --data ");
+    char *flag = strstr(sentence, "start once with --accept-damaged-values");
+    char *remedy = recover != NULL ? recover : flag;
+    enum recovery_outlook outlook;
+    bool is_log_damaged;
+    size_t room;
+
+    if (remedy == NULL)
+        return;
+    room = SENTENCE_BYTES - (size_t)(remedy - sentence);
+    outlook = recovery_trial_foresee(
+        &(struct recovery_trial_options){.data_dir = options->data_dir,
+                                         .fs = options->fs,
+                                         .memory_limit = &options->memory_limit},
+        &is_log_damaged);
+    if (recover != NULL && outlook == RECOVERY_FAILS)
+        *remedy = '\0';
+    else if (recover != NULL && outlook == RECOVERY_NEEDS_LOSSES)
+        (void)snprintf(
+            remedy, room,
+            ". A slab file is damaged or missing too. To give up what is damaged, and get a "
+            "list of it, start once with " RECOVERY_DESPITE_DAMAGE);
+    else if (is_log_damaged && outlook == RECOVERY_NEEDS_LOSSES)
+        (void)snprintf(remedy, room,
+                       "start once with " RECOVERY_DESPITE_DAMAGE
+                       ", because the journal is damaged too");
+}
+
 static int serve_from_folder(struct serve_settings *settings, const struct serve_flags *flags,
                              const struct logger *logger, char *sentence)
 {
@@ -185,6 +217,8 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     warn_of_openssl(logger);
     error = serve_folder_run(settings, may_wait ? replica_serve : serve_run, sentence);
     options->shared_flags = NULL;
+    if (error == DECREE_CORRUPT)
+        correct_remedy(options, sentence);
     return advise_salvage(&settings->layout, error, sentence);
 }
 

@@ -167,7 +167,7 @@ static void get_status(struct backend *base, struct backend_status *ret_status)
         ret_status->trouble =
             damage.read_error != 0
                 ? "the disk cannot read a slab file; see slab_unreadable in the log"
-                : "a slab file has damage that no peer has mended yet; see slab_damaged in the log";
+                : "a slab file is damaged or missing; see slab_damaged or slab_file_flawed in the log";
 }
 
 static struct engine_progress get_progress(struct backend *backend, decree_node_id member)

@@ -384,6 +384,11 @@ static uint64_t resident_file_bytes(void)
 
 /* ---- events ---- */
 
+static bool is_missing(const char *path)
+{
+    return access(path, F_OK) != 0 && errno == ENOENT;
+}
+
 static void report_damage(const struct slab_files *files, const struct slab_event *event,
                           const char *path, const char *effect)
 {
@@ -454,7 +459,9 @@ static void files_report(void *context, const struct slab_event *event)
         report_damage(files, event, path, "calls that need these values fail");
         break;
     case SLAB_TABLE_DAMAGED:
-        report_damage(files, event, path, "the member cannot serve");
+        /* A missing file reads as zeros, and has had its own line. */
+        if (event->error != 0 || !is_missing(path))
+            report_damage(files, event, path, "the member cannot serve");
         break;
     case SLAB_TABLE_NEEDED:
         report_damage(files, event, path, "the process ends");

@@ -66,9 +66,9 @@
     X(EXTRA_BASE, DECREE_IDENTITY, "{name} has a base.snapshot, but its cluster began without one; remove that file") \
     X(MISSING_BASE, DECREE_IDENTITY, "{name} lacks the base.snapshot that its cluster began with; put that file " \
       "back, or empty the data directory and run `{replace} {name}`") \
-    X(OWNER_UNKNOWN, DECREE_CORRUPT, "{detail}; if a majority of the members runs, empty the directory, run " \
-      "`{replace} NAME` against them, and start this member again; otherwise run `{recover}` on a member whose " \
-      "file \"identity\" is whole") \
+    X(OWNER_UNKNOWN, DECREE_CORRUPT, "{detail}; keep the directory, because it may have the only copy of the data. " \
+      "If a majority of the members runs, move it away, run `{replace} NAME` against them, and start this member " \
+      "again; otherwise run `{recover}` on a member whose file \"identity\" is whole") \
     /* Its state */ \
     X(NO_ENGINE, CAUSE, "cannot set up the core: {detail}") \
     X(CANNOT_LOAD, CAUSE, "the data directory has a saved state, which this machine cannot load; give the " \

@@ -265,10 +265,10 @@ static const char *known_failure(const struct examination *examination)
     if (outage != NULL)
         return outage;
     backend->ops->status(backend, &status);
+    if (status.is_disk_full && !examination->as_json)
+        return "the disk of this member is full, so it cannot keep up with the cluster";
     if (status.catching_up != NULL)
         return status.catching_up;
-    if (status.is_disk_full && !examination->as_json)
-        return "the disk of this member is full, so it votes for nothing";
     return status.expects_leader ? status.stall : etcd_error_text(ETCD_NO_LEADER);
 }
 
@@ -371,6 +371,9 @@ void health(struct http_call *call)
     examination->as_json = true;
     examination->checks[0] = serializable ? SERIALIZABLE_READ : LINEARIZABLE_READ;
     examination->web->backend->ops->status(examination->web->backend, &status);
+    if (reason == NULL && !serializable &&
+        status.is_disk_full) /* It may be why no leader is known. */
+        reason = no_room_reason(examination, &status, http_call_request(call)->query);
     if (reason == NULL && !serializable && !status.expects_leader)
         reason = "RAFT NO LEADER";
     if (reason == NULL && !serializable)

@@ -446,7 +446,7 @@ static void pass(unsigned ticks, bool link_works, uint64_t sync_ms)
     }
 }
 
-static void short_silences_count_as_breaks_but_an_own_stall_does_not(void **state)
+static void an_ended_connection_is_a_break_but_a_pause_is_not(void **state)
 {
     (void)state;
     vitals.on_change = on_change;
@@ -464,6 +464,12 @@ static void short_silences_count_as_breaks_but_an_own_stall_does_not(void **stat
     assert_int_equal(vitals.peers[1].breaks.count, 0);
     for (unsigned i = 0; i < 3; i++) {
         pass(4, false, 1);
+        pass(10, true, 1);
+    }
+    assert_int_equal(vitals.peers[1].breaks.count, 0);
+    for (unsigned i = 0; i < 3; i++) {
+        pass(4, false, 1);
+        reading.link_breaks[1]++;
         pass(10, true, 1);
     }
     assert_int_equal(occasions_recent(&vitals.peers[1].breaks, reading.now_ms), 3);
@@ -602,7 +608,7 @@ int main(void)
         cmocka_unit_test(a_flood_of_events_pushes_out_no_other_kind),
         cmocka_unit_test(each_kind_of_event_has_a_sentence),
         cmocka_unit_test(a_leader_that_is_found_again_is_news_only_after_a_loss),
-        cmocka_unit_test(short_silences_count_as_breaks_but_an_own_stall_does_not),
+        cmocka_unit_test(an_ended_connection_is_a_break_but_a_pause_is_not),
         cmocka_unit_test(commands_are_undecided_only_under_a_leader),
         cmocka_unit_test(an_election_gets_its_time_after_the_quorum_is_back),
         cmocka_unit_test(a_replaced_connection_counts_only_while_heartbeats_pass),

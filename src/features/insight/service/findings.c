@@ -217,10 +217,10 @@ static void find_no_room(struct findings *findings, uint64_t self_id,
             &(struct finding){
                 "disk_full",
                 "Free space on that disk or enlarge it, but delete nothing in the data "
-                "folder. If the other members have a quorum, you can instead delete keys "
+                "folder. If another member still takes writes, you can instead delete keys "
                 "there, and run `decree compact --all`. The member then continues by itself.",
                 SEVERITY_CRITICAL, self_id, .since_ms = findings->insight->vitals.disk_waits_ms},
-            "The disk of %s is full, so it votes for nothing.", findings->self.text);
+            "The disk of %s is full, so it cannot keep up with the cluster.", findings->self.text);
     else if (status->is_disk_low)
         findings_add(findings,
                      &(struct finding){

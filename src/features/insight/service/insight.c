@@ -232,10 +232,10 @@ static void follow_calls(struct insight *insight, uint64_t now_ms)
 /* The others have events of their own, or repeat what the chronicle has. */
 static bool is_recorded(const struct insight *insight, const struct finding *finding)
 {
-    static const char *const KINDS[] = {"heavy_client", "key_grows",  "prefix_grows", "quota_near",
-                                        "disk_slow",    "disk_stuck", "link_flaps",   "no_leader",
-                                        "certificate",  "disk_near",  "leases",       "calls_fail",
-                                        "undecided",    "link_stalls"};
+    static const char *const KINDS[] = {"heavy_client", "key_grows",   "prefix_grows", "quota_near",
+                                        "disk_slow",    "disk_stuck",  "link_flaps",   "no_leader",
+                                        "certificate",  "disk_near",   "leases",       "calls_fail",
+                                        "undecided",    "link_stalls", "disk_full"};
 
     if (strcmp(finding->kind, "alarm") == 0)
         return finding->subject != ALARM_NOSPACE || insight->growth.has_scanned;

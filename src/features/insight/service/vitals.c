@@ -37,13 +37,12 @@ uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms)
 static void follow_link(const struct vitals *vitals, struct peer_vitals *peer, bool has_ended,
                         bool has_received)
 {
-    bool is_silent = !peer->is_heard || vitals->now_ms - peer->received_ms > vitals->silence_ms;
-
-    if (peer->is_broken && has_received && !is_silent) {
+    peer->is_silent = !peer->is_heard || vitals->now_ms - peer->received_ms > vitals->silence_ms;
+    if (peer->is_broken && has_received && !peer->is_silent) {
         peer->is_broken = false;
         peer->mended_ms = vitals->now_ms;
     } else if (!peer->is_broken &&
-               (is_silent || (has_ended && vitals->now_ms - peer->mended_ms >= SETTLE_MS))) {
+               (!peer->is_heard || (has_ended && vitals->now_ms - peer->mended_ms >= SETTLE_MS))) {
         peer->is_broken = true;
         occasions_add(&peer->breaks, vitals->now_ms);
     }
@@ -90,8 +89,8 @@ static void follow_peer(struct vitals *vitals, const struct vitals_reading *read
     if (vitals->now_ms < vitals->blind_until_ms)
         return;
     follow_hearing(vitals, seat, (reading->heard >> seat & 1) != 0);
-    if (was_replaced &&
-        !peer->is_broken) { /* a peer that is silent altogether is another trouble */
+    /* A peer that is silent altogether is another trouble. */
+    if (was_replaced && !peer->is_broken && !peer->is_silent) {
         occasions_add(&peer->replacements, vitals->now_ms);
         vitals->on_change(vitals->context, VITALS_LINK_REPLACED, seat, 0);
     }

@@ -2,8 +2,8 @@
 /* vitals.h -- follows a member's links, disk and leaders over time, and notices when they change.
  *
  * It gets a reading several times a second, and has no clock and no other input. A link has a break when its
- * connection ends, or when nothing arrives for several heartbeats. That is less than an election timeout, so a link
- * can flap while its peer never counts as lost.
+ * connection ends, or when its peer counts as lost. A shorter silence is no break, because a busy peer causes
+ * such silences too.
  */
 #ifndef DECREE_ETCD_VITALS_H
 #define DECREE_ETCD_VITALS_H
@@ -23,7 +23,7 @@ struct occasions { /* the times of the latest ones */
 
 struct peer_vitals {
     decree_node_id id; /* 0: the seat is free */
-    bool is_heard, is_broken, was_heard, is_reported;
+    bool is_heard, is_silent, is_broken, was_heard, is_reported;
     uint64_t since_ms;    /* when is_heard last changed */
     uint64_t received_ms; /* when bytes last came */
     uint64_t mended_ms;   /* when the last break ended */

@@ -8,6 +8,7 @@
 #include "kv_build.h"
 #include "kv_inside.h"
 #include "salvaged_records.h"
+#include "store_files.h"
 
 /* No store gets so far, so a higher revision in a record is damage. */
 #define REVISION_MAX (INT64_C(1) << 60)
@@ -55,24 +56,43 @@ static struct kv *load_saved(const struct kv_salvage *salvage, const struct kv_o
     return kv;
 }
 
-/* Returns NULL if anything is damaged. A whole list then still shows the revisions of the damaged and the missing slabs. */
-static struct kv *load_exactly(struct rebuilding *rebuilding, const struct kv_options *options)
+/* Only an incomplete store can give up records, so this drops the index. kv_give_up_damage() builds it again. */
+static void make_incomplete(struct kv *kv)
 {
-    struct kv *kv = load_saved(rebuilding->salvage, options);
-    struct kv_damage damage;
-    bool is_whole;
+    struct lease *lease;
 
-    rebuilding->salvage->lacks_list = kv == NULL;
+    index_release(&kv->index);
+    for (size_t at = 0; (lease = leases_next(&kv->leases, &at)) != NULL;)
+        lease_keys_release(&lease->keys, &kv->allocator);
+    kv->is_incomplete = true;
+}
+
+/* A whole list says which records are alive, so only the damaged ones are lost. Returns NULL if the saved store is damaged itself,
+ * or if the disk cannot read a slab. */
+static struct kv *load_by_list(struct rebuilding *rebuilding, const struct kv_options *options)
+{
+    struct kv_salvage *salvage = rebuilding->salvage;
+    struct kv *kv = load_saved(salvage, options);
+    struct kv_damage damage;
+    uint64_t lost;
+
+    salvage->lacks_list = kv == NULL;
     if (kv == NULL)
         return NULL;
-    is_whole = kv_is_complete(kv);
+    for (uint32_t i = 0; i < kv->store.slab_count; i++) {
+        if (slab_is_sound(&kv->store.slabs[i]))
+            continue;
+        store_note_damage(&kv->store, &kv->store.slabs[i], SLAB_BAD_TABLE);
+        if (kv_is_complete(kv))
+            make_incomplete(kv);
+    }
+    lost = kv_give_up_damage(kv, salvage->report_loss, salvage->context);
+    salvage->is_exact = kv_is_complete(kv) && lost == 0;
+    if (kv_is_complete(kv))
+        return kv;
     for (uint32_t from = 0; kv_damage_next(kv, from, &damage); from = damage.slab + 1)
         salvaged_records_note_loss(&rebuilding->records, damage.range.first.main,
                                    damage.range.last.main);
-    for (uint32_t i = 0; is_whole && i < kv->store.slab_count; i++)
-        is_whole = slab_is_sound(&kv->store.slabs[i]);
-    if (is_whole)
-        return kv;
     kv_free(kv);
     return NULL;
 }
@@ -380,9 +400,9 @@ struct kv *kv_salvage(struct kv_salvage *salvage, const struct kv_options *optio
 {
     struct rebuilding rebuilding = {.salvage = salvage, .folder = options->folder};
 
-    rebuilding.kv = salvage->is_outdated ? NULL : load_exactly(&rebuilding, options);
-    salvage->is_exact = rebuilding.kv != NULL;
-    if (salvage->is_exact)
+    salvage->is_exact = false;
+    rebuilding.kv = salvage->is_outdated ? NULL : load_by_list(&rebuilding, options);
+    if (rebuilding.kv != NULL)
         return rebuilding.kv;
     rebuilding.kv = kv_new(options);
     salvage->error = rebuilding.kv != NULL ? rebuild(&rebuilding) : SLAB_NO_MEMORY;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_salvage.h -- makes a store of what is left of a damaged checkpoint and its slab files, and names what may be wrong in it.
  *
- * If the image and all that it names are whole, the store is exact. Otherwise each key gets its latest record that can be found, and
- * the history is dropped. A record that was found is a true one, but a later one of its key may be gone:
+ * If the image and all that it names are whole, the store is exact. If only slab files are damaged, it lacks just the damaged records,
+ * as after kv_give_up_damage(). If the image is damaged, each key gets its latest record that can be found, and the history is
+ * dropped. A record that was found is a true one, but a later one of its key may be gone:
  *
  *     by damage        Keys up to the last revision that may be lost are in doubt.
  *     by compaction    It removes a tombstone while an older file still has the put, and only the list says that this is dead.
@@ -23,7 +24,7 @@ struct kv_salvage {
     struct kv_bytes saved; /* any bytes, or none */
     bool is_snapshot;      /* they were a snapshot (snapshot.h), and not an image */
     bool is_outdated; /* The snapshot is older than the slab files, so their later records count. */
-    /* A loss without a key has no count, and its records may not have existed. Its file is 0. */
+    /* If the file of a loss is 0, it has no count, and its records may not have existed. */
     void (*report_loss)(void *context, const struct kv_loss *loss);
     void (*report_doubt)(void *context, struct kv_bytes key);
     void *context;
