@@ -313,6 +313,7 @@ def test_damage_in_a_slab_file_and_in_the_journal_gets_one_remedy_at_once(make_c
     remedy = "--force-new-cluster --accept-damaged-values"
     for said in refused_start(cluster), refused_start(cluster, "--accept-damaged-values"), *refused_recoveries(cluster):
         assert remedy in said and "snapshot restore" not in said and "run `decree recover" not in said
+    os.unlink(node.log)
     node.start(cluster.spec, [*cluster.arguments, *remedy.split()])
     wait_until(lambda: "ready name=" in node.text_of_log(), 120, "the member serves")
     assert re.search(f'write_lost key="lost" .* after_revision={revision - 1} ', node.text_of_log())

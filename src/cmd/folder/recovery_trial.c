@@ -375,6 +375,8 @@ enum recovery_outlook recovery_trial_foresee(const struct recovery_trial_options
     char text[SENTENCE_BYTES] = "";
     int error = run_once(options, fs, NULL, &log, &spares, text);
 
+    if (error == 0 && (log.damaged || log.first_missing != 0))
+        error = list_losses(options, fs, &log, &spares, text);
     free(spares.numbers);
     *ret_is_log_damaged = log.damaged;
     if (error != DECREE_CORRUPT)

@@ -34,7 +34,7 @@ enum recovery_outlook {
     RECOVERY_FAILS         /* Too little of the folder is whole. */
 };
 
-/* Lets a refusal choose its advice. It logs nothing and changes no file. */
+/* Lets a refusal choose its advice. It changes no file, and the options should have no logger. */
 enum recovery_outlook recovery_trial_foresee(const struct recovery_trial_options *options,
                                              bool *ret_is_log_damaged);
 

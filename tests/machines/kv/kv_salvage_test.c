@@ -81,7 +81,11 @@ static void assert_restorable(const struct kv *kv)
 static unsigned salvage(struct member *member, struct kv_bytes saved, bool is_snapshot,
                         struct report *ret_report)
 {
-    struct kv_salvage salvage = {saved, is_snapshot, note_loss, note_key, ret_report, .error = 0};
+    struct kv_salvage salvage = {.saved = saved,
+                                 .is_snapshot = is_snapshot,
+                                 .report_loss = note_loss,
+                                 .report_doubt = note_key,
+                                 .context = ret_report};
     struct kv_options options = options_of(member);
     unsigned differing = 0;
     struct kv *kv;
