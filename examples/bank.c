@@ -20,7 +20,9 @@
 #endif
 
 #define ACCOUNTS 4
+#ifndef EUROS_MAX /* A release with another limit would be a faulty upgrade. */
 #define EUROS_MAX 1000000
+#endif
 #define FEE_CENTS 50
 #define TIMEOUT_MS 30000
 #define SWITCH_TIMEOUT_MS 2000
@@ -107,6 +109,17 @@ static int bank_load(void *context, const void *data, size_t size)
     return 0;
 }
 
+/* The members compare this number, so a release that applies a command differently is noticed. */
+static uint64_t bank_digest(void *context)
+{
+    const struct bank *bank = context;
+    uint64_t digest = 1;
+
+    for (int i = 0; i < ACCOUNTS; i++)
+        digest = digest * UINT64_C(0x9e3779b97f4a7c15) + (uint64_t)bank->balances[i];
+    return digest;
+}
+
 DECREE_MACHINE(bank_machine, bank_apply, bank_save, bank_load)
 
 #if RELEASE >= 2
@@ -156,6 +169,7 @@ static void print_balances(void *argument, void *state)
 
 static void run_line(struct decree_node *node, const char *line)
 {
+    const char *fate_text;
     char *why = NULL;
     int error;
 
@@ -172,7 +186,9 @@ static void run_line(struct decree_node *node, const char *line)
     } else {
         error = decree_node_propose_wait(node, line, strlen(line), TIMEOUT_MS, print_result, NULL);
     }
-    if (error != 0)
+    if (error != 0 && why == NULL && decree_node_fate(node, NULL, &fate_text) != 0)
+        puts(fate_text);
+    else if (error != 0)
         puts(why != NULL ? why : decree_error_text(error));
     free(why);
     fflush(stdout);
@@ -200,6 +216,7 @@ int main(int argc, char **argv)
         free(why);
         return 1;
     }
+    decree_node_compare_states(node, bank_digest, 1);
     while (fgets(line, sizeof(line), stdin) != NULL) {
         line[strcspn(line, "\n")] = '\0';
         run_line(node, line);

@@ -107,7 +107,8 @@ int main(int argc, char **argv)
     struct decree_groups_options process = {.struct_size = sizeof(process),
                                             .name = argc == 3 ? argv[1] : "n1",
                                             .cluster = argc == 3 ? argv[2] : NULL,
-                                            .data_dir = argc == 3 ? argv[1] : "n1"};
+                                            .data_dir = argc == 3 ? argv[1] : "n1",
+                                            .waits_for_founders = true};
     struct decree_groups *groups = NULL;
     char *why = NULL, text[128];
     int error = decree_groups_open(&groups, &process, &why);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* error.h -- all errors that decree reports, in one table.
  *
- * Functions return 0 or one of these negative codes. decree_error_text() returns a sentence for
- * users, decree_error_name() a name for programs. Both return static strings, and any thread may
- * call them.
+ * Functions return 0 or one of these negative codes. decree_error_text() returns a sentence for users, decree_error_name() a
+ * name for programs. Both return static strings, and any thread may call them. The sentence for REFUSED speaks of members,
+ * but a switch or a save of machine.h may be refused too. Those calls give a text of their own; show that one instead.
  */
 #ifndef DECREE_ERROR_H
 #define DECREE_ERROR_H

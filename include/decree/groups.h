@@ -6,6 +6,7 @@
  *         .name = "n1",
  *         .cluster = "n1=127.0.0.1:7001,n2=127.0.0.1:7002,n3=127.0.0.1:7003",
  *         .data_dir = "./n1",
+ *         .waits_for_founders = true,
  *     };
  *     decree_groups_open(&groups, &process, NULL);
  *
@@ -30,7 +31,7 @@
  *
  * FATES. A group that has ended must be closed with decree_node_close(). The next step depends on its fate:
  *
- *     OUTDATED, DIVERGED    Open it again, with an empty machine. It repairs itself.
+ *     OUTDATED, DIVERGED    Open it again, with an empty machine. It repairs itself, also after the loss of a disk.
  *     FAILED                Open it again, with an empty machine. If the disk has failed a sync, all groups have ended:
  *                           first call decree_groups_close() and decree_groups_open().
  *     UNFIT                 Open it with a program that can run the machine's version; see machine.h.
@@ -68,6 +69,10 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     /* Receives log lines, on any thread; NULL: standard error. Those of a group have its name. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
     void *log_context;
+    /* This process takes part in a new group only after it has met each of the group's founders once, at any time since its
+     * data_dir was made. Set it at all processes: then one lost disk never loses a command. By default a quorum founds a
+     * group, and may do so a second time after such a loss. */
+    bool waits_for_founders;
 };
 
 /* Locks the data directory, listens, and starts the threads. No group runs yet. ret_error_text and the

@@ -20,10 +20,12 @@
  *
  * Until the switch, every member can go back to the old program. So under version 1 the new program must do what the
  * old one does: it applies commands alike, also those that it would refuse, saves bytes that the old one can load, and
- * has the same digest. After the switch there is no way back, because versions only rise.
+ * has the same digest; decree_node_compare_states() notices a mistake in that. After the switch there is no
+ * way back, because versions only rise.
  *
- * A member whose program cannot run the version in force changes nothing. Its open fails with VERSION, or it ends
+ * A member whose program cannot run the version in force changes no data. Its open fails with VERSION, or it ends
  * with DECREE_FATE_UNFIT before its machine gets a command or a state of that version. The text names the remedy.
+ * The files of a group may change all the same, because decree_groups_open() moves records from the shared journal there.
  *
  * All this holds for the machines of node.h and disk.h, and for each group of groups.h by itself. sim.h tests it.
  */
@@ -87,7 +89,8 @@ typedef void decree_machine_done(void *argument, int error, const char *text);
  *
  *   0         this version or a later one is in force at this node. Commands that are proposed from now on get it
  *   REFUSED   the time is up, and nothing has changed; text names a member that is silent or cannot run the version
- *   LOST      the time is up during the switch, or the node has ended or closes; the switch may still happen
+ *   LOST      the time is up during the switch, or the node has ended or closes; the switch may still happen. A member
+ *             that has stopped with its note must run the new program once more before it can go back to the old one
  *
  * Any thread may call this. After an error, done is not called: INVALID: this program cannot run the version; FULL,
  * CLOSED, NOMEM. */

@@ -96,7 +96,7 @@ static int order_check_switch(const struct node_order *order, struct host *host,
     if (progress.is_under_way)
         return sentence_fail(
             text, DECREE_LOST,
-            "the switch to version %u is under way, and may still happen; ask again",
+            "the switch to version %u is under way, and may still happen; ask again. A member that has stopped meanwhile may need the new program once more before it can go back",
             order->version);
     if (progress.obstacle == 0)
         return sentence_fail(

@@ -43,6 +43,7 @@ static struct process {
 
 static char root[40], cluster[160];
 static atomic_bool disks_are_full;
+static bool waits_for_founders;
 static uv_mutex_t lock;
 static uv_cond_t news;
 
@@ -134,7 +135,8 @@ static void open_process(int at)
                                             .heartbeat_ms = 30,
                                             .election_ms = 300,
                                             .log = keep_line,
-                                            .log_context = process};
+                                            .log_context = process,
+                                            .waits_for_founders = waits_for_founders};
 
     (void)snprintf(name, sizeof(name), "n%d", at + 1);
     (void)snprintf(process->folder, sizeof(process->folder), "%s/%s", root, name);
@@ -305,6 +307,80 @@ static void test_closed_groups_expose_a_wiped_process_and_new_groups_work(void *
     assert_int_equal(read_count(2, 7), 1);
 }
 
+/* Afterwards only n1 and n2 run, and no other process has met them. */
+static void begin_with_two_processes(void)
+{
+    for (int at = 0; at < PROCESSES; at++)
+        wipe(at);
+    open_process(0);
+    open_process(1);
+    open_group(0, 0);
+    open_group(1, 0);
+    propose(1, 0);
+}
+
+static void open_the_group_at_a_wiped_n2_and_at_n3(void)
+{
+    close_process(0);
+    close_process(2);
+    wipe(1);
+    for (int at = 1; at < 3; at++) {
+        open_process(at);
+        open_group(at, 0);
+    }
+}
+
+static void test_a_group_that_is_founded_twice_keeps_both_histories(void **state)
+{
+    (void)state;
+    begin_with_two_processes();
+    open_the_group_at_a_wiped_n2_and_at_n3();
+    propose(2, 0);
+    propose(2, 0);
+    open_process(0);
+    open_group(0, 0);
+    WAIT_UNTIL(fate(0, 0) != 0 || fate(1, 0) != 0);
+    assert_int_equal(fate(0, 0), DECREE_FATE_FOREIGN);
+    for (int at = 0; at < 3; at++)
+        WAIT_UNTIL(logged(at, "group_founded_twice group=g0 ") == 1);
+    assert_int_equal(read_count(1, 0), 2);
+    decree_node_close(node(0, 0));
+    assert_int_equal(decree_group_recover(processes[0].groups, "g0", NULL, NULL), 0);
+    assert_int_equal(try_open(0, 0, NULL, false), 0);
+    assert_int_equal(read_count(0, 0), 1);
+}
+
+static void expect_no_second_founding(void)
+{
+    open_the_group_at_a_wiped_n2_and_at_n3();
+    assert_int_equal(decree_node_read_wait(node(2, 0), 1500, NULL, NULL), DECREE_LOST);
+    WAIT_UNTIL(logged(1, "group_waits group=g0 peer=n1 ") == 1);
+    open_process(0);
+    open_group(0, 0);
+    assert_int_equal(read_count(2, 0), 1);
+}
+
+static void test_processes_that_wait_for_founders_found_no_group_twice(void **state)
+{
+    (void)state;
+    begin_with_two_processes();
+    waits_for_founders = true;
+    expect_no_second_founding();
+}
+
+static void test_a_process_exposes_a_disk_that_it_knows_from_another(void **state)
+{
+    (void)state;
+    begin_with_two_processes();
+    close_process(1);
+    open_process(2);
+    open_group(0, 1);
+    open_group(2, 1);
+    propose(2, 1);
+    WAIT_UNTIL(sleeps(2));
+    expect_no_second_founding();
+}
+
 /* ---- a full disk ---- */
 
 static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **state)
@@ -396,6 +472,7 @@ static void test_waits_can_be_ended_and_a_refused_change_says_why(void **state)
 {
     struct decree_change unknown = {.kind = DECREE_CHANGE_ADD, .to = "n9"};
     uv_thread_t thread;
+    uint64_t before;
     int outcome = 0;
     char *why;
 
@@ -406,8 +483,9 @@ static void test_waits_can_be_ended_and_a_refused_change_says_why(void **state)
     free(why);
     close_process(1);
     close_process(2);
+    before = count_proposals(); /* a leader has also proposed rosters */
     assert_int_equal(uv_thread_create(&thread, propose_for_ever, &outcome), 0);
-    WAIT_UNTIL(count_proposals() == 2);
+    WAIT_UNTIL(count_proposals() > before);
     decree_node_end_waits(node(0, 0));
     assert_int_equal(uv_thread_join(&thread), 0);
     assert_int_equal(outcome, DECREE_LOST);
@@ -462,7 +540,7 @@ static int setup(void **state)
     for (int at = 0; at < PROCESSES; at++)
         used += (size_t)snprintf(cluster + used, sizeof(cluster) - used, "%sn%d=127.0.0.1:%u",
                                  at == 0 ? "" : ",", at + 1, (unsigned)free_port());
-    disks_are_full = false;
+    disks_are_full = waits_for_founders = false;
     for (int at = 0; at < PROCESSES; at++)
         open_process(at);
     return 0;
@@ -484,6 +562,9 @@ int main(int argc, char **argv)
         TEST(test_a_wiped_process_founds_no_group_that_a_peer_has_closed),
         TEST(test_a_wiped_process_founds_no_group_that_a_silent_peer_may_have),
         TEST(test_closed_groups_expose_a_wiped_process_and_new_groups_work),
+        TEST(test_a_group_that_is_founded_twice_keeps_both_histories),
+        TEST(test_processes_that_wait_for_founders_found_no_group_twice),
+        TEST(test_a_process_exposes_a_disk_that_it_knows_from_another),
         TEST(test_a_process_starts_on_a_full_disk_and_removes_a_group),
         TEST(test_a_member_that_has_missed_all_moves_is_told),
         TEST(test_a_member_hears_that_its_peers_have_removed_the_group),

@@ -346,6 +346,18 @@ static void a_new_cluster_begins_with_the_oldest_version_without_its_last_founde
     expect_all();
 }
 
+static void a_new_cluster_begins_with_a_version_that_a_quorum_can_run(void **state)
+{
+    (void)state;
+    bed.version = 2;
+    start(0, 1, 2);
+    start(1, 2, 2);
+    pay(0);
+    start(2, 2, 2);
+    pay(2);
+    expect_all();
+}
+
 static void a_start_after_a_save_applies_nothing(void **state)
 {
     (void)state;
@@ -435,6 +447,7 @@ int main(void)
         NODES(a_member_that_joins_needs_only_the_version_in_force),
         NODES(a_member_that_has_dropped_the_version_in_force_cannot_join),
         ALL(a_new_cluster_begins_with_the_oldest_version_without_its_last_founder),
+        ALL(a_new_cluster_begins_with_a_version_that_a_quorum_can_run),
         ALL(a_start_after_a_save_applies_nothing),
         ALL(a_failed_conversion_ends_the_node_and_is_repeated),
         NODES(a_recovered_cluster_keeps_its_version),

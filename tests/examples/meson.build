@@ -10,6 +10,10 @@ test('example-sim_bank', import('python').find_installation(), suite: 'examples'
   args: [files('test_sim_bank.py'), example_sim_bank])
 test('example-bank', import('python').find_installation(), suite: ['examples', 'processes', 'threads', 'thorough'], timeout: 180,
   args: [files('test_bank.py'), example_banks])
+faulty_bank = executable('faulty_bank', '../../examples/bank.c', c_args: ['-DRELEASE=2', '-DEUROS_MAX=50'],
+  include_directories: public_inc, dependencies: [node_dep.partial_dependency(link_args: true, links: true), thread_dep])
+test('example-faulty-bank', import('python').find_installation(), suite: ['examples', 'processes', 'threads', 'thorough'], timeout: 180,
+  args: [files('test_faulty_bank.py'), example_banks[0], faulty_bank])
 test('example-sharded_store', import('python').find_installation(), suite: ['examples', 'threads'], timeout: 120,
   args: [files('test_sharded_store.py'), example_sharded_store])
 

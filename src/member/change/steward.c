@@ -96,6 +96,8 @@ static bool steward_may_found(const struct steward *steward)
 
     if (steward->saves_slots && steward->view->standing.roster.count == 1)
         return false;
+    if (steward->founds_first)
+        return true;
     for (uint32_t i = 0; i < steward->peers->count; i++) {
         const struct peer *peer = &steward->peers->all[i];
 
@@ -106,6 +108,41 @@ static bool steward_may_found(const struct steward *steward)
            (all || ((steward->next.flags & ROSTER_FRESH) != 0 &&
                     steward->view->now_ns - steward->view->started_ns >=
                         FOUNDERS_ELECTIONS * steward->view->election_ns));
+}
+
+/* Returns true if this member has applied the first roster, and so has a majority, or else each peer that runs. */
+static bool steward_has_founded(const struct steward *steward)
+{
+    uint32_t knowing = 1, lacking = 0;
+
+    for (uint32_t i = 0; i < steward->peers->count; i++) {
+        const struct peer *peer = &steward->peers->all[i];
+
+        if (!peers_progress(steward->peers, peer->id).heard)
+            continue;
+        knowing += peer->greeting.applied_epoch != 0;
+        lacking += peer->greeting.applied_epoch == 0;
+    }
+    return steward->view->applied_epoch != 0 &&
+           (lacking == 0 || 2 * knowing > steward->view->standing.roster.count);
+}
+
+/* A program without versions does not wait for greetings, because its peers may be of a release that sends none. */
+bool steward_holds_commands(struct steward *steward)
+{
+    const struct view *view = steward->view;
+    enum version_support support;
+
+    if (!view->has_roster || view->standing.roster.count == 1)
+        steward->has_begun = true;
+    if (steward->has_begun)
+        return false;
+    if (steward->founds_first && !steward_has_founded(steward))
+        return true;
+    support = switcher_support(steward->switcher, view->version);
+    steward->has_begun = support == SUPPORT_QUORUM;
+    return support == SUPPORT_LACKING ||
+           (support == SUPPORT_UNKNOWN && view->applied_epoch == 0 && view->versions.newest > 1);
 }
 
 /* Returns true if enough voters have done their part of the move. A voter without registers has no copy of
@@ -339,6 +376,7 @@ void steward_turn(struct steward *steward, const struct greeting *own)
 {
     struct decree_status status;
 
+    (void)steward_holds_commands(steward);
     change_expire(steward);
     if (steward->requests != NULL && steward->requests->hands_over &&
         roster_set(&steward->view->standing.roster, ROSTER_REMOVED) == 0)

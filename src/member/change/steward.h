@@ -28,7 +28,14 @@ struct steward {
     bool begins_switch;         /* The proposed roster begins a switch of the version. */
     const struct greeting *own; /* this node's own greeting; valid only during a turn */
     struct roster next;
+
+    bool founds_first; /* see engine_founding.h */
+    bool has_begun;    /* Commands need not wait any more in this run. */
 };
+
+/* Returns true while this member must not propose commands, because a new cluster has not settled its version (switcher.h) or
+ * its identity (engine_founding.h). */
+bool steward_holds_commands(struct steward *steward);
 
 /* As engine_change(). */
 int steward_request(struct steward *steward, const struct roster_change *change,

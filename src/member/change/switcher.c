@@ -15,12 +15,45 @@ struct member_poll {
     bool peers_agree;
 };
 
+enum version_support switcher_support(const struct switcher *switcher, uint32_t version)
+{
+    const struct view *view = switcher->view;
+    const struct roster *roster = &view->standing.roster;
+    uint32_t voters = 0, able = 0;
+    bool is_dropped = false;
+
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_member *member = &roster->members[i];
+        struct version_range range = view->versions;
+
+        if ((member->flags & ROSTER_VOTER) == 0)
+            continue;
+        voters++;
+        if (!peers_progress(switcher->peers, member->id).heard)
+            continue;
+        if (member->id != view->self)
+            range = peers_find(switcher->peers, member->id)->greeting.versions;
+        able += range.oldest <= version;
+        is_dropped = is_dropped || (range.oldest > version && roster_added_in(member->id) == 0);
+    }
+    if (able >= roster_quorums_need(roster->quorums, voters))
+        return SUPPORT_QUORUM;
+    return is_dropped ? SUPPORT_LACKING : SUPPORT_UNKNOWN;
+}
+
+static bool switcher_must_leave(const struct switcher *switcher)
+{
+    return switcher_support(switcher, roster_version(&switcher->view->standing.roster)) ==
+           SUPPORT_LACKING;
+}
+
 /* Returns true for a founder that a new cluster does not wait for. */
 static bool switcher_excuses(const struct switcher *switcher, const struct roster_member *member)
 {
     const struct roster *roster = &switcher->view->standing.roster;
 
-    return switcher->view->versions.oldest > roster_version(roster) &&
+    return (switcher->view->versions.oldest > roster_version(roster) ||
+            switcher_must_leave(switcher)) &&
            (roster->flags & ROSTER_FRESH) != 0 && (member->flags & ROSTER_STARTED) == 0;
 }
 
@@ -83,7 +116,7 @@ static uint32_t switcher_choose(const struct switcher *switcher, bool leads)
 
     if (leads && switcher->is_automatic)
         version = poll.common.newest;
-    else if (leads && poll.lowest > in_force)
+    else if (leads && (poll.lowest > in_force || switcher_must_leave(switcher)))
         version = poll.common.oldest;
     if (version < switcher->wanted && version_range_has(poll.common, switcher->wanted))
         version = switcher->wanted;

@@ -13,8 +13,9 @@
  * If a member cannot agree, or does not do so in time, a roster drops next_version, and the members take their agreement
  * back. That roster and the one of step 3 have the same epoch, so only one of them takes effect.
  *
- * A new cluster is at version 1. If none of its members can run that, no command can have been applied. Then the leader
- * switches without a request, and does not wait for founders that have never started.
+ * A new cluster is at version 1, and its commands wait until a quorum is known to be able to run that. If a founder has dropped
+ * that version, and the others that run are no quorum, the leader switches without a request. It does not wait for founders that
+ * have never started.
  */
 #ifndef DECREE_MEMBER_SWITCHER_H
 #define DECREE_MEMBER_SWITCHER_H
@@ -34,6 +35,14 @@ struct switcher {
 struct switch_step { /* the two fields of the next roster */
     uint32_t machine_version, next_version;
 };
+
+enum version_support {
+    SUPPORT_UNKNOWN = 1, /* Too few voters are heard. */
+    SUPPORT_QUORUM,      /* A quorum is heard, and can run the version. */
+    SUPPORT_LACKING      /* No such quorum is heard, but a founder that has dropped the version. */
+};
+
+enum version_support switcher_support(const struct switcher *switcher, uint32_t version);
 
 /* Returns the version that the standing should have as agreed_version. */
 uint32_t switcher_agreement(const struct switcher *switcher);

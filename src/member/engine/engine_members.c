@@ -8,6 +8,7 @@
 #include "engine_inside.h"
 
 #include "configuration.h"
+#include "engine_founding.h"
 #include "numbers.h"
 #include "register_members.h"
 #include "register_numbers.h"
@@ -295,6 +296,21 @@ void engine_learn_roster(struct engine *engine, const struct roster *roster)
     if (engine->new_roster)
         members_spread_roster(engine);
     engine_save_standing(engine);
+}
+
+void engine_found_first(struct engine *engine)
+{
+    engine->steward.founds_first = true;
+}
+
+bool engine_is_rival(const struct engine *engine, decree_node_id member)
+{
+    const struct roster *roster = &engine->view.standing.roster;
+    const struct peer *peer = peers_find(&engine->peers, member);
+
+    return peer != NULL && roster->identity != 0 && peer->greeting.identity != 0 &&
+           peer->greeting.identity != roster->identity && roster->former == 0 &&
+           peer->greeting.former == 0;
 }
 
 bool engine_lead_is_chosen(const struct engine *engine)

@@ -54,6 +54,8 @@ static void peers_admit(struct peers *peers, const struct roster_member *member)
         peers_forget_strangers(peers, UINT64_MAX);
     peer = is_new ? peers_add(peers, member->id) : &peers->all[index];
     peer->is_member = true;
+    peer->is_unstarted_founder = roster_added_in(member->id) == 0 &&
+                                 (member->flags & ROSTER_STARTED) == 0;
     if (member->folder == 0)
         return;
     peer->folder = member->folder;

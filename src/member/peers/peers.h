@@ -31,6 +31,7 @@ struct peer {
     bool is_member;    /* A peer that is no member is a stranger. */
     uint64_t until_ns; /* A stranger is forgotten at this time. */
     bool needs_answer;
+    bool is_unstarted_founder; /* by the latest roster */
     uint64_t heard_ns; /* when it was last heard; 0 if its port has refused a connection since */
     uint64_t greeted_ns;
     uint64_t folder; /* from the roster, or else the first that it came with */
@@ -77,6 +78,8 @@ static inline bool peers_can_run_version(const struct peers *peers, const struct
     const struct roster *roster = &peers->view->standing.roster;
     uint32_t newest = peer->greeting.versions.newest;
 
+    if (newest < roster->next_version && peer->is_unstarted_founder)
+        return false;
     return newest >= roster->machine_version &&
            (roster->next_version == 0 || newest >= peers->view->versions.oldest);
 }

@@ -87,8 +87,8 @@
     X(VERSION_TOO_NEW, DECREE_VERSION, "the cluster has switched to version {0} of its state machine, but the program " \
       "of {name} ends at version {2}. No command was applied under a wrong version; start {name} with a program that has version {0}") \
     X(VERSION_AGREED, DECREE_VERSION, "{name} has agreed to switch to version {0} of its state machine, but this program " \
-      "ends at version {2}. Start it with a program that has version {0}; if the cluster has given up the switch, " \
-      "this program opens again after that") \
+      "ends at version {2}. Waiting does not help: start it with a program that has version {0}, and let it " \
+      "catch up. If the cluster has given up the switch, you can then go back to this program") \
     X(VERSION_TOO_OLD, DECREE_VERSION, "{name} needs version {0} of its state machine, but its program begins at " \
       "version {1}. Start it with a program that has both, switch the cluster, and save the state; only then drop " \
       "version {0}") \

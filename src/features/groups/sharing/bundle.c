@@ -123,6 +123,10 @@ size_t report_encode(const struct process_report *report, uint8_t data[REPORT_BY
                               (report->wants_census ? REPORT_WANTS_CENSUS : 0u) |
                               (report->takes_leads ? REPORT_TAKES_LEADS : 0u));
     write_varint(&writer, report->leads);
+    if (report->other_disk != 0) {
+        write_varint(&writer, report->other);
+        write_u64(&writer, report->other_disk);
+    }
     assert(!writer.failed);
     return (size_t)(writer.at - data);
 }
@@ -130,7 +134,7 @@ size_t report_encode(const struct process_report *report, uint8_t data[REPORT_BY
 bool report_decode(const struct section *section, struct process_report *report)
 {
     struct reader body;
-    uint64_t flags;
+    uint64_t flags, other;
 
     reader_init(&body, section->body, section->size);
     report->disk = read_u64(&body);
@@ -140,7 +144,14 @@ bool report_decode(const struct section *section, struct process_report *report)
     report->wants_census = (flags & REPORT_WANTS_CENSUS) != 0;
     report->takes_leads = (flags & REPORT_TAKES_LEADS) != 0;
     report->leads = read_varint(&body);
-    return !body.failed && report->leads <= UINT32_MAX;
+    if (body.failed || report->leads > UINT32_MAX)
+        return false;
+    other = read_varint(&body);
+    report->other = (decree_node_id)other;
+    report->other_disk = read_u64(&body);
+    if (body.failed || other == 0 || other > INT32_MAX)
+        report->other_disk = 0;
+    return true;
 }
 
 static void text_write(struct writer *writer, const char *text)

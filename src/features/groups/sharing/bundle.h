@@ -25,7 +25,8 @@
  * The first two concern the process, so their heads have only kind and size.
  *
  *      8 report    is the first section of each urgent bundle. 8 bytes each: the sender's disk, and the disk that it has noted
- *                  for the receiver. Varints: flags (1 began_empty, 2 wants_census, 4 takes_leads), and leads
+ *                  for the receiver. Varints: flags (1 began_empty, 2 wants_census, 4 takes_leads), and leads.
+ *                  One of the sender's notes may follow, each in its turn: the process as a varint, and its disk in 8 bytes
  *      9 census    8 bytes: the receiver's disk; then the filter of disk_notes.h. The bits of a key are its first three
  *                  groups of 16 bits, modulo 32768
  *     10 inquiry   8 bytes: the sender's run. Varints: the epoch of its roster, its port, and 1 for https or else 0. Two
@@ -45,7 +46,7 @@
 #include "roster.h"
 
 #define GROUP_NAME_BYTES 65u /* with the zero at the end */
-#define REPORT_BYTES_MAX (2u * 8u + 2u * VARINT_BYTES_MAX)
+#define REPORT_BYTES_MAX (3u * 8u + 3u * VARINT_BYTES_MAX)
 #define INQUIRY_BYTES_MAX (8u + 5u * VARINT_BYTES_MAX + ROSTER_HOST_BYTES + GROUP_NAME_BYTES)
 #define REPLY_HEAD_BYTES_MAX (8u + 2u * VARINT_BYTES_MAX)
 
@@ -69,6 +70,8 @@ struct process_report {
     bool began_empty, wants_census;
     bool takes_leads;
     uint64_t leads; /* the number of groups that it leads */
+    decree_node_id other;
+    uint64_t other_disk; /* what it has noted for the process `other`; 0: nothing */
 };
 
 struct process_address {

@@ -9,6 +9,7 @@
 #define CENSUS_PROBES 3u
 
 enum { NOTES_BEGAN_EMPTY = 1, NOTES_IN_DOUBT = 2 };
+enum { NOTE_HAS_CENSUS = 1, NOTE_IS_HEARSAY = 2 };
 
 /* ---- the census ---- */
 
@@ -93,7 +94,36 @@ void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t d
         note->disk = DISK_SEVERAL;
         notes->changes++;
     }
+    if (note->is_hearsay) {
+        note->is_hearsay = false;
+        if (began_empty && !notes->began_empty)
+            note->disk = DISK_SEVERAL;
+        notes->changes++;
+    }
     note->heard_ns = now_ns;
+}
+
+/* Hearsay never displaces a note. */
+void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk)
+{
+    uint32_t index = notes_index(notes, process);
+
+    if (disk == 0 || index == DISK_NOTES_MAX)
+        return;
+    if (index == notes->count) {
+        notes->all[notes->count++] = (struct disk_note){
+            .process = process, .disk = disk, .is_hearsay = true, .change = ++notes->changes};
+    } else if (notes->all[index].disk != disk && notes->all[index].disk != DISK_SEVERAL) {
+        notes->all[index].disk = DISK_SEVERAL;
+        notes->changes++;
+    }
+}
+
+bool disk_notes_have_met(const struct disk_notes *notes, decree_node_id process)
+{
+    uint32_t index = notes_index(notes, process);
+
+    return index < notes->count && !notes->all[index].is_hearsay;
 }
 
 bool disk_notes_contradict(const struct disk_notes *notes, uint64_t told)
@@ -143,7 +173,8 @@ size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES
     for (uint32_t i = 0; i < notes->count; i++) {
         write_varint(&writer, notes->all[i].process);
         write_u64(&writer, notes->all[i].disk);
-        write_varint(&writer, notes->all[i].has_census);
+        write_varint(&writer, (notes->all[i].has_census ? NOTE_HAS_CENSUS : 0u) |
+                                  (notes->all[i].is_hearsay ? NOTE_IS_HEARSAY : 0u));
     }
     if (notes->is_in_doubt)
         write_bytes(&writer, notes->census.bits, CENSUS_BYTES);
@@ -177,7 +208,9 @@ int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size
 
         note->process = (decree_node_id)read_varint(&reader);
         note->disk = read_u64(&reader);
-        note->has_census = read_varint(&reader) != 0;
+        flags = read_varint(&reader);
+        note->has_census = (flags & NOTE_HAS_CENSUS) != 0;
+        note->is_hearsay = (flags & NOTE_IS_HEARSAY) != 0;
     }
     if (notes->is_in_doubt && (bits = read_bytes(&reader, CENSUS_BYTES)) != NULL)
         memcpy(notes->census.bits, bits, CENSUS_BYTES);

@@ -4,6 +4,7 @@
  * A disk that was wiped looks like one that was never used, so only other processes can tell the difference. Each disk gets a
  * random number. A process notes the first number that each neighbour shows, and repeats it to that neighbour (bundle.h). A
  * process that is told another number than its own is IN DOUBT from then on: it may have had groups that it no longer knows.
+ * Processes also pass their notes on, so one can expose a disk whose predecessor it has never met.
  *
  * A process in doubt asks each neighbour once for a CENSUS, a Bloom filter of the groups on that neighbour's disk. A group that
  * is in no census was not shared with those neighbours before the loss. founding.h draws the conclusions.
@@ -14,7 +15,8 @@
  *     varint      version: 1
  *     8 bytes     the number of this disk
  *     varint      flags: 1 began_empty, 2 is_in_doubt
- *     varint      the number of notes; for each: the process's id as a varint, its disk in 8 bytes, has_census as a varint
+ *     varint      the number of notes; for each: the process's id as a varint, its disk in 8 bytes, and a varint of
+ *                 flags: 1 has_census, 2 is_hearsay
  *     4096 bytes  the union of all censuses; only if the process is in doubt
  *     8 bytes     the checksum of all bytes before it, with seed 0
  */
@@ -44,6 +46,7 @@ struct disk_note {
     decree_node_id process;
     uint64_t disk;
     bool has_census;   /* the union contains that of this process */
+    bool is_hearsay;   /* only other processes have met this one */
     uint64_t change;   /* the note is durable when this change is */
     uint64_t heard_ns; /* 0: not in this run */
 };
@@ -80,6 +83,12 @@ uint64_t disk_notes_of(const struct disk_notes *notes, decree_node_id process);
 /* A neighbour has shown its disk, and has said whether that began empty. */
 void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t disk,
                     bool began_empty, uint64_t now_ns);
+
+/* A neighbour has passed on its note of a third process. */
+void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk);
+
+/* Returns true if that process itself has shown its disk to this one. */
+bool disk_notes_have_met(const struct disk_notes *notes, decree_node_id process);
 
 /* Returns true if a neighbour's number for this disk shows that it is not the first one. */
 bool disk_notes_contradict(const struct disk_notes *notes, uint64_t told);

@@ -15,19 +15,22 @@ struct founding founding_judge(const struct tenant *tenant, const struct roster 
     struct founding founding = {.is_unproved = self != NULL && roster_added_in(self->id) == 0 &&
                                                (self->flags & ROSTER_STARTED) == 0};
 
-    if (!founding.is_unproved || !tenant->is_in_doubt)
+    if (!founding.is_unproved)
         return founding;
     for (uint32_t i = 0; i < roster->count && founding.waits_for == 0; i++) {
         const struct roster_member *member = &roster->members[i];
+        const struct route *route = tenant_route(tenant, member->id);
 
-        if (member != self && (member->flags & ROSTER_REPLACED) == 0 &&
-            !route_has_cleared(tenant_route(tenant, member->id)))
+        if (member == self || (member->flags & ROSTER_REPLACED) != 0)
+            continue;
+        if ((tenant->is_in_doubt && !route_has_cleared(route)) ||
+            (tenant->waits_for_founders && (route == NULL || !route->is_met))) /* (3) */
             founding.waits_for = member->id;
     }
     return founding;
 }
 
-/* (1, 2) */
+/* (1, 2, 3) */
 bool founding_admits(struct founding founding, const struct route *route)
 {
     return !founding.is_unproved ||

@@ -13,11 +13,14 @@
  *       - That process has given its census, and the group is in no census.
  *       - It has answered an inquiry: it does not have the group on its disk (group_clerk.h).
  *       - It runs the group, and has recognised this member (peers.h).
+ *  3. With the option waits_for_founders, it works with nobody until this disk has met the process of every other member. A
+ *     new disk has then met each process that has seen a vote of the lost one.
  *
  * A start of the engine waits half an election timeout for members that do not answer (marks.h). In that time all processes
  * that run have reported what they have noted, whether they have opened the group or not.
  *
- * BEYOND ANY PROTOCOL. If no process that has ever met the lost disk is running, the new disk looks like that of a new cluster.
+ * WITHOUT RULE 3, a new disk looks like that of a new cluster while no process runs that knows of the lost one. The group may
+ * then be founded twice. The two have different identities before their first commands, so they never merge (engine_founding.h).
  * A process of release 0.3.0 notes no disks, so only its open groups expose a lost one.
  */
 #ifndef DECREE_GROUPS_FOUNDING_H
@@ -27,7 +30,7 @@
 
 struct founding {
     bool is_unproved;         /* the rules concern this member */
-    decree_node_id waits_for; /* a member that has not cleared it; 0: rule 2 lets it work */
+    decree_node_id waits_for; /* a member that has not cleared it; 0: rules 2 and 3 let it work */
 };
 
 /* roster is the member's latest one. */

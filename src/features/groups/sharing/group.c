@@ -6,6 +6,7 @@
 
 #include "ballot.h"
 #include "engine_cores.h"
+#include "engine_founding.h"
 #include "engine_members.h"
 #include "engine_rest.h"
 #include "give_way.h"
@@ -240,6 +241,28 @@ static void group_judge_founding(struct group *group)
     group->founding = founding_judge(&group->tenant, engine_roster(group->engine));
 }
 
+static const char *group_name_of(const struct group *group, decree_node_id id)
+{
+    const struct roster_member *member = roster_find(engine_roster(group->engine), id);
+
+    return member != NULL ? member->contact.name : "?";
+}
+
+static void group_check_rival(struct group *group, decree_node_id peer)
+{
+    if (group->knows_rival || !engine_is_rival(group->engine, peer))
+        return;
+    group->knows_rival = true;
+    log_error(
+        group->logger, "group_founded_twice",
+        "peer=%s reason=\"a founder has lost its data, and has founded the group again; this "
+        "member and the peer have different histories, and each may have acknowledged "
+        "commands\" hint=\"the two never merge. Copy the data directories, choose one history, "
+        "and remove the group at the members of the other. If a quorum remains, replace those "
+        "members; otherwise call decree_group_recover() at one that remains, and add them\"",
+        group_name_of(group, peer));
+}
+
 static void group_take_message(struct group *group, const struct section *section)
 {
     const struct transport_sink *sink = engine_transport_sink(group->engine);
@@ -256,6 +279,8 @@ static void group_take_message(struct group *group, const struct section *sectio
     message = peer_letter_message(&decoded);
     if (group_admits(group, tenant_route(&group->tenant, section->from), &message))
         sink->message(sink->context, &message);
+    if (peer_message_is_greeting(&message))
+        group_check_rival(group, section->from);
     decoder_drop(&group->decoder, &decoded);
     if (group->founding.is_unproved)
         group_judge_founding(group);
@@ -332,13 +357,6 @@ static void group_answer(struct group *group, decree_node_id sender)
 
 /* ---- inquiries; see group_clerk.h ---- */
 
-static const char *group_name_of(const struct group *group, decree_node_id id)
-{
-    const struct roster_member *member = roster_find(engine_roster(group->engine), id);
-
-    return member != NULL ? member->contact.name : "?";
-}
-
 static void group_inquire(struct group *group)
 {
     struct shared_links *links = &group->sharing->links;
@@ -371,9 +389,11 @@ static void group_inquire_if_due(struct group *group, uint64_t now_ns)
     if (group->founding.waits_for != 0 && group->inquiries++ == QUIET_INQUIRIES)
         log_warn(
             group->logger, "group_waits",
-            "peer=%s reason=\"this process may have had the group on an earlier disk, and only "
-            "the peer can know\" hint=\"start the peer, and open the group there\"",
-            group_name_of(group, group->founding.waits_for));
+            "peer=%s reason=\"%s\" hint=\"start the peer, and open the group there\"",
+            group_name_of(group, group->founding.waits_for),
+            group->tenant.is_in_doubt
+                ? "this process may have had the group on an earlier disk, and only the peer can know"
+                : "this process has never met that founder, and waits_for_founders is set");
 }
 
 static void group_take_roster(struct group *group, const struct reply *reply, uint64_t now_ns)
@@ -600,6 +620,7 @@ int group_enter(struct group *group, struct engine *engine, struct group_journal
                 decree_node_id self, uint64_t life)
 {
     assert(self != 0);
+    engine_found_first(engine);
     group->engine = engine;
     group->journal = journal;
     group->sleep = (struct group_sleep){.is_asleep = true};

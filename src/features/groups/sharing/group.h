@@ -43,7 +43,7 @@ struct group {
     struct group_lead lead;
     uint64_t inquiry_ns; /* the group sends no inquiry before this time */
     unsigned inquiries;  /* that it has sent while it has waited to be cleared */
-    bool knows_other_life, knows_namesake, knows_removal; /* the log has them */
+    bool knows_other_life, knows_namesake, knows_removal, knows_rival; /* the log has them */
 
     /* Under the lock. */
     struct tenant tenant;

@@ -85,13 +85,17 @@ static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
                                              struct neighbour *neighbour)
 {
     const struct disk_notes *notes = &links->notes;
+    decree_node_id other = notes->count == 0 ? 0
+                                             : notes->all[neighbour->sent % notes->count].process;
     struct process_report report = {.disk = disk_notes_own(notes),
                                     .your_disk = disk_notes_of(notes, neighbour->id),
                                     .began_empty = notes->began_empty,
                                     .wants_census = notes->is_in_doubt &&
                                                     !disk_notes_have_census(notes, neighbour->id),
                                     .takes_leads = links->takes_leads,
-                                    .leads = links->leads};
+                                    .leads = links->leads,
+                                    .other = other,
+                                    .other_disk = disk_notes_of(notes, other)};
     uint8_t body[REPORT_BYTES_MAX];
     struct iovec piece = {body, report_encode(&report, body)};
     struct section section = {.kind = SECTION_REPORT, .size = piece.iov_len};
@@ -287,6 +291,8 @@ static void neighbour_take_report(struct shared_links *links, struct neighbour *
     if (!has_report || !report_decode(&first, report))
         *report = (struct process_report){.disk = 0};
     disk_notes_see(&links->notes, neighbour->id, report->disk, report->began_empty, now_ns);
+    if (report->other != links->self)
+        disk_notes_hear(&links->notes, report->other, report->other_disk);
     if (disk_notes_contradict(&links->notes, report->your_disk))
         shared_links_doubt(links);
     neighbour->has_noted_disk = !has_report || report->your_disk != 0;
@@ -552,11 +558,15 @@ bool tenant_take(const struct shared_links *links, struct tenant *tenant, struct
     *inbox = tenant->inbox;
     tenant->inbox = empty;
     tenant->has_news = false;
+    tenant->waits_for_founders = links->waits_for_founders;
     tenant->is_in_doubt = links->notes.is_in_doubt;
     tenant->is_in_census = tenant->is_in_doubt &&
                            census_may_have(&links->notes.census, tenant->key.hash);
     for (struct route *route = tenant->routes; route != NULL; route = route->next) {
         route->has_noted_disk = route->neighbour->has_noted_disk;
+        route->is_met = links->waits_for_founders &&
+                        (route->has_noted_disk ||
+                         disk_notes_have_met(&links->notes, route->neighbour->id));
         route->has_census = tenant->is_in_doubt &&
                             disk_notes_have_census(&links->notes, route->neighbour->id);
         route->has_taken_link_failure = route->has_link_failed;

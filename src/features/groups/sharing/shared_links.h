@@ -102,7 +102,7 @@ struct route {
     /* Only the group's turns use these, so they need no lock. */
     unsigned taken_news;
     bool is_up, is_absent;
-    bool has_noted_disk, has_census, has_cleared; /* see founding.h */
+    bool has_noted_disk, has_census, has_cleared, is_met; /* see founding.h */
     bool has_taken_link_failure;
 };
 
@@ -121,7 +121,7 @@ struct tenant {
     uint64_t rests_until_ns;  /* it is not asked again before this time */
 
     /* Only the group's turns use these; see founding.h. */
-    bool is_in_doubt, is_in_census;
+    bool is_in_doubt, is_in_census, waits_for_founders;
 };
 
 struct route_wish {
@@ -146,6 +146,7 @@ struct shared_links {
     /* The owner sets these after the init. */
     struct process_address address; /* where the others reach this process */
     bool demands_tls;               /* of the address in an inquiry */
+    bool waits_for_founders;        /* see founding.h */
     struct disk_notes notes;
 
     struct byte_buffer inquiries; /* for the clerk, in the form of an inbox */

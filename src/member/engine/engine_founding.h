@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: MIT */
+/* engine_founding.h -- keeps two clusters apart that the same founders have made, because one of them has lost its disk.
+ *
+ * Only the identity in a roster tells such clusters apart. So a member that may meet one has to know its identity before it
+ * holds an acknowledged command.
+ */
+#ifndef DECREE_MEMBER_ENGINE_FOUNDING_H
+#define DECREE_MEMBER_ENGINE_FOUNDING_H
+
+#include "engine.h"
+
+/* The first roster will not wait for absent founders, and this member's commands will wait for it. Call this before the start. */
+void engine_found_first(struct engine *engine);
+
+/* Returns true if the last greeting of this peer has another identity, and neither cluster comes from a recovery. */
+bool engine_is_rival(const struct engine *engine, decree_node_id member);
+
+#endif
