@@ -26,7 +26,8 @@
  *
  *      8 report    is the first section of each urgent bundle. 8 bytes each: the sender's disk, and the disk that it has noted
  *                  for the receiver. Varints: flags (1 began_empty, 2 wants_census, 4 takes_leads), and leads.
- *                  One of the sender's notes may follow, each in its turn: the process as a varint, and its disk in 8 bytes
+ *                  Since commit d3e56bd5, one of the sender's notes may follow, each in its turn: the process as a
+ *                  varint, and its disk in 8 bytes
  *      9 census    8 bytes: the receiver's disk; then the filter of disk_notes.h. The bits of a key are its first three
  *                  groups of 16 bits, modulo 32768
  *     10 inquiry   8 bytes: the sender's run. Varints: the epoch of its roster, its port, and 1 for https or else 0. Two

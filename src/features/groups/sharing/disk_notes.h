@@ -16,7 +16,7 @@
  *     8 bytes     the number of this disk
  *     varint      flags: 1 began_empty, 2 is_in_doubt
  *     varint      the number of notes; for each: the process's id as a varint, its disk in 8 bytes, and a varint of
- *                 flags: 1 has_census, 2 is_hearsay
+ *                 flags: 1 has_census, 2 is_hearsay (since commit d3e56bd5)
  *     4096 bytes  the union of all censuses; only if the process is in doubt
  *     8 bytes     the checksum of all bytes before it, with seed 0
  */
