@@ -316,6 +316,7 @@ def test_damage_in_a_slab_file_and_in_the_journal_gets_one_remedy_at_once(make_c
     os.unlink(node.log)
     node.start(cluster.spec, [*cluster.arguments, *remedy.split()])
     wait_until(lambda: "ready name=" in node.text_of_log(), 120, "the member serves")
+    cluster.wait_for_leader()  # The client may still have its connection to the killed process.
     assert re.search(f'write_lost key="lost" .* after_revision={revision - 1} ', node.text_of_log())
     assert values(node) == ALL
 
