@@ -42,7 +42,7 @@ enum feature_level {
     FEATURES_USERS, /* it applies the commands of users, which earlier ones skip */
     FEATURES_0_2,   /* runs of a register's versions (register/run.h) */
     FEATURES_0_3, /* marks, samples, the sum in a checkpoint; lists and deletes of registers; etcd's hash */
-    FEATURES_0_4, /* what has changed in commands since the release 0.3.0 */
+    FEATURES_0_4, /* what has changed in commands since 0.3.0; first in commit ae88db50 */
     FEATURES_OWN = FEATURES_0_4
 };
 

@@ -45,7 +45,7 @@
 
 /* While etcd catches up, delay_ms slows the writers. With this bit, the lower bits are the microseconds that each member leaves
  * between two writes. Without it, each write waits so many milliseconds, which is all that the release 0.3.0 can do. */
-#define MIGRATION_GAP (UINT64_C(1) << 32)
+#define MIGRATION_GAP (UINT64_C(1) << 32) /* first written by commit 7b9a0a34 */
 
 enum migration_phase {
     MIGRATION_NONE = 0,
