@@ -46,7 +46,7 @@ struct kv *kv_new(const struct kv_options *options)
         return NULL;
     *kv = (struct kv){.allocator = allocator, .revision = 1, .compacted = -1, .forgotten = -1};
     memset(kv->extension, 0, extension_bytes);
-    kv->allocator.bytes = sizeof(*kv);
+    kv->allocator.bytes = sizeof(*kv) + extension_bytes;
     kv->deletions_end = &kv->deletions;
     kv->keys_per_step = KEYS_PER_STEP;
     kv->deletes_at_once = DELETES_AT_ONCE;
@@ -94,7 +94,7 @@ void kv_free(struct kv *kv)
     leases_release(&kv->leases);
     index_release(&kv->index);
     store_release(&kv->store);
-    assert(kv->allocator.bytes == sizeof(*kv));
+    assert(kv->allocator.bytes == sizeof(*kv) + kv_extension_state_bytes());
     (void)kv->allocator.resize(kv->allocator.context, kv, 0);
 }
 
