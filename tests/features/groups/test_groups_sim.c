@@ -4,7 +4,8 @@
  *     faults -> calm: all groups agree -> one works, and the journals stay small -> all sleep, and the leaders are spread
  *            -> a leader dies in silence
  *
- * Some seeds also run shorter stories: a process loses its disk; the links of a leader lose large messages.
+ * Some seeds also run shorter stories: a process loses its disk; it then has to wait for the only process that has its groups;
+ * the links of a leader lose large messages.
  *
  * sim_process.c checks meanwhile that members apply the same commands, and lose no record that was reported as durable.
  */
@@ -378,6 +379,55 @@ static void lose_a_disk(void)
     propose_until_done(member_at(GROUPS - 1));
 }
 
+/* n1 and n3 have nothing of the group, and are a quorum. */
+static void expect_no_founding(unsigned group)
+{
+    struct sim_group *first = member_at(group), *third = member_at(2 * GROUPS + group);
+
+    start_and_open(0, group);
+    start_and_open(2, group);
+    for (unsigned i = 0; i < 10; i++) {
+        EXPECT(first->engine != NULL && third->engine != NULL);
+        process_propose(first, 1);
+        process_propose(third, 1);
+        run_for(ELECTION_NS);
+        EXPECT(!member_leads(first) && !member_leads(third));
+        EXPECT(first->tally.count == 0 && third->tally.count == 0);
+    }
+}
+
+/* In lose_a_disk(), n2 answers each inquiry with a roster that exposes n1, so rule 2 of founding.h is hardly needed. Here n1 gets
+ * no roster: n2 has none of one group, and is down when n1 opens the other. */
+static void wait_for_the_only_witness(void)
+{
+    enum { WITH_ROSTER, WITHOUT_ROSTER };
+    const struct disk_notes *notes = &world.processes[0].sharing.links.notes;
+
+    start_and_open(0, WITH_ROSTER);
+    start_and_open(1, WITH_ROSTER);
+    start_and_open(1, WITHOUT_ROSTER);
+    propose_until_done(member_at(WITH_ROSTER));
+    end_if_up(0);
+    end_if_up(1);
+    process_wipe(&world.processes[0]);
+    for (unsigned i = 0; i < PROCESSES; i++)
+        process_start(&world.processes[i]);
+    run_for(2 * ELECTION_NS);
+    for (unsigned i = 1; i < PROCESSES; i++)
+        EXPECT(disk_notes_have_census(notes, shared_links_id(world.processes[i].name)));
+
+    expect_no_founding(WITHOUT_ROSTER); /* n2 replies that it has the group, which is closed */
+    end_if_up(1);
+    expect_no_founding(WITH_ROSTER); /* only the census of n2 shows that it has the group */
+
+    start_and_open(1, WITH_ROSTER);
+    start_and_open(1, WITHOUT_ROSTER);
+    run_for(4 * ELECTION_NS);
+    EXPECT(member_at(WITH_ROSTER)->is_emptied);
+    propose_until_done(member_at(2 * GROUPS + WITH_ROSTER));
+    propose_until_done(member_at(WITHOUT_ROSTER));
+}
+
 /* ---- failed links ---- */
 
 /* The leader waits five seconds. Without word of the failure, it would add the time of the commands on a slow line. */
@@ -434,6 +484,8 @@ int main(int argc, char **argv)
     for (uint64_t seed = first; seed <= last; seed++) {
         if (seed % 3 == 1)
             run_story(seed, lose_a_disk);
+        if (seed % 10 == 2)
+            run_story(seed, wait_for_the_only_witness);
         if (seed % 10 == 1)
             run_story(seed, lose_large_messages);
         run_story(seed, suffer_and_calm_down);
