@@ -350,6 +350,46 @@ static void test_a_group_that_is_founded_twice_keeps_both_histories(void **state
     assert_int_equal(read_count(0, 0), 1);
 }
 
+static void on_written(void *argument, const struct decree_register_answer *answer)
+{
+    uv_mutex_lock(&lock);
+    *(atomic_int *)argument = answer->error == 0 ? 1 : -1;
+    uv_cond_broadcast(&news);
+    uv_mutex_unlock(&lock);
+}
+
+/* A register needs no leader, and without n1 the first election comes late. */
+static void test_a_group_that_has_only_written_a_register_is_told_from_a_second_one(void **state)
+{
+    static atomic_int outcome;
+    struct decree_register_request request = {.operation = DECREE_REGISTER_SET,
+                                              .key = {(const uint8_t *)"k", 1},
+                                              .value = decree_value_copy("v", 1)};
+
+    (void)state;
+    for (int at = 0; at < PROCESSES; at++)
+        wipe(at);
+    for (int at = 1; at < 3; at++) {
+        open_process(at);
+        open_group(at, 0);
+    }
+    assert_int_equal(decree_node_register(node(2, 0), &request, on_written, &outcome), 0);
+    decree_value_unref(request.value);
+    WAIT_UNTIL(outcome != 0);
+    assert_int_equal(outcome, 1);
+    close_process(2);
+    wipe(1);
+    for (int at = 0; at < 2; at++) {
+        open_process(at);
+        open_group(at, 0);
+    }
+    propose(0, 0);
+    open_process(2);
+    open_group(2, 0);
+    WAIT_UNTIL(fate(2, 0) != 0 || fate(1, 0) != 0 || processes[2].shards[0].count > 0);
+    assert_int_equal(fate(2, 0), DECREE_FATE_FOREIGN);
+}
+
 static void expect_no_second_founding(void)
 {
     open_the_group_at_a_wiped_n2_and_at_n3();
@@ -563,6 +603,7 @@ int main(int argc, char **argv)
         TEST(test_a_wiped_process_founds_no_group_that_a_silent_peer_may_have),
         TEST(test_closed_groups_expose_a_wiped_process_and_new_groups_work),
         TEST(test_a_group_that_is_founded_twice_keeps_both_histories),
+        TEST(test_a_group_that_has_only_written_a_register_is_told_from_a_second_one),
         TEST(test_processes_that_wait_for_founders_found_no_group_twice),
         TEST(test_a_process_exposes_a_disk_that_it_knows_from_another),
         TEST(test_a_process_starts_on_a_full_disk_and_removes_a_group),

@@ -24,7 +24,7 @@
     assert_true(uv_hrtime() - began_ns < TIMEOUT_MS * UINT64_C(1000000))
 
 struct kind {
-    bool is_on_disk, is_group;
+    bool is_on_disk, is_group, is_volatile;
 };
 
 static struct place {
@@ -33,6 +33,7 @@ static struct place {
     struct decree_groups *groups;
     struct decree_node *node;
     _Atomic decree_node_id join_as;
+    _Atomic uint32_t digests;
 } places[PLACES];
 
 static struct bed {
@@ -87,7 +88,7 @@ static int try_open(int at, uint32_t oldest, uint32_t newest)
     }
     options.name = process.name;
     options.cluster = process.cluster;
-    options.data_dir = process.data_dir;
+    options.data_dir = bed.kind.is_volatile ? NULL : process.data_dir;
     options.hub = process.hub;
     options.heartbeat_ms = process.heartbeat_ms;
     options.election_ms = process.election_ms;
@@ -358,6 +359,60 @@ static void a_new_cluster_begins_with_a_version_that_a_quorum_can_run(void **sta
     expect_all();
 }
 
+/* The purse is the first field of its place. */
+static uint64_t digest_with_version(void *context)
+{
+    struct place *place = context;
+
+    place->digests++;
+    return place->purse.sum + place->purse.version;
+}
+
+static void start_comparing(int at, uint32_t oldest, uint32_t newest)
+{
+    start(at, oldest, newest);
+    decree_node_compare_states(places[at].node, digest_with_version, 1);
+}
+
+static bool has_decided(int at)
+{
+    struct decree_status status;
+
+    decree_node_status(places[at].node, &status);
+    return status.decided > 0;
+}
+
+/* The first program of n3 holds the switch back, so the members compare the slots before it for several rounds. */
+static void founders_that_await_their_version_outvote_nobody(void **state)
+{
+    uint32_t enough;
+
+    (void)state;
+    start_comparing(2, 1, 1);
+    start_comparing(0, 2, 2);
+    WAIT_UNTIL(has_decided(2));
+    start_comparing(1, 2, 2);
+    WAIT_UNTIL(has_decided(1));
+    enough = places[2].digests + 12;
+    WAIT_UNTIL(places[2].digests >= enough || decree_node_fate(places[2].node, NULL, NULL) != 0);
+    assert_int_equal(decree_node_fate(places[2].node, NULL, NULL), 0);
+    start_comparing(2, 1, 2);
+    WAIT_UNTIL(decree_node_machine_version(places[2].node) == 2);
+    bed.version = 2;
+    pay(2);
+    expect_all();
+}
+
+static void two_of_three_founders_begin_with_their_oldest_version(void **state)
+{
+    (void)state;
+    bed.version = 2;
+    start(0, 2, 2);
+    start(1, 2, 2);
+    pay(0);
+    expect_all();
+}
+
 static void a_start_after_a_save_applies_nothing(void **state)
 {
     (void)state;
@@ -430,10 +485,11 @@ static void wrong_options_and_impossible_saves_are_refused(void **state)
     expect_state(0);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
-    static struct kind memory = {false, false}, disk = {true, false}, group = {false, true},
-                       disk_group = {true, true};
+    static struct kind memory, disk = {.is_on_disk = true}, group = {.is_group = true},
+                               disk_group = {.is_on_disk = true, .is_group = true},
+                               no_folder = {.is_volatile = true};
 #define WITH(test, kind)                                   \
     {                                                      \
 #test ": " #kind, test, set_up, tear_down, &(kind) \
@@ -448,11 +504,15 @@ int main(void)
         NODES(a_member_that_has_dropped_the_version_in_force_cannot_join),
         ALL(a_new_cluster_begins_with_the_oldest_version_without_its_last_founder),
         ALL(a_new_cluster_begins_with_a_version_that_a_quorum_can_run),
+        WITH(founders_that_await_their_version_outvote_nobody, memory),
+        WITH(two_of_three_founders_begin_with_their_oldest_version, no_folder),
         ALL(a_start_after_a_save_applies_nothing),
         ALL(a_failed_conversion_ends_the_node_and_is_repeated),
         NODES(a_recovered_cluster_keeps_its_version),
         WITH(wrong_options_and_impossible_saves_are_refused, memory),
     };
 
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -47,14 +47,17 @@ static bool switcher_must_leave(const struct switcher *switcher)
            SUPPORT_LACKING;
 }
 
-/* Returns true for a founder that a new cluster does not wait for. */
+/* Returns true for a founder that a new cluster does not wait for. Volatile nodes have no roster before their first switch. */
 static bool switcher_excuses(const struct switcher *switcher, const struct roster_member *member)
 {
     const struct roster *roster = &switcher->view->standing.roster;
+    bool is_new = roster->identity == 0
+                      ? switcher->view->is_volatile && switcher->view->standing.fresh
+                      : (roster->flags & ROSTER_FRESH) != 0;
 
     return (switcher->view->versions.oldest > roster_version(roster) ||
             switcher_must_leave(switcher)) &&
-           (roster->flags & ROSTER_FRESH) != 0 && (member->flags & ROSTER_STARTED) == 0;
+           is_new && (member->flags & ROSTER_STARTED) == 0;
 }
 
 static void poll_add(struct member_poll *poll, decree_node_id id, struct version_range range,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "quick_checksum.h"
+#include "versions.h"
 
 /* A note has at most this many samples beyond the last slot that the peer has reported. */
 #define SAMPLES_AHEAD 6u
@@ -43,7 +44,7 @@ void compare_set_checks(struct compare *compare, const struct engine_checks *che
 }
 
 /* Before the first slot, the machine may lack its base. A machine that has loaded a state is ahead of the core
- * for a while. */
+ * for a while. A machine that awaits its version has no state of this slot, and a digest of 0 is never compared. */
 static void compare_take_sample(struct compare *compare)
 {
     const struct engine_checks *checks = &compare->checks;
@@ -52,7 +53,7 @@ static void compare_take_sample(struct compare *compare)
 
     if (compare->view->applied == 0 || !view_is_in_step(compare->view))
         return;
-    if (checks->digest != NULL)
+    if (checks->digest != NULL && !versions_are_awaited(compare->view))
         sample.digests[SAMPLE_STATE] = checks->digest(checks->context);
     if (compare->count > 0 && compare->samples[compare->count - 1].slot == sample.slot)
         compare->count--;

@@ -88,13 +88,16 @@ void members_on_load(struct engine *engine)
 }
 
 /* Returns true while the folder may be an old copy (marks.h), or an emptied one: neither the roster nor a
- * peer has accepted it. */
+ * peer has accepted it. A member that founds first must also know the identity of its cluster (engine_founding.h). */
 static bool members_is_unconfirmed(const struct engine *engine)
 {
     const struct standing *standing = &engine->view.standing;
     const struct roster_member *self = roster_find(&standing->roster, standing->self);
 
     if (!engine->marks.answers)
+        return true;
+    if (engine->steward.founds_first && standing->roster.identity == 0 &&
+        standing->roster.count > 1)
         return true;
     if (self == NULL || self->folder == engine->view.folder || !standing->fresh ||
         standing->roster.count == 1)

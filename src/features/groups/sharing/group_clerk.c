@@ -69,6 +69,8 @@ int group_clerk_start(struct sharing *sharing, const struct group_folders *folde
             disk_notes_doubt(notes);
         sharing_lock(sharing);
         clerk_keep_notes(sharing, folders);
+        /* The clerk has no timer yet, so the centre must wake it after a failure. */
+        sharing->notes_again_ns = 0;
         sharing_unlock(sharing);
     }
     return result;

@@ -196,7 +196,7 @@ static uint64_t group_turn_host(struct hosted_group *group, uint64_t now_ns, boo
     if (failure != NULL)
         host_fail(group->host, failure->system_errno, failure->text);
     if (is_called)
-        group->calls->on_call(group->context, is_awake && failure == NULL);
+        group->calls->on_call(group->context, is_awake && (failure == NULL || has_ended));
     if (is_awake)
         is_due = host_carried_turn(group->host);
     if (host_carried_has_ended(group->host)) {
