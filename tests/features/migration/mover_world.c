@@ -340,6 +340,7 @@ static bool calls_arrive(struct link_call *const *calls, size_t count,
     if (hold == HOLD_IN_NETWORK) {
         memcpy(world.late.path, calls[0]->path, LINK_PATH_BYTES);
         byte_buffer_append(&world.late.request, calls[0]->request.data, calls[0]->request.size);
+        (void)snprintf(world.late_token, sizeof(world.late_token), "%s", terms->token);
         world.late_until_ms = until_ms;
     }
     if (hold == HOLD_IN_NETWORK || world.now_ms >= until_ms)

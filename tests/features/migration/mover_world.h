@@ -23,6 +23,7 @@
 #include "mover.h"
 #include "prng.h"
 #include "protobuf_wire.h"
+#include "remote.h"
 #include "rpc.pb-c.h"
 
 #define TEXT(text) ((struct kv_bytes){(const uint8_t *)(text), strlen(text)})
@@ -81,6 +82,7 @@ struct world {
     enum hold hold;
     const char *held_method;
     struct link_call late; /* in the network */
+    char late_token[REMOTE_TOKEN_BYTES];
     uint64_t late_until_ms;
     uint64_t round_ms; /* of each exchange that has many calls */
     uint64_t closed_ms, longest_pause_ms;

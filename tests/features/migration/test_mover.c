@@ -136,6 +136,17 @@ static void world_init_serving(void)
 }
 
 /* A lock that was taken and released leaves no trace that a compare could see. */
+static void take_and_release_locks(void)
+{
+    write_to_decree((struct command){.op = COMMAND_PUT, .u.put.key = TEXT("lock")});
+    write_to_decree(
+        (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = TEXT("lock")});
+    write_to_decree((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {99, 600}});
+    write_to_decree(
+        (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = 99}});
+    write_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+}
+
 static void a_late_call_changes_nothing(void **state)
 {
     static const char *const methods[] = {"/Txn", "/AuthEnable", "/LeaseGrant"};
@@ -145,13 +156,7 @@ static void a_late_call_changes_nothing(void **state)
         struct kv_lease lease;
 
         world_init_serving();
-        write_to_decree((struct command){.op = COMMAND_PUT, .u.put.key = TEXT("lock")});
-        write_to_decree(
-            (struct command){.op = COMMAND_DELETE_RANGE, .u.delete_range.key = TEXT("lock")});
-        write_to_decree((struct command){.op = COMMAND_LEASE_GRANT, .u.lease_grant = {99, 600}});
-        write_to_decree(
-            (struct command){.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = 99}});
-        write_to_decree((struct command){.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = 99});
+        take_and_release_locks();
         world.held_method = methods[i % 3];
         world.hold = (enum hold)(1 + i / 3);
         assert_int_equal(order(MIGRATION_BACK), KV_OK);
@@ -166,6 +171,51 @@ static void a_late_call_changes_nothing(void **state)
         assert_one_side_has_all();
         world_release();
     }
+}
+
+/* The first mover dies while its txn is in the network, and the txn arrives after some steps of the successor.
+ * Returns false if etcd has dropped it by then. */
+static bool run_with_txn_of_dead_mover(unsigned steps_before)
+{
+    struct actor actor;
+    bool arrives = false;
+
+    world_init_serving();
+    take_and_release_locks();
+    world.held_method = "/Txn";
+    world.hold = HOLD_IN_NETWORK;
+    assert_int_equal(order(MIGRATION_BACK), KV_OK);
+    actor_init(&actor);
+    for (unsigned steps = 0; world.hold != HOLD_NONE; steps++)
+        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+    actor_release(&actor);
+    actor_init(&actor);
+    for (unsigned steps = 0; phase() != MIGRATION_PASSING; steps++) {
+        if (steps == steps_before && world.now_ms < world.late_until_ms) {
+            call_model(&world.late, world.late_token);
+            assert_int_equal(world.late.status, GRPC_OK);
+            arrives = true;
+        }
+        assert_true(steps < STEPS_MAX && mover_step(actor.mover));
+        assert_int_equal(kv_migration(world.decree)->failure.size, 0);
+    }
+    actor_release(&actor);
+    byte_buffer_release(&world.late.request);
+    byte_buffer_release(&world.late.answer);
+    assert_one_side_has_all();
+    world_release();
+    return arrives;
+}
+
+/* It is not enough to delay the hand-over, because a txn that comes after the successor's own makes a revision again. */
+static void a_successor_sends_nothing_while_a_late_txn_can_arrive(void **state)
+{
+    unsigned steps = 0;
+
+    (void)state;
+    while (run_with_txn_of_dead_mover(steps))
+        steps++;
+    assert_int_not_equal(steps, 0);
 }
 
 static void grant_many_leases(uint64_t seconds)
@@ -324,6 +374,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
         cmocka_unit_test(a_late_call_changes_nothing),
+        cmocka_unit_test(a_successor_sends_nothing_while_a_late_txn_can_arrive),
         cmocka_unit_test(a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve),
         cmocka_unit_test(renewals_can_be_owed_with_users),
         cmocka_unit_test(a_long_tail_arrives_in_order),
