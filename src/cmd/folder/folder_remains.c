@@ -330,8 +330,8 @@ static int read_base(struct folder_remains *remains, const struct directory *dir
     struct byte_buffer *saved = &remains->saved;
     int error = directory_read(directory, SNAPSHOT_BASE_NAME, SIZE_MAX, &saved->data, &saved->size);
 
+    remains->is_base = remains->knows_slot = error == 0;
     /* If the first bytes are damaged, the end still tells the two forms apart. */
-    remains->knows_slot = error == 0;
     remains->is_snapshot = error == 0 && base_image_form(directory->path) == BASE_IS_OTHER &&
                            !base_image_has_tail(saved->data, saved->size);
     saved->size -= (size_t)min_u64(saved->size,

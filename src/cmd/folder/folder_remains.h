@@ -11,7 +11,8 @@
 struct folder_remains { /* all zero at first; it must not move */
     /* The store's part of the latest checkpoint, or else the base. No checksum has been compared. */
     struct byte_buffer saved;
-    bool is_snapshot; /* it is the base */
+    bool is_base;     /* It is the base, in either form. */
+    bool is_snapshot; /* It has the form of a snapshot, not that of an image. */
     bool
         begins_empty; /* nothing is saved, and nothing needs to be: the journal has all of the history */
     bool knows_slot;  /* up to which the saved store has the commands */

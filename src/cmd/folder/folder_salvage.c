@@ -233,7 +233,7 @@ static int salvage_store(struct folder_salvage *work, const struct memory_limit 
         error = salvage_saved(work, false, &is_exact, sentence);
     if (error == 0 && !is_exact)
         begin_doubts(backend);
-    if (error == 0 && (work->remains.begins_empty || work->remains.is_snapshot)) {
+    if (error == 0 && (work->remains.begins_empty || work->remains.is_base)) {
         repeat_beginning(&work->remains, backend);
         error = add_later_files(work, sentence);
     }
