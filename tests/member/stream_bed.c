@@ -163,8 +163,11 @@ static void on_checkpoint(void *context)
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     struct node *node = context;
-    struct stream *stream = calloc(1, sizeof(*stream));
+    struct stream *stream;
 
+    if (node->has_lost_value && hint->size == 0)
+        return NULL;
+    stream = calloc(1, sizeof(*stream));
     node->gives++, node->open_gives++;
     stream->commands = node->commands;
     stream->at = hint->size > 0 && hint->bytes[0] == 'p' ? STREAM_BYTES - PORTION_BYTES : 0;
@@ -199,7 +202,8 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
 {
     struct node *node = context;
 
-    (void)hint;
+    if (node->accepts_damage)
+        hint->bytes[hint->size++] = 'd';
     node->takes++;
     node->whole_takes += wants_all;
     node->taken = 0;

@@ -40,7 +40,9 @@ struct node {
     decree_lsn records;
     uint64_t commands, tail_bytes;
     bool is_cut_off, is_released, is_damaged, can_mend, refuses, waits;
-    bool has_rot; /* in a record that no command needs */
+    bool has_rot;        /* in a record that no command needs */
+    bool has_lost_value; /* It gives its state only to a peer whose hint accepts damage. */
+    bool accepts_damage;
     unsigned abstentions;
     bool has_order, has_finish, wants_checkpoint, has_local, saves_locally, is_failing;
     unsigned gives, open_gives, takes, whole_takes, checkpoints, pieces_read;

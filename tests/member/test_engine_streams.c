@@ -2,6 +2,8 @@
 /* test_engine_streams.c -- engines whose machines have local checkpoints pass their states, and parts of them, as streams. */
 #include "stream_bed.h"
 
+#include "engine_room.h"
+
 static void the_core_follows_only_after_a_local_checkpoint(void **state)
 {
     struct node *sender = begin_stream();
@@ -242,6 +244,47 @@ static void a_damaged_member_votes_however_many_learners_are_stuck(void **state)
     expect_service_beside_stuck_nodes(&nodes[2]);
 }
 
+/* The journal of n5 waits for space, and a peer's state would fit only in the place of its own. */
+static bool stuck_n5_gives_up(void)
+{
+    const struct shortage_room room = {.instead_bytes = 2 * STREAM_BYTES, .is_stuck = true};
+
+    engine_note_room(n5->engine, &room, 0);
+    return engine_shortage(n5->engine).gives_up;
+}
+
+static void expect_n5_to_keep_its_state(void)
+{
+    while (n5->whole_takes < 2 * NODES) {
+        unsigned takes = n5->whole_takes;
+
+        RUN_UNTIL(stuck_n5_gives_up() || n5->whole_takes > takes);
+        assert_false(stuck_n5_gives_up());
+    }
+}
+
+static void a_member_without_a_checkpoint_keeps_its_state(void **state)
+{
+    (void)state;
+    propose(2);
+    expect_n5_to_keep_its_state();
+    n5->wants_checkpoint = true;
+    RUN_UNTIL(stuck_n5_gives_up());
+    assert_int_equal(n5->checkpoints, 1);
+}
+
+static void a_damaged_state_is_no_proof_for_giving_up(void **state)
+{
+    (void)state;
+    propose(2);
+    n5->wants_checkpoint = n5->accepts_damage = true;
+    RUN_UNTIL(n5->checkpoints == 1);
+    nodes[0].has_lost_value = nodes[1].has_lost_value = true;
+    expect_n5_to_keep_its_state();
+    nodes[0].has_lost_value = false;
+    RUN_UNTIL(stuck_n5_gives_up());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -263,6 +306,8 @@ int main(void)
         CASE(a_whole_state_replaces_what_cannot_be_mended_while_commands_come),
         CASE(a_damaged_member_votes_while_a_minority_is_stuck),
         CASE(a_damaged_member_votes_however_many_learners_are_stuck),
+        CASE(a_member_without_a_checkpoint_keeps_its_state),
+        CASE(a_damaged_state_is_no_proof_for_giving_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

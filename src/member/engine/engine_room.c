@@ -58,6 +58,9 @@ void engine_note_room(struct engine *engine, const struct shortage_room *room, u
 {
     assert(engine->view.has_roster);
     shortage_on_room(&engine->shortage, room, admitted, engine->view.now_ns);
+    /* Without a checkpoint, the next start may need the machine's files for the base, so the member must not give them up. */
+    if (!engine->saver.has_checkpoint)
+        engine->shortage.room.instead_bytes = 0;
 }
 
 bool engine_is_paused(const struct engine *engine)

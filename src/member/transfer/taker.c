@@ -149,10 +149,13 @@ bool taker_yields(struct taker *taker, decree_node_id from)
     return true;
 }
 
+/* is_proof: the member may give up its own state for the answer (shortage.h). The machine's hint might accept a state with
+ * damage, so the request has none. */
 static void taker_begin_from(struct taker *taker, decree_node_id from, enum taker_need need,
-                             decree_slot least, bool wants_all)
+                             decree_slot least, bool is_proof)
 {
     struct taking *taking = &taker->taking;
+    bool wants_all = is_proof || taker->wants_all;
 
     assert(taking->state == TAKER_NONE);
     taking->hint.size = 0;
@@ -163,6 +166,8 @@ static void taker_begin_from(struct taker *taker, decree_node_id from, enum take
     if (taking->take == NULL)
         return;
     assert(taking->hint.size <= EXCHANGE_HINT_BYTES_MAX);
+    if (is_proof)
+        taking->hint.size = 0;
     taking->state = TAKER_ASKING;
     taking->need = need;
     taking->from = from;
@@ -181,7 +186,7 @@ void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need)
 
     if (need == TAKER_NEEDS_STATE && taker->view->held_slot != 0)
         least = taker->view->held_slot;
-    taker_begin_from(taker, from, need, least, taker->wants_all);
+    taker_begin_from(taker, from, need, least, false);
 }
 
 uint64_t taker_begin_whole(struct taker *taker, decree_node_id from)
