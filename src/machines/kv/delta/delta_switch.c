@@ -6,6 +6,8 @@
  */
 #include "delta_inside.h"
 
+#include "kv_extension.h"
+
 #define SWAP(type, a, b)  \
     do {                  \
         type other = (a); \
@@ -23,10 +25,11 @@ static bool leases_share_keys(const struct lease *lease, const struct lease *oth
 /* Both stores have one heap. So the store can count the memory of the new leases, users and members as its own. */
 static void switch_begin(struct kv *kv, struct kv *rest)
 {
+    size_t empty_bytes = sizeof(*rest) + kv_extension_state_bytes();
     struct lease *lease, *old;
 
-    kv->allocator.bytes += rest->allocator.bytes - sizeof(*rest);
-    rest->allocator.bytes = sizeof(*rest);
+    kv->allocator.bytes += rest->allocator.bytes - empty_bytes;
+    rest->allocator.bytes = empty_bytes;
     rest->leases.allocator = rest->accounts.allocator = rest->members.allocator = &kv->allocator;
     for (size_t at = 0; (lease = leases_next(&rest->leases, &at)) != NULL;)
         if ((old = leases_find(&kv->leases, lease->id)) != NULL)
