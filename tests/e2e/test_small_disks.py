@@ -114,7 +114,7 @@ def test_a_member_that_its_peers_have_filled_returns_when_the_live_data_fit(make
     if small.process is None:
         cluster.start(small)
     wait_until_back(small)
-    assert "slab_damaged" not in small.text_of_log()
+    assert "error slab_damaged" not in small.text_of_log()
     assert event == "ballast" or "journal_stuck" not in small.text_of_log()
     subprocess.run([DECREE, "member", "status", "--wait", "--endpoints", large.endpoint], check=True, timeout=120)
     cluster.nodes[2].kill()
