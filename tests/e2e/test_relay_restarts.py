@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_relay_restarts.py -- what the clients of decree see while it passes calls on, and members of etcd stop, freeze or return."""
+"""test_relay_restarts.py -- what clients see while decree passes calls on, and members of etcd stop, freeze or return."""
 import concurrent.futures
 import contextlib
 import json
@@ -230,7 +230,8 @@ def test_a_lost_answer_repeats_a_read_and_a_new_watch_but_never_a_write(sides): 
     cutter = Cutter(sides.address)
     with cutter.listener, concurrent.futures.ThreadPoolExecutor() as pool:
         sides.migrate("--from", cutter.url)
-        sides.client.put(b"first", b"")  # etcd 3.4 refuses the first try of the first call, which shows the member what proof it takes
+        # etcd 3.4 refuses the first try of the first call, which shows the member what proof it takes.
+        sides.client.put(b"first", b"")
         cutter.word = b"written"
         writing = pool.submit(sides.client.put, b"written", b"once")
         wait_until(lambda: sides.etcd_client.range(b"written").count == 1, 60, "etcd has applied the write")
