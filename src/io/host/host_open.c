@@ -243,7 +243,9 @@ static int open_and_start(struct host **ret_host, uv_loop_t *loop, struct host_s
     host_common_start(&host->common, &part_calls, host);
     if (host->spinner != NULL && host->common.journal_thread != NULL)
         spinner_set_look(host->spinner, look_at_journal, host);
-    pages_trim(host->pages, host, sizeof(*host));
+    /* A machine's thread may write to host->lane already, and a trim could undo that write. */
+    if (start->options.machine_threads == NULL)
+        pages_trim(host->pages, host, sizeof(*host));
     if (host->common.carrier == NULL)
         host_turn(host);
     *ret_host = host;
