@@ -81,7 +81,7 @@ enum method_timed {
     TIMED_DEFRAGMENT
 };
 
-/* The part of the store that the method works on. Whoever is the master of the store (kv.h) answers such a method. */
+/* Says whether a method works on keys or on users. If the store has another master (kv.h), that master answers it. */
 enum method_moves { METHOD_STAYS = 0, MOVES_WITH_DATA, MOVES_WITH_USERS };
 
 struct method {

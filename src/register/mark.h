@@ -18,7 +18,7 @@
 #include <decree/register.h>
 
 #define INCARNATION_BITS 24u
-#define RUN_VERSIONS_MAX 256u /* A run is no longer, because a place has 8 bits. */
+#define RUN_VERSIONS_MAX 256u /* The place of a version in its run must fit into 8 bits. */
 
 #define MARK_KIND_SHIFT 61u
 

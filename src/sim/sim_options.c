@@ -577,7 +577,7 @@ static void override_roster(struct sim_options *options, const struct sim_overri
         options->roster = 0;
 }
 
-/* What a seed has drawn gives way to the knobs of the command line. Only a machine with streams can wait for a repair. */
+/* The options of the command line replace those that the seed drew. Only a machine with streams can wait for a repair. */
 static void override_store(struct sim_options *options, const struct sim_overrides *overrides)
 {
     if (!overridden(overrides, "slab_rot") &&

@@ -6,7 +6,7 @@
  * be of a release that knows no switches. */
 #define AGREEMENT_ELECTIONS 5u
 
-/* What all members have reported about one version. */
+/* Sums up the members' reports on one version of the machine. */
 struct member_poll {
     struct version_range common; /* All members that are heard can run these versions. */
     uint32_t lowest;             /* no member that is heard can run an earlier version */

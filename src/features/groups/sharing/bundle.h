@@ -65,7 +65,7 @@ enum section_kind {
     SECTION_REPLY
 };
 
-/* What a process says of itself. disk_notes.h explains the disks, and lead_spread.h the leads. */
+/* A process reports its disk (disk_notes.h) and the groups that it leads (lead_spread.h) to its peers. */
 struct process_report {
     uint64_t disk, your_disk;
     bool began_empty, wants_census;

@@ -39,7 +39,7 @@ struct group_names { /* the caller frees names */
     size_t count, room;
 };
 
-/* What the disk has of a name. */
+/* Describes the files that this disk has of the group with a given name. */
 struct group_trace {
     enum holding holding;
     uint64_t life; /* of the group, or the last one that was removed */

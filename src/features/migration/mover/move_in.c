@@ -339,7 +339,7 @@ static bool withdraw(struct mover *mover)
     return mover->work.has_lifted;
 }
 
-/* What has gathered during a long step must not be left for the pause. */
+/* Copies the changes that etcd has made during a long step, so that they do not lengthen the pause. */
 static bool close_the_gap(struct mover *mover)
 {
     for (unsigned rounds = 1;; rounds++) {

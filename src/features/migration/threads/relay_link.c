@@ -206,7 +206,7 @@ void relay_link_cancel(struct relay_call *relayed)
 
 /* ---- probes ---- */
 
-/* The probe has no token. etcd refuses it for that only after the read, so such a refusal shows a quorum too. */
+/* The probe has no token. etcd checks the token only after its read, so even a refusal for the token proves a quorum. */
 static bool shows_service(const struct reply *reply)
 {
     return reply->has_status && !is_from_learner(reply) && reply->code != GRPC_UNAVAILABLE &&
