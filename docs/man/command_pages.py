@@ -121,6 +121,8 @@ def main(program: str, version: str, folder: str) -> None:
     commands.setdefault("version", "print the version")
     for command, summary in commands.items():
         text = ask(program, "help", command)
+        if "--help-all" in text:
+            text = ask(program, command, "--help-all")
         parts = part_helps(program, command, text)
         page_write(manual, f"decree-{command}", summary, text, list(parts))
         for name, said in parts.items():

@@ -139,13 +139,13 @@ def public_ids(node):
     return listing.header.cluster_id, [member.ID for member in listing.members]
 
 
-def upgrade(cluster, node, load):
+def upgrade(cluster, node, load, program=DECREE):
     before = load.count()
     wait_until(lambda: load.count() > before + 100, 60, "writes go on")
     assert node.terminate() == 0, node.text_of_log()[-2000:]
     before = load.count()
     wait_until(lambda: load.count() > before + 100, 60, "writes go on without the member")
-    node.program = DECREE
+    node.program = program
     cluster.start(node)
     brought_up_to_date(node)
 
@@ -175,6 +175,31 @@ def test_rolling_upgrade(released, tmp_path, transport):
         assert cluster.nodes[2].client.range(b"leased").count == 1
         assert public_ids(cluster.nodes[0]) == ids
         join(cluster, cluster.nodes[0], cluster.spare())
+        load.check()
+    except BaseException:
+        cluster.print_logs()
+        raise
+    finally:
+        cluster.close()
+
+
+@pytest.mark.parametrize("released", ["0.3.0"], indirect=True)
+def test_the_way_back_after_all_members_were_upgraded(released, tmp_path):
+    cluster = Cluster(tmp_path, 3, [*STEADY, "--journal-bytes", str(1 << 20)])
+    for node in cluster.nodes:
+        node.program = released
+    try:
+        cluster.started()
+        with Load(cluster) as load:
+            for node in cluster.nodes:
+                upgrade(cluster, node, load)
+            for node in cluster.nodes:
+                log_begin = len(node.text_of_log())
+                while " checkpoint " not in node.text_of_log()[log_begin:]:
+                    node.client.put(b"large", bytes(1 << 18))
+            for node in cluster.nodes:
+                upgrade(cluster, node, load, released)
+        assert load.failures <= OF_A_RESTART
         load.check()
     except BaseException:
         cluster.print_logs()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 """test_helps.py -- what the helps, the completions and the README say of commands and options is the same."""
 import functools
+import os
 import re
 import subprocess
 
@@ -28,7 +29,7 @@ def run(*words):
 
 @functools.cache
 def help_of(*words):
-    return run(*words, "--help")
+    return run(*words, "--help-all" if words == ("serve",) else "--help")
 
 
 @functools.cache
@@ -76,6 +77,20 @@ def test_every_help_teaches_within_80_columns():
         assert [line for line in text.splitlines() if len(line) > 80] == [], words
         if words[0] not in ("demo", "endpoint") or len(words) > 1:
             assert re.search(r"^  (?:\$ )?(?:\./|printf .*\| )?(?:decree|etcd) ", text, re.MULTILINE), f"no example: {words}"
+
+
+def test_the_help_of_serve_has_the_usual_flags_and_leads_to_the_others():
+    short = run("serve", "--help")
+    listed = set(re.findall(r"^  (?:-., |    )(--[a-z-]+)", short, re.MULTILINE))
+    assert listed == {"--certs", "--cluster", "--data", "--join", "--listen", "--name", "--help", "--help-all", "--usage"}
+    assert not re.search(r"^ (Log|Latency|TLS and users)", short, re.MULTILINE)
+    assert {"--name", "--election-ms", "--peer-cert-file", "--initial-cluster"} <= options("serve")
+
+
+def test_under_the_name_etcd_the_help_has_all_flags(tmp_path):
+    (tmp_path / "etcd").symlink_to(os.path.abspath(DECREE))
+    text = subprocess.run([tmp_path / "etcd", "--help"], capture_output=True, text=True, check=True, timeout=60).stdout
+    assert [option for option in options("serve") if option not in text] == []
 
 
 def test_no_help_names_a_default_twice():

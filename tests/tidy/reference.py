@@ -25,7 +25,7 @@ def table(title: str, heads: list[str], rows: list[list[str]]) -> str:
 
 
 def default_of(kind: str, value: str, description: str) -> str:
-    """Returns the default as `decree serve --help` adds it, which is not at all if the description names one."""
+    """Returns the default as `decree serve --help-all` adds it, which is not at all if the description names one."""
     if value in ("NULL", "0", "false") or "(default" in description:
         return ""
     if shift := re.fullmatch(r"U?INT64_C\((\d+)\) << (\d+)", value):

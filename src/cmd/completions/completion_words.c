@@ -188,7 +188,8 @@ static _Noreturn void completion_words_print_help(const struct subcommand *comma
 
     if (verb != NULL)
         words[count++] = (char *)(uintptr_t)verb;
-    words[count++] = (char *)(uintptr_t) "--help";
+    words[count++] = (char *)(uintptr_t)(strcmp(command->word, "serve") == 0 ? "--help-all"
+                                                                             : "--help");
 
     if (dup2(target, STDOUT_FILENO) < 0)
         _exit(EXIT_FAILED);

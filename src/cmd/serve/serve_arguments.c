@@ -16,9 +16,14 @@
 #include "commands.h"
 #include "environment.h"
 #include "etcd_config_file.h"
+#include "output_finish.h"
 #include "text_lookalike.h"
 
-#define KEY_FIRST 0x100 /* of the flags that have no letter */
+#define KEY_HELP_ALL 0x100
+#define KEY_FIRST 0x101 /* the key of the first flag, if it has no letter */
+
+/* The options are the titles of the groups, the flags, --help-all, and an empty one at the end. */
+#define OPTIONS_MAX (GROUP_ETCD + FLAG_COUNT + 2)
 
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): two texts have several lines */
 static const char *const GROUPS[] = {
@@ -135,6 +140,40 @@ static char *serve_filter_help(int key, const char *text, void *input)
     return help;
 }
 
+/* All flags are options, but the help lists only those of the groups up to `last_listed`. */
+static void serve_fill_options(struct argp_option options[OPTIONS_MAX], int last_listed)
+{
+    size_t count = 0;
+
+    for (int group = GROUP_DAILY; group <= last_listed; group++)
+        options[count++] = (struct argp_option){.doc = GROUPS[group], .group = group};
+    for (unsigned flag = 0; flag < FLAG_COUNT; flag++) {
+        if (flag_name(flag) == NULL)
+            continue;
+        options[count] = flag_option(flag);
+        if (options[count].group > last_listed)
+            options[count].flags |= OPTION_HIDDEN;
+        count++;
+    }
+    options[count++] = (struct argp_option){
+        .name = "help-all",
+        .key = KEY_HELP_ALL,
+        .doc =
+            "List all flags, also those for TLS and users, the log, timers and limits, and the flags of etcd",
+        .group = -1};
+    options[count] = (struct argp_option){0};
+}
+
+static _Noreturn void serve_print_all_flags(const struct argp_state *state)
+{
+    struct argp_option options[OPTIONS_MAX];
+    struct argp argp = {options, NULL, NULL, doc, NULL, serve_filter_help, NULL};
+
+    serve_fill_options(options, GROUP_ETCD);
+    argp_help(&argp, stdout, ARGP_HELP_STD_HELP, state->name);
+    exit(output_finish());
+}
+
 /* ---- parsing ---- */
 
 static void take_snapshot(struct argp_state *state, const char *argument)
@@ -158,6 +197,8 @@ static error_t serve_parse_option(int key, char *argument, struct argp_state *st
 
     if (key == ARGP_KEY_INIT)
         command_line_catch_errors(state);
+    if (key == KEY_HELP_ALL)
+        serve_print_all_flags(state);
     if (key == ARGP_KEY_ARG)
         take_snapshot(state, argument);
     else if (flag == FLAG_COUNT)
@@ -200,18 +241,14 @@ static int serve_read_beside_line(struct serve_flags *flags, char *sentence)
 
 void serve_arguments_parse(struct serve_flags *flags, const char *command, int argc, char **argv)
 {
-    struct argp_option options[GROUP_ETCD + FLAG_COUNT + 1] = {{0}};
+    struct argp_option options[OPTIONS_MAX];
     struct argp argp = {options, serve_parse_option, NULL, doc, NULL, serve_filter_help, NULL};
     char sentence[SENTENCE_BYTES];
-    size_t count = 0;
     int error;
 
     text_arguments_warn(command, argc, argv);
-    for (int group = GROUP_DAILY; group <= GROUP_ETCD; group++)
-        options[count++] = (struct argp_option){.doc = GROUPS[group], .group = group};
-    for (unsigned flag = 0; flag < FLAG_COUNT; flag++)
-        if (flag_name(flag) != NULL)
-            options[count++] = flag_option(flag);
+    /* Scripts search the help of etcd for its flags, so that help is complete. */
+    serve_fill_options(options, flags->as_etcd ? GROUP_ETCD : GROUP_DAILY);
     for (int i = 1; i < argc; i++) {
         argv[i] = with_two_dashes(argv[i]);
         if (argv[i] == NULL) {
