@@ -1,116 +1,111 @@
 # SPDX-License-Identifier: MIT
-"""A live migration from etcd and back, with users, 10,000 leases and 1,000 writes a second.
+"""A live migration from etcd and back, with users and 10,000 leases, as its writers see it.
 
-etcd gets --file-bytes of values; the full size is 4000000000. The writers call decree, and record their own waits.
+etcd gets --file-bytes of values; the full size is 4000000000. Each side has --move-members members. 200 writers record their own
+waits from the first command to the last. The first step has no command, so it shows the waits that etcd has by itself.
 """
 import json
-import threading
+import re
 import time
-from collections.abc import Callable
-from typing import Any
+from typing import Any, NamedTuple
 
 from harness.bench import Bench, Figure
-from harness.cluster import Cluster, Decree, Etcd, open_channel, running
-from harness.messages import PUT, field
-from harness.workspace import Failure
+from harness.cluster import Cluster, Decree, Etcd, Place, running
+from harness.messages import field
+from harness.recorder import AUTH, Recorder
+from harness.workspace import Failure, finish
 
-VALUE_BYTES, LEASES, LEASE_SECONDS, WRITERS, WRITES_PER_SECOND = 10000, 10000, 600, 200, 1000
-LOGIN = field(1, b"root") + field(2, b"secret")
-AUTH = "/etcdserverpb.Auth/"
-
-
-class Recorder:
-    """Each writer waits for its last answer. They share a token, and log in again when it is refused."""
-
-    def __init__(self, cluster: Cluster, writers: int, per_second: float) -> None:
-        self.channel = open_channel(cluster.endpoint(0))
-        self.interval_s, self.token, self.lock, self.is_over = writers / per_second, "", threading.Lock(), threading.Event()
-        self.waits: list[float] = []
-        self.errors: list[str] = []
-        self.log_in("")
-        self.threads = [threading.Thread(target=self.write, args=(i, i / per_second)) for i in range(writers)]
-        for thread in self.threads:
-            thread.start()
-
-    def log_in(self, refused: str) -> None:
-        with self.lock:
-            if self.token == refused:
-                answer = self.channel.unary_unary(AUTH + "Authenticate")(LOGIN, timeout=60)
-                self.token = answer[answer[1] + 4:].decode()  # It follows the header, and both have a length of one byte.
-
-    def put(self, request: bytes) -> None:
-        import grpc
-        while True:
-            token = self.token
-            try:
-                self.channel.unary_unary(PUT)(request, timeout=60, metadata=[("token", token)])
-                return
-            except grpc.RpcError as error:
-                if "invalid auth token" not in error.details():
-                    raise
-                self.log_in(token)
-
-    def write(self, number: int, delay_s: float) -> None:
-        import grpc
-        while not self.is_over.wait(delay_s):
-            began = time.monotonic()
-            try:
-                self.put(field(1, b"writer/%d" % number) + field(2, bytes(256)))
-            except grpc.RpcError as error:
-                self.errors.append(error.details())
-            self.waits.append(time.monotonic() - began)
-            delay_s = max(0.0, began + self.interval_s - time.monotonic())
-
-    def during(self, action: Callable[[], dict[str, Any]]) -> list[Figure]:
-        first, errors, began = len(self.waits), len(self.errors), time.monotonic()
-        state = action()
-        took_s = time.monotonic() - began
-        ended = len(self.waits)
-        while len(self.waits) < ended + 2 * len(self.threads):  # The writes that have waited longest end last.
-            time.sleep(0.05)
-        if self.errors[errors:]:
-            raise Failure(f"{len(self.errors) - errors} writes have failed: {self.errors[errors]}")
-        return [Figure("longest write", max(self.waits[first:]) * 1e6, "us"),
-                Figure("printed pause", state["paused_ms"] * 1e3, "us"),
-                Figure("time", took_s * 1e6, "us"), Figure("writes", (ended - first) / took_s, "/s")]
-
-    def close(self) -> None:
-        self.is_over.set()
-        for thread in self.threads:
-            thread.join()
-        self.channel.close()
+VALUE_BYTES, LEASES, LEASE_SECONDS, USERS, WRITERS, WRITES_PER_SECOND = 10000, 10000, 60, 100, 200, 1000
+ROOT, WRITER = (field(1, name) + field(2, b"secret") for name in (b"root", b"writer"))
+TIMEOUT_S = 7200
 
 
-def fill(bench: Bench, etcd: Cluster) -> None:
-    leader = etcd.leader()
-    bench.workspace.output(bench.built("bench/load"), etcd.places[leader].host, etcd.ports[leader], 4, 16,
-                           bench.options.file_bytes // VALUE_BYTES, VALUE_BYTES, timeout_s=3600)
-    with open_channel(etcd.endpoint(leader)) as channel:
-        grant = channel.unary_unary("/etcdserverpb.Lease/LeaseGrant")
-        for _ in range(LEASES // 100):
-            for future in [grant.future(field(1, LEASE_SECONDS), timeout=60) for _ in range(100)]:
-                future.result()
-    etcd.call(leader, AUTH + "UserAdd", LOGIN)
-    etcd.call(leader, AUTH + "UserGrantRole", field(1, b"root") + field(2, b"root"))
+class Outcome(NamedTuple):
+    state: dict[str, Any]
+    lines: list[tuple[float, str]]  # Each line of the progress comes with the seconds since the start.
+
+
+def add_users(etcd: Cluster, leader: int) -> None:
+    """Only the two users that log in have a password."""
+    etcd.call(leader, AUTH + "RoleAdd", field(1, b"writers"))
+    everything = field(1, 2) + field(2, b"\0") + field(3, b"\0")
+    etcd.call(leader, AUTH + "RoleGrantPermission", field(1, b"writers") + field(2, everything))
+    etcd.call(leader, AUTH + "UserAdd", ROOT)
+    etcd.call(leader, AUTH + "UserAdd", WRITER)
+    others = [b"user%d" % number for number in range(USERS - 2)]
+    for name in others:
+        etcd.call(leader, AUTH + "UserAdd", field(1, name) + field(3, field(1, 1)))
+    for name in b"root", b"writer", *others:
+        etcd.call(leader, AUTH + "UserGrantRole", field(1, name) + field(2, b"root" if name == b"root" else b"writers"))
     etcd.call(leader, AUTH + "AuthEnable", b"")
 
 
-def migration(bench: Bench) -> None:
-    with running(bench, [Etcd]) as (etcd,):
-        decree = Decree(bench)
+def fill(bench: Bench, etcd: Cluster, leader: int) -> None:
+    bench.workspace.output(bench.built("bench/load"), etcd.places[leader].host, etcd.ports[leader], 4, 16,
+                           max(1, bench.options.file_bytes // VALUE_BYTES), VALUE_BYTES, timeout_s=TIMEOUT_S)
+    add_users(etcd, leader)
+    etcd.settle()
+
+
+def migrate(bench: Bench, decree: Cluster, *words: str) -> Outcome:
+    process = bench.workspace.talk_to(bench.built("decree"), "migrate", "--json", "--user", "root:secret",
+                                      "--endpoints", decree.endpoint(0), *words)
+    assert process.stderr is not None
+    began, lines = time.monotonic(), []
+    for line in process.stderr:
+        lines.append((time.monotonic() - began, line.strip()))
+        bench.listener.step(line.strip())
+    if process.wait() != 0:
+        raise Failure(f"decree migrate {words[0]} exited with {process.returncode}: {' '.join(line for _, line in lines[-3:])}")
+    return Outcome(json.loads(finish(process)), lines)
+
+
+def estimate_figures(lines: list[tuple[float, str]]) -> list[Figure]:
+    """Compares the first estimate with the time that the command has still taken."""
+    for at_s, line in lines:
+        if found := re.search(r"about (\d+) (s|min) left", line):
+            return [Figure("first estimate", int(found[1]) * (1e6 if found[2] == "s" else 60e6), "us"),
+                    Figure("time after it", (lines[-1][0] - at_s) * 1e6, "us")]
+    return []
+
+
+def move(bench: Bench, per_second_back: float | None) -> None:
+    """per_second_back is the rate of the writers after the cut-over. With None, they write as fast as they can."""
+    places = (Place(),) * bench.options.move_members
+    with running(bench, [Etcd], places) as (etcd,):
+        decree, leader = Decree(bench, places), etcd.leader()
         decree.leader()
-        fill(bench, etcd)
+        fill(bench, etcd, leader)
+        recorder = Recorder(etcd.endpoint(leader), WRITER, WRITERS, WRITES_PER_SECOND)
 
-        def migrate(*words: str) -> dict[str, Any]:
-            return dict(json.loads(bench.workspace.output(bench.built("decree"), "migrate", "--json", "--user", "root:secret",
-                                                          "--endpoints", decree.endpoint(0), *words, timeout_s=7200)))
+        def step(title: str, *words: str) -> None:
+            mark, figures = recorder.mark(), []
+            if words:
+                outcome = migrate(bench, decree, *words)
+                figures = [Figure("printed pause", outcome.state["paused_ms"] * 1e3, "us")] * (words[0] != "--from")
+                figures += estimate_figures(outcome.lines)
+            else:
+                time.sleep(bench.options.lasting_seconds)
+            bench.record(f"{bench.group}, {title}", decree.name, recorder.since(mark) + figures)
 
-        migrate("--from", ",".join(map(etcd.url, etcd.members)))
-        recorder = Recorder(decree, WRITERS, WRITES_PER_SECOND)
         try:
-            bench.record("the cut-over", decree.name, recorder.during(lambda: migrate("--cut-over", "--quiet-time", "1s")))
-            time.sleep(bench.options.seconds)
-            bench.record("the way back", decree.name, recorder.during(lambda: migrate("--back")))
+            recorder.start(LEASES, LEASE_SECONDS)
+            step("etcd alone")
+            step("the copy", "--from", ",".join(map(etcd.url, etcd.members)))
+            recorder.point_at(decree.endpoint(0))
+            step("the cut-over", "--cut-over", "--quiet-time", "1s")
+            recorder.limit(per_second_back)
+            step("decree alone")
+            step("the way back", "--back")
+            recorder.check_leases()
         finally:
             recorder.close()
         decree.close()
+
+
+def migration(bench: Bench) -> None:
+    move(bench, WRITES_PER_SECOND)
+
+
+def busy_return(bench: Bench) -> None:
+    move(bench, None)

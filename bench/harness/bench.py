@@ -24,6 +24,7 @@ class Options:
     store_gb: Sequence[float] = (1,)
     etcd_gb: float = 4
     has_etcd: bool = True
+    move_members: int = 3
 
 
 class Figure(NamedTuple):
