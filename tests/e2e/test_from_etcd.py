@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 import rpc
-from etcd_files import PAGE, Etcd, database, delete, message, program, put, revision
+from etcd_files import PAGE, Etcd, database, delete, leaf, message, meta, program, put, revision
 from nodes import DECREE, Cluster
 from rpc import messages
 from wait import wait_until
@@ -238,3 +238,13 @@ def test_impossible_contents_are_refused(tmp_path, buckets, status, words):
     done = run(DECREE, "snapshot", "restore", written(tmp_path, **buckets), "--data", tmp_path / "new", status=status)
     assert words in done.stderr
     assert not (tmp_path / "new").exists()
+
+
+def test_a_contradiction_is_reported_with_its_page(tmp_path):
+    """It shows only when the keys are sorted, after the last page."""
+    buckets = [(b"key", struct.pack("<QQ", 3, 0)), (b"meta", bytes(16) + leaf(0, []))]
+    pages = [meta(0, 4, 1), meta(1, 4, 0), leaf(2, buckets, flags=1),
+             leaf(3, [put(2, b"a", b"", 2, 1), put(4, b"a", b"", 2, 3)])]
+    (tmp_path / "db").write_bytes(b"".join(each.ljust(PAGE, b"\0") for each in pages))
+    done = run(DECREE, "snapshot", "restore", tmp_path / "db", "--data", tmp_path / "new", status=78)
+    assert f"of the same key, at byte {3 * PAGE};" in done.stderr

@@ -12,12 +12,18 @@
 
 #include <decree/error.h>
 
+#include "arithmetic.h"
 #include "array.h"
 #include "sentence.h"
 
 #define AHEAD_BYTES_MIN ((size_t)4 << 10)
 #define AHEAD_BYTES_MAX ((size_t)128 << 10)
 #define EXPECTED_BYTES ((off_t)32 << 10)
+/* Linux drops a large page of its cache only if the advice covers all of it. */
+#define DROPPED_BYTES (UINT64_C(4) << 20)
+/* A run of leaves in order may have branch pages in between, or elsewhere. */
+#define RUN_GAP_BYTES (UINT64_C(32) << 10)
+#define STRAYS_MAX 8u
 
 static int fail_on_file(const struct etcd_file *file, const char *what, int number)
 {
@@ -95,6 +101,27 @@ int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size, const uint8_
     return error;
 }
 
+/* The new slab files are read again soon, so they should get these pages of the cache. Pages that were just in use are also
+ * faster than new ones in a virtual machine. */
+static void drop_read_pages(struct etcd_file *file, uint64_t at, size_t size)
+{
+    uint64_t end;
+
+    if (at - file->run_end > RUN_GAP_BYTES) {
+        if (++file->strays <= STRAYS_MAX)
+            return;
+        file->run_begin = at;
+    }
+    file->run_end = at + size;
+    file->strays = 0;
+    end = min_u64(file->run_end, *file->needless_end) / DROPPED_BYTES * DROPPED_BYTES;
+    if (end < file->run_begin + DROPPED_BYTES)
+        return;
+    (void)posix_fadvise(file->descriptor, (off_t)file->run_begin, (off_t)(end - file->run_begin),
+                        POSIX_FADV_DONTNEED);
+    file->run_begin = end;
+}
+
 static int read_through_window(void *context, uint64_t at, uint8_t *data, size_t size)
 {
     struct etcd_file *file = context;
@@ -108,6 +135,8 @@ static int read_through_window(void *context, uint64_t at, uint8_t *data, size_t
             return error;
         memcpy(data + done, seen, part);
     }
+    if (file->needless_end != NULL)
+        drop_read_pages(file, at, size);
     progress_add(&file->progress, size);
     return 0;
 }

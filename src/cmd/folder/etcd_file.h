@@ -3,6 +3,7 @@
 #ifndef DECREE_CMD_ETCD_FILE_H
 #define DECREE_CMD_ETCD_FILE_H
 
+#include <stdatomic.h>
 #include <time.h>
 
 #include "bolt.h"
@@ -20,6 +21,11 @@ struct etcd_file { /* all zero: closed */
     uint8_t *window;
     uint64_t window_at;
     size_t window_size, window_room, ahead;
+    /* The owner sets this if the port reads each page once. Pages that it has read in order then leave the system's cache, as far as
+     * they lie below this offset, which another thread may raise. */
+    const atomic_uint_fast64_t *needless_end;
+    uint64_t run_begin, run_end; /* The port has read these bytes in order. */
+    unsigned strays;             /* It has made so many reads elsewhere since then. */
 };
 
 /* Errors: IO. */

@@ -251,7 +251,11 @@ static int read_open_file(struct etcd_snapshot *snapshot, struct kv *kv)
     file->progress = progress_begin("reading the database", bolt.page_count * bolt.page_bytes);
     file->progress.logger = snapshot->logger;
     check.has_thread = checks_sum && thread_start(&check.thread, "sha256", sum_run, &check) == 0;
+    if (!checks_sum)
+        check.done = check.size;
+    file->needless_end = kv != NULL && !snapshot->leaves_values ? &check.done : NULL;
     error = read_database(snapshot, port, kv);
+    file->needless_end = NULL;
     /* The structure comes first, because only it can show the place of a damage. */
     if (error == 0 && checks_sum)
         error = sum_await(&check, snapshot);

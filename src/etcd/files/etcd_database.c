@@ -41,6 +41,9 @@ struct reading {
                 struct kv_bytes value); /* of this bucket; may be NULL */
     bool has_keys, has_meta, is_auth_enabled;
     uint64_t auth_revision;
+    bool has_index;       /* Until then, the store gets the changes in bulk. */
+    int64_t contradicted; /* The end of the bulk has refused a change of this revision; 0: none. */
+    int64_t first_leased; /* This is the revision of the first change with a lease; 0: none. */
     int64_t last_sub;
     struct crc32c crc;
     struct key_set keys;
@@ -139,6 +142,32 @@ static struct kv_bytes place_of(const struct bolt *bolt, struct kv_bytes value,
     return (struct kv_bytes){place, ETCD_PLACE_BYTES};
 }
 
+static int end_bulk(struct reading *reading)
+{
+    const char *reason = reading->has_index
+                             ? NULL
+                             : kv_build_end_bulk(reading->kv, &reading->contradicted);
+
+    reading->has_index = true;
+    return reason == NULL ? 0 : malformed(reading, reason);
+}
+
+static int build_change(struct reading *reading, const struct kv_change *change)
+{
+    const char *reason;
+    int error;
+
+    if (reading->first_leased == 0 && change->pair.lease != 0)
+        reading->first_leased = change->pair.mod_revision;
+    if (!reading->has_index && kv_build_bulk_change(reading->kv, change))
+        return 0;
+    error = end_bulk(reading);
+    if (error != 0)
+        return error;
+    reason = kv_build_loose_change(reading->kv, change);
+    return reason == NULL ? 0 : malformed(reading, reason);
+}
+
 static int take_change(struct reading *reading, struct kv_bytes key, struct kv_bytes value)
 {
     static const struct wire_field fields[] = {
@@ -152,7 +181,6 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
     struct kv_change change = {0};
     struct kv_pair pair = {0};
     uint8_t place[ETCD_PLACE_BYTES];
-    const char *reason;
 
     if (!read_revision(key, &change) || change.pair.mod_revision < 2 ||
         (change.pair.mod_revision == database->last_revision && change.sub == reading->last_sub))
@@ -182,8 +210,7 @@ static int take_change(struct reading *reading, struct kv_bytes key, struct kv_b
         change.pair = pair;
     if (reading->options->take != NULL)
         return reading->options->take(reading->options->taker, &change);
-    reason = kv_build_loose_change(reading->kv, &change);
-    return reason == NULL ? 0 : malformed(reading, reason);
+    return build_change(reading, &change);
 }
 
 /* ---- leases and alarms ---- */
@@ -414,6 +441,27 @@ static int visit_contents(void *context, struct kv_bytes key, struct kv_bytes va
     return reading->take != NULL ? reading->take(reading, key, value) : 0;
 }
 
+/* ---- a third walk, which finds the page of a contradiction ---- */
+
+static bool enters_changes(void *context, struct kv_bytes bucket)
+{
+    (void)context;
+    return is_text(bucket, "key");
+}
+
+static int stop_at_contradiction(void *context, struct kv_bytes key, struct kv_bytes value)
+{
+    const struct reading *reading = context;
+    struct kv_change change = {0};
+
+    (void)value;
+    return read_revision(key, &change) && change.pair.mod_revision < reading->contradicted
+               ? 0
+               : DECREE_CORRUPT;
+}
+
+/* ---- the whole ---- */
+
 static int read_buckets(struct reading *reading)
 {
     struct etcd_database *database = reading->database;
@@ -429,6 +477,11 @@ static int read_buckets(struct reading *reading)
         kv_build_begin(reading->kv, NUMBER_MAX, database->compacted);
     error = bolt_walk(&reading->bolt,
                       &(struct bolt_visitor){reading, enters_contents, visit_contents});
+    if (error == 0 && reading->kv != NULL)
+        error = end_bulk(reading);
+    if (reading->contradicted != 0)
+        (void)bolt_walk(&reading->bolt,
+                        &(struct bolt_visitor){reading, enters_changes, stop_at_contradiction});
     if (error == 0 && reading->is_auth_enabled)
         error = change_auth(reading, (struct command_auth){.action = AUTH_ENABLE});
     if (database->last_revision > database->revision)
@@ -460,7 +513,9 @@ int etcd_database_read(struct bolt_file file, const struct etcd_database_options
         return error;
     if (kv != NULL) {
         kv_build_set_revisions(kv, database->revision, reading.auth_revision);
-        database->missing_leases = kv_build_attach_leases(kv, KV_LEASE_SECONDS_MAX);
+        if (reading.first_leased != 0)
+            database->missing_leases = kv_build_attach_leases_from(kv, reading.first_leased,
+                                                                   KV_LEASE_SECONDS_MAX);
     } else {
         database->hash = reading.crc.sum;
         database->key_count = database->version[0] != '\0' ? reading.keys.existing

@@ -207,6 +207,11 @@ bool kv_reindex_some(struct kv *kv);
  * the last batch (key_merge.h). */
 struct key_merge *kv_reindex_begin(struct kv *kv, uint32_t first_slab);
 
+/* These are for a caller that reads the merge itself. The first returns true if the record is the first of its key. */
+struct merged_record;
+bool kv_reindex_add(struct kv *kv, const struct merged_record *record, int64_t lease);
+void kv_reindex_end(struct kv *kv);
+
 /* Gives up the work: when the store is freed, or while its index is still empty. */
 void kv_reindex_release(struct kv *kv);
 

@@ -1,7 +1,7 @@
 kv_help_lib = static_library('kv_help', 'kv_help.c', 'kv_model.c', dependencies: kv_dep)
 kv_help_dep = declare_dependency(link_with: kv_help_lib, include_directories: include_directories('.'), dependencies: kv_dep)
 
-foreach name : ['auth_model', 'auth_snapshot', 'command', 'compaction', 'deletion', 'digest', 'hash', 'index', 'key_index', 'kv', 'kv_memory', 'lease', 'lease_keys', 'members', 'snapshot', 'store', 'watch']
+foreach name : ['auth_model', 'auth_snapshot', 'command', 'compaction', 'deletion', 'digest', 'hash', 'index', 'key_index', 'kv', 'kv_build', 'kv_memory', 'lease', 'lease_keys', 'members', 'snapshot', 'store', 'watch']
   test(name, executable(name + '_test', name + '_test.c', dependencies: [kv_help_dep, cmocka_dep]),
     suite: 'kv', timeout: 60)
 endforeach

@@ -138,7 +138,7 @@ static void end_leaf(struct kv *kv)
     reindex->count = 0;
 }
 
-static void add_record(struct kv *kv, const struct merged_record *record)
+bool kv_reindex_add(struct kv *kv, const struct merged_record *record, int64_t lease)
 {
     struct reindex *reindex = kv->reindex;
     struct kv_bytes key = key_copy_whole(&record->key, &kv->store, record->position);
@@ -149,8 +149,8 @@ static void add_record(struct kv *kv, const struct merged_record *record)
     if (reindex->count > 0 && last.size == key.size && memcmp(last.data, key.data, key.size) == 0) {
         key_index_append(&reindex->key_indexes[reindex->count - 1], &kv->allocator,
                          record->position, record->tombstone);
-        reindex->lease = record->lease;
-        return;
+        reindex->lease = lease;
+        return false;
     }
     end_key(kv, last);
     if (reindex->count == LEAF_KEYS || reindex->count == kv->index.leaf_keys) {
@@ -162,25 +162,32 @@ static void add_record(struct kv *kv, const struct merged_record *record)
     if (record->tombstone)
         key_index_bury(&reindex->key_indexes[reindex->count]);
     reindex->count++;
-    reindex->lease = record->lease;
+    reindex->lease = lease;
+    return true;
 }
 
-static void build_some(struct kv *kv, uint64_t records)
+void kv_reindex_end(struct kv *kv)
 {
     struct reindex *reindex = kv->reindex;
-    const struct merged_record *record;
 
-    while ((record = key_merge_next(reindex->merge)) != NULL) {
-        add_record(kv, record);
-        if (--records == 0)
-            return;
-    }
     if (reindex->count > 0) {
         end_key(kv, leaf_key_at(kv, reindex->count - 1));
         end_leaf(kv);
     }
     kv_reindex_release(kv);
     kv->is_incomplete = false;
+}
+
+static void build_some(struct kv *kv, uint64_t records)
+{
+    const struct merged_record *record;
+
+    while ((record = key_merge_next(kv->reindex->merge)) != NULL) {
+        (void)kv_reindex_add(kv, record, record->lease);
+        if (--records == 0)
+            return;
+    }
+    kv_reindex_end(kv);
 }
 
 static bool has_bad_table(const struct store *store)

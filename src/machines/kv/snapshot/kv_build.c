@@ -2,7 +2,11 @@
 /* kv_build.c -- see kv_build.h. */
 #include "kv_build.h"
 
+#include "key_merge.h"
 #include "kv_inside.h"
+
+static const char CONTINUES_NONE[] = "a record continues one that is missing";
+static const char CONTRADICTS[] = "a record contradicts the one before it of the same key";
 
 void kv_build_begin(struct kv *kv, int64_t revision, int64_t compacted)
 {
@@ -76,7 +80,7 @@ static const char *add_first(struct kv *kv, struct index_cursor *cursor,
     bool created = record->version == 1 && !record->tombstone;
 
     if (!created && record->revision.main > kv->compacted)
-        return "a record continues one that is missing";
+        return CONTINUES_NONE;
     if (record->tombstone && record->revision.main < kv->compacted)
         return "a record is one that compaction removes";
     index_insert(&kv->index, cursor, record->key, key_index_make(store_append(&kv->store, record)));
@@ -114,7 +118,7 @@ static const char *add_next(struct kv *kv, struct index_cursor *cursor, const st
     if (record->tombstone ? !alive
                           : record->version != before.version + 1 ||
                                 (alive && record->create_revision != before.create_revision))
-        return "a record contradicts the one before it of the same key";
+        return CONTRADICTS;
     append(kv, cursor, record);
     return NULL;
 }
@@ -149,6 +153,84 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
     return NULL;
 }
 
+/* ---- records in bulk ---- */
+
+/* The merge carries one number with each record. It holds both the create_revision and the version of a put. */
+#define VERSION_BITS 24u
+#define VERSION_END (INT64_C(1) << VERSION_BITS)
+#define CREATED_END (INT64_C(1) << (63 - VERSION_BITS))
+
+static int64_t numbers_of(const struct record *record)
+{
+    return record->tombstone ? 0 : record->create_revision * VERSION_END + record->version;
+}
+
+/* Only the index can tell whether a compacted tombstone stays. */
+bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change)
+{
+    struct record record = record_of(change);
+
+    assert(kv->index.root == NULL);
+    if (record.tombstone ? record.revision.main <= kv->compacted
+                         : record.version < 1 || record.version >= VERSION_END ||
+                               record.create_revision < 0 || record.create_revision >= CREATED_END)
+        return false;
+    if (record.revision.main <= kv->compacted)
+        kv->note_count = 0;
+    kv_move_slab(kv);
+    (void)store_append(&kv->store, &record);
+    return true;
+}
+
+/* before has the numbers of the same key's last record. They are 0 if that is a tombstone, or if there is none. */
+static bool may_follow(int64_t before, const struct merged_record *record)
+{
+    if (record->tombstone)
+        return before != 0;
+    return before != 0 ? record->lease == before + 1 : record->lease % VERSION_END == 1;
+}
+
+static struct key_merge *sort_records(struct kv *kv)
+{
+    struct key_merge *merge = kv_reindex_begin(kv, kv->store.slab_count);
+    struct record record;
+
+    for (uint64_t next = 0, position; store_next_head(&kv->store, &next, &record, &position);) {
+        record.lease = numbers_of(&record);
+        key_merge_add(merge, &record, position);
+    }
+    key_merge_close_batch(merge);
+    return merge;
+}
+
+const char *kv_build_end_bulk(struct kv *kv, int64_t *ret_revision)
+{
+    const struct merged_record *record;
+    struct key_merge *merge;
+    struct record head;
+    uint64_t compacted_end;
+
+    if (kv->store.record_count == 0)
+        return NULL;
+    compacted_end = kv->compacted > 0 ? store_seek(&kv->store, kv->compacted + 1) : 0;
+    merge = sort_records(kv);
+    for (int64_t before = 0; (record = key_merge_next(merge)) != NULL; before = record->lease) {
+        bool is_first = kv_reindex_add(kv, record, 0);
+
+        if (record->position < compacted_end) {
+            kv->trimmed = is_first ? kv->trimmed : -1;
+        } else if (!may_follow(is_first ? 0 : before, record)) {
+            store_read_head(&kv->store, record->position, &head);
+            *ret_revision = head.revision.main;
+            return is_first ? CONTINUES_NONE : CONTRADICTS;
+        }
+    }
+    kv_reindex_end(kv);
+    return NULL;
+}
+
+/* ---- after the records ---- */
+
 void kv_build_keyless(struct kv *kv, int64_t revision)
 {
     if (revision > kv->keyless && revision <= kv->compacted)
@@ -157,7 +239,13 @@ void kv_build_keyless(struct kv *kv, int64_t revision)
 
 uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds)
 {
+    return kv_build_attach_leases_from(kv, 0, stand_in_seconds);
+}
+
+uint64_t kv_build_attach_leases_from(struct kv *kv, int64_t revision, int64_t stand_in_seconds)
+{
     static const uint8_t lowest[] = {0};
+    uint64_t first = revision > 0 ? store_seek(&kv->store, revision) : 0;
     struct index_cursor cursor;
     struct key_index *key_index;
     struct record record;
@@ -165,7 +253,7 @@ uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds)
 
     (void)index_seek(&kv->index, (struct kv_bytes){lowest, 1}, &cursor);
     for (; (key_index = index_at(&kv->index, &cursor)) != NULL; index_next(&cursor)) {
-        if (!key_index_alive(*key_index))
+        if (!key_index_alive(*key_index) || key_index_last(*key_index) < first)
             continue;
         index_prefetch(&kv->index, &cursor);
         store_read_head(&kv->store, key_index_last(*key_index), &record);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_build.h -- fills a new store with the contents of a file: a snapshot of decree, or a database of etcd.
  *
- *     kv_new -> kv_build_begin -> users, alarms, leases, changes -> kv_build_attach_leases
+ *     kv_new -> kv_build_begin -> users, alarms, leases, changes in bulk, single changes -> kv_build_attach_leases
  *
  * Changes come in the order of their revisions. Each is compared with the one before it of the same key, because a store
  * that contradicts itself would fail an assert later. After an error the store can only be freed.
@@ -33,11 +33,22 @@ const char *kv_build_change(struct kv *kv, const struct kv_change *change);
 /* The same for a file that may still have changes which its last compaction removes. */
 const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change);
 
+/* The first changes of a store can be added in bulk, because one sort of all their keys is several times faster than a search for
+ * each. This acts as kv_build_loose_change(), but leaves the index and the checks to kv_build_end_bulk(). It returns false, and adds
+ * nothing, if the change needs the index. The caller then ends the bulk, and adds this and all later changes one by one. */
+bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change);
+
+/* Returns NULL, or why a change cannot follow the earlier ones. Only then does it write that change's revision. */
+const char *kv_build_end_bulk(struct kv *kv, int64_t *ret_revision);
+
 /* Notes the change of kv_keyless(). The latest counts, and only a compacted revision can have one. */
 void kv_build_keyless(struct kv *kv, int64_t revision);
 
 /* Gives each lease the keys whose last change names it. A lease that is missing is granted for stand_in_seconds. Returns the
  * number of these. */
 uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds);
+
+/* The same for a caller that knows that no change before this revision names a lease. Their records are then not read. */
+uint64_t kv_build_attach_leases_from(struct kv *kv, int64_t revision, int64_t stand_in_seconds);
 
 #endif

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: MIT */
+/* kv_build_test.c -- changes that are added in bulk make the same store as single ones, and the same ones are refused. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "kv_build.h"
+#include "kv_help.h"
+#include "prng.h"
+#include "snapshot.h"
+
+#define SEEDS 1000u
+#define KEYS 150u
+#define CHANGES_MAX 300u
+#define KEY_BYTES_MAX 320u
+#define LEASES 3
+#define SNAPSHOT_BYTES_MAX (1u << 18)
+
+struct story {
+    struct kv_change changes[CHANGES_MAX];
+    size_t count;
+    int64_t compacted;
+    char keys[KEYS][KEY_BYTES_MAX];
+};
+
+static void spoil(struct kv_change *change, struct prng *prng)
+{
+    switch (prng_below(prng, 4)) {
+    case 0:
+        change->pair.version = change->pair.version + 1;
+        break;
+    case 1:
+        change->pair.create_revision += change->pair.version > 1;
+        break;
+    case 2:
+        change->pair.version = 1;
+        change->pair.create_revision = change->pair.mod_revision;
+        break;
+    default:
+        change->deleted = true;
+    }
+}
+
+/* Some keys are longer than the sort's copies. Some compacted ones have versions around the highest that the bulk takes. */
+static void make_story(struct story *story, struct prng *prng)
+{
+    struct kv_pair pairs[KEYS] = {0};
+    uint64_t keys = 1 + prng_below(prng, KEYS), count = prng_below(prng, CHANGES_MAX);
+    uint64_t spoiled = prng_below(prng, 2 * count + 1),
+             first_deletion = prng_below(prng, count + 1);
+    uint64_t first_lease = prng_below(prng, count + 1);
+
+    story->count = (size_t)count;
+    story->compacted = prng_below(prng, 3) == 0 ? -1 : (int64_t)prng_below(prng, count + 2);
+    for (size_t i = 0; i < count; i++) {
+        uint64_t number = prng_below(prng, keys);
+        struct kv_change *change = &story->changes[i];
+        struct kv_pair *pair = &pairs[number];
+        int64_t revision = (int64_t)i + 2;
+
+        (void)snprintf(story->keys[number], KEY_BYTES_MAX, "%0*u", number % 7 == 0 ? 300 : 1,
+                       (unsigned)number);
+        if (pair->version == 0) {
+            *pair = (struct kv_pair){.key = text(story->keys[number]), .create_revision = revision};
+            if (revision <= story->compacted && prng_below(prng, 100) == 0)
+                pair->version = (1 << 24) - 3;
+        }
+        pair->version++;
+        pair->mod_revision = revision;
+        pair->value = text(story->keys[number]);
+        pair->lease = i >= first_lease ? (int64_t)prng_below(prng, LEASES + 1) : 0;
+        *change = (struct kv_change){.pair = *pair};
+        change->deleted = i >= first_deletion && pair->version > 1 && prng_below(prng, 4) == 0;
+        if (change->deleted)
+            pair->version = 0;
+        if (i == spoiled)
+            spoil(change, prng);
+        if (change->deleted)
+            change->pair = (struct kv_pair){.key = pair->key, .mod_revision = revision};
+    }
+}
+
+static struct kv *begun(const struct story *story)
+{
+    struct kv *kv = kv_new(&(struct kv_options){.keys_per_step = 1});
+
+    kv_build_begin(kv, (int64_t)story->count + 1, story->compacted);
+    return kv;
+}
+
+/* Both return the revision of a refused change, or 0. */
+static int64_t add_singly(struct kv *kv, const struct story *story, size_t first)
+{
+    for (size_t i = first; i < story->count; i++)
+        if (kv_build_loose_change(kv, &story->changes[i]) != NULL)
+            return story->changes[i].pair.mod_revision;
+    return 0;
+}
+
+static int64_t add_in_bulk(struct kv *kv, const struct story *story, size_t *ret_count)
+{
+    int64_t refused;
+    size_t count = 0;
+
+    while (count < story->count && kv_build_bulk_change(kv, &story->changes[count]))
+        count++;
+    *ret_count = count;
+    return kv_build_end_bulk(kv, &refused) != NULL ? refused : add_singly(kv, story, count);
+}
+
+static size_t write_snapshot(const struct kv *kv, uint8_t *data)
+{
+    struct snapshot_writer *writer = snapshot_writer_new(kv);
+    size_t size = 0;
+
+    while (snapshot_writer_measure(writer)) {}
+    assert_true(snapshot_writer_left(writer) <= SNAPSHOT_BYTES_MAX);
+    for (size_t part; snapshot_writer_left(writer) > 0; size += part)
+        assert_true(snapshot_writer_read(writer, data + size, SNAPSHOT_BYTES_MAX - size, &part));
+    snapshot_writer_free(writer);
+    return size;
+}
+
+static void assert_same_store(const struct kv *wanted, const struct kv *got)
+{
+    static uint8_t wanted_bytes[SNAPSHOT_BYTES_MAX], got_bytes[SNAPSHOT_BYTES_MAX];
+    size_t size = write_snapshot(wanted, wanted_bytes);
+    struct kv_stats wanted_stats, got_stats;
+
+    assert_int_equal(write_snapshot(got, got_bytes), size);
+    assert_true(memcmp(got_bytes, wanted_bytes, size) == 0);
+    assert_true(hash_of(got) == hash_of(wanted));
+    kv_stats(wanted, &wanted_stats);
+    kv_stats(got, &got_stats);
+    assert_true(got_stats.keys == wanted_stats.keys && got_stats.changes == wanted_stats.changes);
+    for (int64_t id = 1; id <= LEASES; id++)
+        if (kv_lease(wanted, id, &(struct kv_lease){0}))
+            assert_int_equal(keys_of_lease(got, id), keys_of_lease(wanted, id));
+}
+
+static int64_t first_leased(const struct story *story)
+{
+    size_t at = 0;
+
+    while (at < story->count && story->changes[at].pair.lease == 0)
+        at++;
+    return (int64_t)at + 2;
+}
+
+static void the_bulk_acts_as_single_changes_do(void **state)
+{
+    static struct story story;
+    unsigned refused_in_bulk = 0, whole_in_bulk = 0, continued = 0;
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct kv *single, *bulk;
+        struct prng prng;
+        int64_t refused;
+        size_t count;
+
+        prng_init(&prng, seed);
+        make_story(&story, &prng);
+        single = begun(&story);
+        bulk = begun(&story);
+        refused = add_singly(single, &story, 0);
+        assert_int_equal(add_in_bulk(bulk, &story, &count), refused);
+        refused_in_bulk += refused != 0 && refused < (int64_t)count + 2;
+        if (refused == 0) {
+            ++*(count == story.count ? &whole_in_bulk : &continued);
+            assert_int_equal(kv_build_attach_leases_from(bulk, first_leased(&story), 60),
+                             kv_build_attach_leases(single, 60));
+            assert_same_store(single, bulk);
+            while (kv_tidy(single) || kv_tidy(bulk)) {}
+            assert_same_store(single, bulk);
+        }
+        kv_free(single);
+        kv_free(bulk);
+    }
+    assert_true(refused_in_bulk > SEEDS / 20 && whole_in_bulk > SEEDS / 20 &&
+                continued > SEEDS / 20);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(the_bulk_acts_as_single_changes_do)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
