@@ -55,7 +55,7 @@ CASES = {
     "memory_past": Case(memory.memory_past, False, "the same with ten revisions of each key", 14, per_million_keys_s=250),
     "restart": Case(memory.restart, False, "restart of one and of all members with --keys keys", 26, per_million_keys_s=55),
     "etcd_files": Case(files.etcd_files, False, "status, restore and takeover of etcd's database of --file-bytes", 200),
-    "migration": Case(migration.migration, False, "the longest write while --file-bytes move from etcd, and back", 200, lastings=2),
+    "migration": Case(migration.migration, False, "the longest write while --file-bytes move in and back", 200, lastings=2),
     "busy_return": Case(migration.busy_return, False, "the same, but 200 writers never rest on the way back", 240, lastings=2),
     "watch_latency": Case(watches.watch_latency, False, "a put until its watches have it, by connections", 6, 7),
     "watch_rate": Case(watches.watch_rate, False, "events per second to 1000 watches", 3, 5),

@@ -86,8 +86,9 @@ class Recorder:
         while not self.is_over.is_set():
             began, numbers = time.monotonic(), range(first, min(first + LEASE_BATCH, self.lease_count + 1))
             stub = self.channels[-1].stream_stream(LEASE + "LeaseKeepAlive")
+            requests = (field(1, number) for number in numbers)
             try:
-                answers = list(stub((field(1, number) for number in numbers), timeout=TIMEOUT_S, metadata=[("token", self.token)]))
+                answers = list(stub(requests, timeout=TIMEOUT_S, metadata=[("token", self.token)]))
             except grpc.RpcError:
                 answers = []
             if len(answers) == len(numbers):
