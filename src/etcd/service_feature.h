@@ -34,6 +34,8 @@ struct service_hooks {
     void (*on_deletion)(const struct grpc_call *call, int64_t revision, uint64_t keys);
     /* Returns why calls fail although the cluster is sound, as a static clause that anybody may read; otherwise NULL. */
     const char *(*outage)(const struct services *services);
+    /* Likewise, but for a danger to the data that needs the operator although calls succeed. */
+    const char *(*danger)(const struct services *services);
     /* These two give numbers to the metrics. */
     uint64_t (*slow_requests)(const struct services *services);
     uint64_t (*link_breaks)(const struct services *services, uint64_t member_id);

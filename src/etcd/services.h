@@ -46,6 +46,19 @@ static inline const char *services_outage(const struct services *services)
     return services->hooks.outage != NULL ? services->hooks.outage(services) : NULL;
 }
 
+static inline const char *services_danger(const struct services *services)
+{
+    return services->hooks.danger != NULL ? services->hooks.danger(services) : NULL;
+}
+
+/* Returns the worse of these two, or NULL. */
+static inline const char *services_trouble(const struct services *services)
+{
+    const char *outage = services_outage(services);
+
+    return outage != NULL ? outage : services_danger(services);
+}
+
 static inline const struct services *call_services(const struct grpc_call *call)
 {
     return grpc_context(call);

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: MIT
 """test_migrate_fence.py -- a migration on a bad day: its fence, the loss of a side, and busy writers, with a real etcd."""
+import concurrent.futures
+import contextlib
 import json
+import socket
 import subprocess
 import threading
 
@@ -8,8 +11,9 @@ import pytest
 
 import test_migrate
 from nodes import DECREE
-from rpc import messages
+from rpc import locks, messages
 from test_migrate import call, run
+from test_relay_restarts import get
 from wait import wait_until
 
 sides = test_migrate.sides
@@ -84,9 +88,12 @@ def test_a_lifted_fence_is_raised_again_and_reported(sides):
     for action in (1, 2):
         call(sides.etcd_client, "Maintenance", "Alarm", action=action, memberID=7, alarm=1)
         assert "corrupt cluster" in sides.etcd("del", "city", status=1).stderr
-    assert "ALARM" not in sides.migrate("--status")
+    assert "ALARM" not in sides.migrate("--status") and "\ndecree_trouble 0\n" in get(sides, "/metrics")[1]
     sides.etcd("alarm", "disarm")
     wait_until(lambda: "fenced it again" in sides.migrate("--status"), 60, "decree reports it")
+    assert "\ndecree_trouble 1\n" in get(sides, "/metrics")[1] and get(sides, "/readyz")[0] == 200
+    assert "was open" in " ".join(sides.decree("diagnose", status=1).stdout.split())
+    assert any("was open" in error for error in sides.client.status().errors)
     wait_until(lambda: "corrupt cluster" in sides.etcd("del", "nothing", status=None).stderr, 60, "etcd is fenced")
     sides.migrate("--back")
     sides.etcd_client.put(b"city", b"Oslo")
@@ -101,6 +108,131 @@ def test_a_lock_that_was_opened_is_closed_again(sides):
         sides.etcd("user", "grant-role", "alice", "staff", "--user", "decree-migration:secret")
     wait_until(lambda: sides.state(*ROOT)["fence_lifts"] == 1, 60, "decree reports it")
     assert_nobody_has_gained(sides)
+
+
+def test_a_lock_outlasts_another_alarm(sides):
+    with_users(sides).migrate("--from", sides.url, "--cut-over", *ROOT)
+    login = ROOT if etcd_takes(sides, "user", "list", *ROOT) else ("--user", "decree-migration:secret")
+    token = call(sides.etcd_client, "Auth", "Authenticate", name=login[1].split(":")[0], password="secret").token
+    sides.etcd_client.channel.unary_unary("/etcdserverpb.Maintenance/Alarm")(
+        messages.AlarmRequest(action=1, memberID=7, alarm=1).SerializeToString(), 20, [("token", token)])
+    wait_until(lambda: not etcd_takes(sides, "del", "nothing", *GUEST), 30, "etcd checks rights")
+    assert_nobody_has_gained(sides)
+
+
+class Delay:
+    """A proxy before etcd. It holds back each call whose request has the word "late", until `is_over` is set."""
+
+    def __init__(self, address):
+        self.target = ("127.0.0.1", int(address.split(":")[1]))
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.url = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
+        self.held, self.is_over = [], threading.Event()
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                near, far = self.listener.accept()[0], socket.create_connection(self.target)
+                threading.Thread(target=self.pass_requests, args=(near, far), daemon=True).start()
+                threading.Thread(target=self.pass_bytes, args=(far, near), daemon=True).start()
+
+    @staticmethod
+    def pass_bytes(source, sink):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_RDWR)
+
+    def pass_requests(self, near, far):
+        streams, sending = set(), threading.Lock()
+        with contextlib.suppress(OSError):
+            far.sendall(preface := near.recv(24, socket.MSG_WAITALL))
+            while preface.startswith(b"PRI") and (head := near.recv(9, socket.MSG_WAITALL)):
+                size = int.from_bytes(head[:3], "big")
+                frame = head + (near.recv(size, socket.MSG_WAITALL) if size else b"")
+                if head[3] == 0 and b"late" in frame:
+                    streams.add(head[5:])
+                with sending:
+                    if head[5:] in streams and not self.is_over.is_set():
+                        self.held.append((far, sending, frame))
+                    else:
+                        far.sendall(frame)
+        self.pass_bytes(near, far)
+
+    def release(self):
+        self.is_over.set()
+        for far, sending, frame in self.held:
+            with sending:
+                far.sendall(frame)
+
+
+def test_calls_of_root_that_pass_the_lock_take_effect_in_decree(sides):
+    """The lock leaves root alone, because the migration has another user. Its calls reach etcd only after the cut-over."""
+    admin = ("--user", "admin:fourth")
+    with_users(sides)
+    for line in ("user add admin:fourth", "user grant-role admin root", "put late/lock held"):
+        sides.etcd(*line.split(), *ROOT)
+    delay = Delay(sides.address)
+    with delay.listener, concurrent.futures.ThreadPoolExecutor() as pool:
+        sides.migrate("--from", delay.url, *admin)
+        token = call(sides.client, "Auth", "Authenticate", name="root", password="secret").token
+        calls = [pool.submit(sides.client.channel.unary_unary(path), request.SerializeToString(), 120, [("token", token)])
+                 for path, request in (("/etcdserverpb.KV/Put", messages.PutRequest(key=b"late/key", value=b"1")),
+                                       ("/v3lockpb.Lock/Unlock", locks.UnlockRequest(key=b"late/lock")))]
+        wait_until(lambda: sum(b"late" in frame for _, _, frame in delay.held) == 2, 60, "both calls are under way")
+        try:
+            sides.migrate("--cut-over", "--ignore-clients", *admin)
+        finally:
+            delay.release()
+        for future in calls:
+            future.result()
+        assert sides.decree("get", "late/", "--prefix", *ROOT).stdout.split() == ["late/key", "1"]
+        if "admin" not in sides.etcd("user", "list", *admin, status=None).stdout:
+            wait_until(lambda: sides.state(*admin)["stray_revisions"] == 2, 60, "decree reports what etcd has taken")
+            assert "Go back to a new etcd" in sides.migrate("--back", *admin, status=1)
+            assert "ALARM:   etcd has made 2 revisions" in sides.migrate("--status", *admin)
+            assert "warning: the old etcd has made 2 revisions" in sides.migrate("--finish", *admin)
+
+
+def test_a_user_with_the_name_of_the_locks_user_is_an_obstacle(sides):
+    with_users(sides).etcd("user", "add", "decree-migration:mine", *ROOT)
+    assert "obstacle: etcd has the user decree-migration" in sides.migrate("--from", sides.url, *ROOT, status=1)
+    assert "decree-migration" in sides.etcd("user", "list", *ROOT).stdout
+
+
+def test_a_side_that_answers_is_not_lost(sides):
+    with_users(sides).migrate("--from", sides.url, *ROOT)
+    # The mover cannot log in any more, but clients are served.
+    sides.etcd("user", "passwd", "root", "--new-user-password", "other", *ROOT)
+    wait_until(lambda: sides.state(*ROOT)["trouble"], 60, "the mover has a trouble")
+    assert "still reaches etcd" in sides.migrate("--without", "etcd", *ROOT, status=1)
+    sides.etcd("user", "passwd", "root", "--new-user-password", "secret", "--user", "root:other")
+    sides.migrate("--cut-over", *ROOT)
+    without = ("--without", "decree", "--from", sides.url, "--etcd-user", "root:secret")
+    assert "decree answers" in sides.migrate(*without, "--user", "root:wrong", status=1)
+    sides.migrate("--finish", *ROOT)
+    assert "decree answers" in sides.migrate(*without, status=1)
+    assert_nobody_has_gained(sides)
+
+
+def test_probes_fail_while_a_pause_cannot_end(sides):
+    """Each password takes etcd so long that it can be stopped while the lock closes."""
+    with_users(sides).stop_etcd()
+    sides.start_etcd("--bcrypt-cost", "14", is_locked=True)
+    wait_until(lambda: etcd_takes(sides, "get", "x", *ROOT), 60, "etcd serves")
+    if not sides.etcd_client.status().version.startswith(("3.4", "3.5")):
+        pytest.skip("only a lock makes the pause long enough")
+    sides.migrate("--from", sides.url, *ROOT)
+    with subprocess.Popen([DECREE, "migrate", "--cut-over", "--quiet-time", "200ms", "--max-pause", "60s", "--endpoints",
+                           sides.cluster.endpoints, *ROOT]) as command:
+        wait_until(lambda: "phase=fenced" in sides.cluster.nodes[0].text_of_log(), 60, "the pause begins")
+        sides.stop_etcd()
+        command.kill()
+    wait_until(lambda: get(sides, "/readyz")[0] == 503, 30, "the member is not ready")
+    assert "decree serves." in sides.migrate("--without", "etcd", *ROOT)
+    wait_until(lambda: get(sides, "/readyz")[0] == 200, 30, "the member is ready")
+    sides.decree("put", "staff/a", "2", *ALICE)
 
 
 def test_a_recovered_cluster_knows_its_fence(sides):
@@ -148,8 +280,11 @@ def test_decree_serves_after_etcd_is_lost(sides):
     sides.etcd_client.put(b"city", b"Rome")
     sides.migrate("--from", sides.url)
     sides.stop_etcd()
+    wait_until(lambda: sides.migrate("--status").startswith("etcd is to serve, but"), 60, "the status tells the truth")
+    assert "--without etcd" in sides.migrate("--status") and sides.client.status().errors
     text = sides.migrate("--without", "etcd")
     assert "decree serves." in text and "up to revision 2." in text
+    assert "lacks its writes after revision 2" in sides.migrate("--status")
     assert sides.client.put(b"city", b"Oslo").header.revision == 3
     sides.start_etcd()
     wait_until(lambda: "corrupt cluster" in sides.etcd("del", "nothing", status=None).stderr, 60, "etcd is fenced")

@@ -68,7 +68,8 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
     Etcdserverpb__StatusResponse response = ETCDSERVERPB__STATUS_RESPONSE__INIT;
     Etcdserverpb__DowngradeInfo downgrade = ETCDSERVERPB__DOWNGRADE_INFO__INIT;
     char alarms[STATUS_ALARMS_MAX][ALARM_TEXT_BYTES];
-    char *errors[STATUS_ALARMS_MAX + 3];
+    char *errors[STATUS_ALARMS_MAX + 4];
+    const char *trouble = services_trouble(call_services(call));
     size_t alarm_count;
 
     if (grpc_decode(call, &etcdserverpb__status_request__descriptor, message, size) == NULL)
@@ -86,6 +87,8 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
         errors[response.n_errors++] = (char *)(uintptr_t)now.leaderless_reason;
     if (now.trouble != NULL)
         errors[response.n_errors++] = (char *)(uintptr_t)now.trouble;
+    if (trouble != NULL)
+        errors[response.n_errors++] = (char *)(uintptr_t)trouble;
     alarm_count = alarm_texts(backend, alarms);
     for (size_t i = 0; i < alarm_count; i++)
         errors[response.n_errors++] = alarms[i];

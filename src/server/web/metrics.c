@@ -362,6 +362,8 @@ static void take_sample(struct web *web, struct sample *sample)
     const struct kv *kv = backend->ops->kv(backend);
 
     backend->ops->status(backend, &sample->status);
+    if (sample->status.trouble == NULL)
+        sample->status.trouble = services_trouble(web->services);
     kv_stats(kv, &sample->store);
     sample->slab_files_bytes = kv_files_disk_bytes(kv);
     sample->changes = *kv_counters(kv);

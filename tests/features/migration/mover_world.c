@@ -206,7 +206,8 @@ static bool meets_fault(struct actor *actor, bool is_at_etcd)
     if (fault == FAULT_STALL)
         run_until(!world.has_served);
     if (fault == FAULT_RECOVER) {
-        world.former_identity = world.identity;
+        /* After two recoveries in a row, the cluster does not know its first identity. */
+        world.former_identity = world.identity + world.calls % 2;
         world.identity += 2;
     }
     world.is_decree_lost |= fault == FAULT_DECREE_LOST;
@@ -504,6 +505,12 @@ static bool link_metrics(void *context, const Decree__V1__MigrationSource *sourc
             "grpc_server_started_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1.00000%de+06\n"
             "grpc_server_handled_total{grpc_service=\"etcdserverpb.Watch\",grpc_type=\"bidi_stream\"} 1e+06\n",
             (unsigned long long)world.backend.base.member_id, 1 + world.has_other_client));
+    if (world.metrics_pages != 0 && ++world.metrics_pages % 2 == 0)
+        byte_buffer_append(
+            page, text,
+            (size_t)snprintf(text, sizeof(text),
+                             "etcd_server_client_requests_total{type=\"unary\"} %u\n",
+                             world.metrics_pages));
     return true;
 }
 

@@ -44,7 +44,7 @@ enum fault {
     FAULT_RECOVER = FAULTS, /* The mover dies, and the cluster gets a new identity. */
     FAULT_DECREE_LOST,
     FAULT_ETCD_LOST,
-    ALL_FAULTS
+    FAULT_OF_TEST /* Only after_fault() acts. */
 };
 
 /* Where the first call of one method is held up, until the way back has ended. */
@@ -73,6 +73,8 @@ struct world {
     bool has_other_client, has_new_access, is_stranger;
     bool is_old_etcd; /* It calls itself 3.5, so an alarm must never meet its users. */
     bool delays_one;  /* One call of each exchange comes last instead of first. */
+    unsigned
+        metrics_pages; /* Unless this is 0, it counts the pages, and every second one counts too many calls. */
     bool has_users, is_decree_lost, is_etcd_lost;
     uint64_t identity, former_identity;
     enum migration_phase

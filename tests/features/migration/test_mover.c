@@ -67,6 +67,16 @@ static void a_silent_watcher_of_etcd_prevents_the_cut_over(void **state)
     world_release();
 }
 
+/* etcd counts each call of decree in two places, and a page can show one count without the other. */
+static void a_count_that_passes_is_no_client(void **state)
+{
+    (void)state;
+    world_init(FAULT_NONE, 0);
+    world.metrics_pages = 1;
+    run_until(true);
+    world_release();
+}
+
 static void etcd_is_not_asked_for_a_hash_while_it_serves(void **state)
 {
     (void)state;
@@ -96,6 +106,160 @@ static void a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve(void **stat
     actor_release(&actor);
     assert_int_equal(phase(), MIGRATION_FOLLOWING);
     assert_one_side_has_all();
+    world_release();
+}
+
+/* ---- what a lock lets through ---- */
+
+static int64_t stray_revision;
+static uint64_t stray_attempt;
+static int calls_to_the_end;
+
+static void take_a_lock_in_etcd(void)
+{
+    const struct command grant = {.op = COMMAND_LEASE_GRANT, .u.lease_grant = {99, 600}};
+    const struct command put = {.op = COMMAND_PUT, .u.put = {.key = TEXT("held"), .lease = 99}};
+
+    assert_true(apply_to(world.backend.kv, &grant) == KV_OK &&
+                apply_to(world.backend.kv, &put) == KV_OK);
+}
+
+/* The end of a lease stands for all that a lock cannot stop, such as a write with root's certificate. */
+static void end_a_lease_in_etcd(void)
+{
+    assert_int_equal(apply_to(world.backend.kv, &(struct command){.op = COMMAND_LEASE_REVOKE,
+                                                                  .caller.kind = CALLER_SERVER,
+                                                                  .u.lease_revoke = 99}),
+                     KV_OK);
+    stray_revision = kv_revision(world.backend.kv);
+    stray_attempt = kv_migration(world.decree)->attempt;
+}
+
+static void end_the_lease_and_die_after_the_commit(void)
+{
+    end_a_lease_in_etcd();
+    world.fault = FAULT_KILL;
+    world.after_fault = NULL;
+    world.fault_phase = MIGRATION_SERVING;
+    world.fault_at = world.calls + 1;
+}
+
+static Decree__V1__MigrationProgress *note_of_a_new_leader(void)
+{
+    struct kv_bytes note;
+    struct actor actor;
+
+    actor_init(&actor);
+    assert_true(mover_step(actor.mover));
+    actor_release(&actor);
+    note = kv_migration(world.decree)->note;
+    return decree__v1__migration_progress__unpack(NULL, note.size, note.data);
+}
+
+static void world_init_with_old_etcd(void)
+{
+    world_init(FAULT_NONE, 0);
+    world.is_old_etcd = world.is_quiet = true;
+    take_a_lock_in_etcd();
+    world_add_users();
+    assert_true(order(MIGRATION_FOLLOW) == KV_OK && order(MIGRATION_CUT_OVER) == KV_OK);
+}
+
+/* decree either has the whole change, or has none of it and reports it. The mover dies just after the commit. */
+static void a_change_that_passes_the_lock_is_copied_or_reported(void **state)
+{
+    unsigned reported = 0, taken_back = 0;
+
+    (void)state;
+    for (unsigned at = 1;; at++) {
+        Decree__V1__MigrationProgress *note;
+        struct kv_lease lease;
+
+        world_init_with_old_etcd();
+        stray_revision = 0;
+        world.fault = FAULT_OF_TEST;
+        world.after_fault = end_the_lease_and_die_after_the_commit;
+        world.fault_phase = MIGRATION_FENCED;
+        world.fault_at = world.calls + at;
+        run_until(true);
+        if (stray_revision == 0)
+            break;
+        note = note_of_a_new_leader();
+        if (kv_revision(world.decree) == stray_revision) {
+            assert_false(kv_lease(world.decree, 99, &lease));
+            taken_back += kv_migration(world.decree)->attempt > stray_attempt + 1;
+        } else {
+            assert_true(kv_lease(world.decree, 99, &lease));
+            assert_int_equal(lease.granted, 600);
+            reported++;
+        }
+        assert_int_equal(note->stray_revisions, stray_revision - kv_revision(world.decree));
+        remote_free(note);
+        world_release();
+    }
+    world_release();
+    assert_int_not_equal(taken_back, 0);
+    assert_in_range(reported, 1, 2); /* Only the last note and the commit follow the last look. */
+}
+
+static void assert_the_lock_can_end(void)
+{
+    struct kv_range_result result;
+    struct kv_lease lease;
+
+    assert_int_equal(kv_range(world.decree,
+                              &(struct kv_range_request){.key = TEXT("held"), .count_only = true},
+                              NULL, NULL, &result),
+                     KV_OK);
+    if (result.count > 0 && kv_lease(world.decree, 99, &lease))
+        assert_int_not_equal(lease.granted, MIGRATION_ENDLESS_SECONDS);
+    world.fault_at = world.calls + 1;
+}
+
+static void end_the_lock(void)
+{
+    assert_the_lock_can_end();
+    if (--calls_to_the_end == 0)
+        end_a_lease_in_etcd();
+}
+
+/* etcd could be lost at any call, and decree would then serve the lock as it is. */
+static void a_copied_key_never_has_a_lease_without_an_end(void **state)
+{
+    (void)state;
+    for (unsigned calls = 1; calls < 40; calls++) {
+        struct actor actor;
+
+        world_init(FAULT_NONE, 0);
+        world.is_quiet = true;
+        assert_int_equal(order(MIGRATION_FOLLOW), KV_OK);
+        actor_init(&actor);
+        for (unsigned steps = 0; steps < 2; steps++)
+            assert_true(mover_step(actor.mover));
+        take_a_lock_in_etcd();
+        calls_to_the_end = (int)calls;
+        world.fault = FAULT_OF_TEST;
+        world.fault_at = world.calls + 1;
+        world.after_fault = end_the_lock;
+        for (unsigned steps = 0; steps < 40; steps++)
+            assert_true(mover_step(actor.mover));
+        assert_int_equal(kv_revision(world.decree), stray_revision);
+        actor_release(&actor);
+        world_release();
+    }
+}
+
+static void a_guard_that_etcd_does_not_let_in_says_so(void **state)
+{
+    Decree__V1__MigrationProgress *note;
+
+    (void)state;
+    world_init_with_old_etcd();
+    run_until(true);
+    world.is_stranger = true;
+    note = note_of_a_new_leader();
+    assert_non_null(strstr(note->trouble, "cannot test the fence"));
+    remote_free(note);
     world_release();
 }
 
@@ -369,10 +533,15 @@ static void a_return_that_does_not_fit_into_the_pause_is_refused(void **state)
     }
 }
 
-int main(void)
+/* An argument is a pattern for the names of the tests to run. */
+int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_commit_of_an_earlier_try_is_void),
+        cmocka_unit_test(a_change_that_passes_the_lock_is_copied_or_reported),
+        cmocka_unit_test(a_count_that_passes_is_no_client),
+        cmocka_unit_test(a_copied_key_never_has_a_lease_without_an_end),
+        cmocka_unit_test(a_guard_that_etcd_does_not_let_in_says_so),
         cmocka_unit_test(a_late_call_changes_nothing),
         cmocka_unit_test(a_successor_sends_nothing_while_a_late_txn_can_arrive),
         cmocka_unit_test(a_cluster_that_is_recovered_in_the_pause_lets_etcd_serve),
@@ -386,5 +555,7 @@ int main(void)
         cmocka_unit_test(a_silent_watcher_of_etcd_prevents_the_cut_over),
         cmocka_unit_test(one_side_serves_after_a_fault_at_any_step)};
 
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

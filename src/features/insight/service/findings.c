@@ -287,6 +287,7 @@ static void find_trouble(struct findings *findings, struct backend *backend,
                          const struct backend_status *status)
 {
     const char *outage = services_outage(findings->insight->services);
+    const char *danger = services_danger(findings->insight->services);
 
     if (outage != NULL)
         findings_add(findings,
@@ -294,6 +295,11 @@ static void find_trouble(struct findings *findings, struct backend *backend,
                                        "Start or mend the server that answers these calls.",
                                        SEVERITY_CRITICAL, .subject = backend->member_id},
                      "Calls to %s fail: %s.", findings->self.text, outage);
+    if (danger != NULL)
+        findings_add(findings,
+                     &(struct finding){"danger", "Stop the other server, and keep its folders.",
+                                       .severity = SEVERITY_CRITICAL},
+                     "Writes may be lost: %s.", danger);
     if (status->trouble != NULL && status->trouble != status->stall)
         findings_add(findings,
                      &(struct finding){"trouble", "The member's log has more.", SEVERITY_WARNING,

@@ -23,7 +23,7 @@
 
 #define POLL_MS 50u
 #define LINE_MS 1000u
-#define TROUBLE_MS 20000u /* Within this time, the leader has reported that it cannot reach etcd. */
+#define TROUBLE_MS 8000u /* Within this time, a member has found out that etcd does not answer. */
 #define REPLAYED_REVISIONS_MAX 1000000 /* etcd takes about a quarter of an hour for so many. */
 #define LOST_MS 120000u                /* without an answer of decree */
 
@@ -407,7 +407,9 @@ static int order_back(struct run *run)
     int status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__BACK);
 
     if (status == EXIT_OK && is_in(run, "copying following fenced"))
-        return refuse(run, "etcd still serves; --cancel calls the migration off");
+        return refuse(run, is_in(run, "fenced")
+                               ? "a cut-over is under way; wait for its end, or see --cancel"
+                               : "etcd still serves; --cancel calls the migration off");
     if (status == EXIT_OK)
         status = await_end(run, "returning closed opening lifting", NULL);
     if (status == EXIT_OK && is_in(run, "recalling") && run->report->failure[0] != '\0')
@@ -423,18 +425,34 @@ static int order_back(struct run *run)
                                              : "the way back was called off");
 }
 
+/* A try would overwrite the changes that only the old etcd has, and the operator may want to look at them. */
+static int check_old_etcd(const struct run *run)
+{
+    const Decree__V1__MigrationProgress *progress = run->report->progress;
+
+    if (!is_in(run, "serving") || run->arguments.to != NULL || run->arguments.is_forced)
+        return EXIT_OK;
+    if (progress != NULL && progress->stray_revisions > 0)
+        return command_fail(EXIT_FAILED,
+                            "decree migrate: the old etcd has made %" PRId64
+                            " revisions that decree lacks; see --status\n",
+                            progress->stray_revisions);
+    if (run->report->tail_revisions > REPLAYED_REVISIONS_MAX)
+        return command_fail(EXIT_FAILED,
+                            "decree migrate: the old etcd lacks %" PRId64
+                            " revisions, and a snapshot is faster than "
+                            "sending each; --force sends them anyway\n",
+                            run->report->tail_revisions);
+    return EXIT_OK;
+}
+
 static int go_back(struct run *run)
 {
-    bool is_far = is_in(run, "serving") && run->report->tail_revisions > REPLAYED_REVISIONS_MAX &&
-                  run->arguments.to == NULL && !run->arguments.is_forced;
-    int status = is_far ? command_fail(EXIT_FAILED,
-                                       "decree migrate: the old etcd lacks %" PRId64
-                                       " revisions, and a snapshot is faster than "
-                                       "sending each; --force sends them anyway\n",
-                                       run->report->tail_revisions)
-                        : order_back(run);
+    bool is_refused = check_old_etcd(run) != EXIT_OK;
+    int status = is_refused ? EXIT_FAILED : order_back(run);
 
-    if (is_far || (status == EXIT_FAILED && strstr(run->report->failure, MOVER_RESTORE) != NULL))
+    if (is_refused ||
+        (status == EXIT_FAILED && strstr(run->report->failure, MOVER_RESTORE) != NULL))
         migrate_print_new_etcd(run->report, client_endpoint(run->client));
     return status;
 }
@@ -456,8 +474,16 @@ static int cancel(struct run *run)
 
 static int finish(struct run *run)
 {
-    int status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__FINISH);
+    const Decree__V1__MigrationProgress *progress = run->report->progress;
+    int status;
 
+    if (is_in(run, "serving") && progress != NULL && progress->stray_revisions > 0)
+        fprintf(stderr,
+                "warning: the old etcd has made %" PRId64
+                " revisions that decree lacks, from %" PRId64
+                " on; keep its folders until you have looked at them\n",
+                progress->stray_revisions, progress->fenced_revision + 1);
+    status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__FINISH);
     return status != EXIT_OK
                ? status
                : conclude(
@@ -469,9 +495,10 @@ static int finish(struct run *run)
 
 /* ---- the loss of a side ---- */
 
-static bool has_trouble(const struct run *run)
+/* The mover has many kinds of trouble while etcd serves its clients. Only the relay's probes show that etcd is away. */
+static bool etcd_is_away(const struct run *run)
 {
-    return run->report->progress != NULL && run->report->progress->trouble[0] != '\0';
+    return run->report->relay_trouble[0] != '\0';
 }
 
 static int serve_without_etcd(struct run *run)
@@ -480,7 +507,7 @@ static int serve_without_etcd(struct run *run)
     bool had_all = is_in(run, "none serving returning closed recalling");
     int status = EXIT_OK;
 
-    while (status == EXIT_OK && !had_all && !run->arguments.is_forced && !has_trouble(run)) {
+    while (status == EXIT_OK && !had_all && !run->arguments.is_forced && !etcd_is_away(run)) {
         if (now_ms() > until_ms)
             return refuse(
                 run,
@@ -507,13 +534,30 @@ static int serve_without_etcd(struct run *run)
     return show(run);
 }
 
+/* A cluster that refuses the operator is not lost. One that has never had a migration is a new one at the old addresses. */
+static int check_decree_is_lost(struct run *run)
+{
+    enum grpc_status code = ask_status(run);
+
+    if (code == GRPC_INVALID_ARGUMENT || code == GRPC_PERMISSION_DENIED ||
+        code == GRPC_UNAUTHENTICATED) {
+        migrate_print_line(stderr, "decree migrate: decree answers, and may serve; see --user: ",
+                           client_error_text(run->client));
+        return EXIT_FAILED;
+    }
+    if (code != GRPC_OK || run->report->attempt == 0 || is_in(run, "passing lifting"))
+        return EXIT_OK;
+    return refuse(run, is_in(run, "none")
+                           ? "decree answers, so both sides would serve; see --back"
+                           : "decree answers, and would fence etcd again; see --cancel and --back");
+}
+
 static int serve_without_decree(struct run *run)
 {
     struct etcd_rescue rescue;
 
-    if (!run->arguments.is_forced && ask_status(run) == GRPC_OK && run->report->phase[0] != '\0' &&
-        !is_in(run, "none passing lifting"))
-        return refuse(run, "decree answers, and would fence etcd again; see --cancel and --back");
+    if (!run->arguments.is_forced && check_decree_is_lost(run) != EXIT_OK)
+        return EXIT_FAILED;
     if (!etcd_rescue_run(&run->remote, &rescue)) {
         migrate_print_line(stderr, "decree migrate: etcd may still be fenced: ", run->remote.text);
         fprintf(stderr,
@@ -538,8 +582,8 @@ static int serve_without_decree(struct run *run)
                "because it would fence etcd again.\n",
                rescue.revision,
                rescue.was_fenced
-                   ? "It was fenced, so later writes that decree has taken are lost.\n"
-                   : "");
+                   ? "It was fenced. If decree has served, its later writes are lost.\n"
+                   : "It had no fence. If decree has served, its later writes are lost.\n");
     return output_finish();
 }
 

@@ -87,7 +87,7 @@ void migrate_print_new_etcd(const Decree__V1__MigrationReport *report, const cha
     fprintf(
         stderr,
         "Go back to a new etcd; writers go on meanwhile. Add your options for TLS and users to these commands.\n"
-        "1. Stop the old etcd, and move its folders away.\n"
+        "1. Stop the old etcd, and move its folders away. Keep them if it has changes that decree lacks.\n"
         "2. Start this command, which waits for the new etcd:\n"
         "     decree migrate --endpoints %s --back",
         endpoint);
@@ -150,8 +150,12 @@ void migrate_print_status(const Decree__V1__MigrationReport *report)
 
     while (at < sizeof(PHASES) / sizeof(PHASES[0]) && strcmp(PHASES[at].phase, report->phase) != 0)
         at++;
-    migrate_print_line(
-        stdout, "", at < sizeof(PHASES) / sizeof(PHASES[0]) ? PHASES[at].meaning : report->phase);
+    if (report->relay_trouble[0] != '\0' && strcmp(report->phase, "closed") != 0)
+        printf("etcd is to serve, but this member of decree reaches no etcd that does.\n");
+    else
+        migrate_print_line(stdout, "",
+                           at < sizeof(PHASES) / sizeof(PHASES[0]) ? PHASES[at].meaning
+                                                                   : report->phase);
     short_text_list(line, sizeof(line), report->etcd_urls, report->n_etcd_urls);
     if (report->n_etcd_urls > 0)
         migrate_print_line(stdout, "etcd:    ", line);
@@ -175,8 +179,11 @@ void migrate_print_status(const Decree__V1__MigrationReport *report)
     if (strcmp(report->phase, "serving") == 0 && !report->keeps_history)
         printf(
             "warning: decree has freed the history that etcd lacks, so the way back needs --to\n");
-    if (at < sizeof(PHASES) / sizeof(PHASES[0]) && PHASES[at].next != NULL &&
-        !report->wants_cut_over)
+    if (report->relay_trouble[0] != '\0')
+        printf(
+            "Start or mend etcd. If it is lost for good, run `decree migrate --without etcd`.\n");
+    else if (at < sizeof(PHASES) / sizeof(PHASES[0]) && PHASES[at].next != NULL &&
+             !report->wants_cut_over)
         printf("%s\n", PHASES[at].next);
 }
 

@@ -26,6 +26,10 @@ bool alarm_fences_find(struct remote *remote, const struct fence_owner *owner,
         uint64_t id = response->alarms[i]->memberid;
         bool is_fence = id >> MARK_SHIFT == MARK;
 
+        if (!is_fence && response->alarms[i]->alarm == NOSPACE) {
+            ret_fences->is_full = true;
+            ret_fences->full_member = id;
+        }
         if (!is_fence || !fence_owner_has(owner, id >> ATTEMPT_BITS)) {
             ret_fences->has_other_alarm = true;
             ret_fences->has_foreign_fence |= is_fence && response->alarms[i]->alarm == CORRUPT;
@@ -77,6 +81,21 @@ bool alarm_fence_raise(struct remote *remote, const struct fence_owner *owner, u
 {
     return (!adds_nospace || set_alarm(remote, fence_id(owner, attempt), NOSPACE, true)) &&
            set_alarm(remote, fence_id(owner, attempt), CORRUPT, true);
+}
+
+bool alarm_fences_end_fullness(struct remote *remote, const struct fence_owner *owner)
+{
+    struct alarm_fences fences;
+
+    for (unsigned i = 0; i < ALARM_FENCES_MAX; i++) {
+        if (!alarm_fences_find(remote, owner, &fences))
+            return false;
+        if (!fences.is_full)
+            break;
+        if (!set_alarm(remote, fences.full_member, NOSPACE, false))
+            return false;
+    }
+    return true;
 }
 
 /* No lease has the id 0. */

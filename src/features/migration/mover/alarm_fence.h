@@ -26,6 +26,8 @@ struct alarm_fences {
     size_t own_count;
     bool has_foreign_fence; /* Another cluster of decree has raised it. */
     bool has_other_alarm;   /* This includes foreign fences. */
+    bool is_full;           /* etcd has a NOSPACE alarm that is no fence. */
+    uint64_t full_member;   /* That alarm names this member. */
 };
 
 bool alarm_fences_find(struct remote *remote, const struct fence_owner *owner,
@@ -41,6 +43,9 @@ bool alarm_fences_lift(struct remote *remote, const struct alarm_fences *fences,
 
 bool alarm_fence_raise(struct remote *remote, const struct fence_owner *owner, uint64_t attempt,
                        bool adds_nospace);
+
+/* Disarms the NOSPACE alarms that are no fences. etcd raises such an alarm again when a write finds it still full. */
+bool alarm_fences_end_fullness(struct remote *remote, const struct fence_owner *owner);
 
 /* Asks etcd for a change that cannot have an effect. An alarm in etcd's list does not prove that etcd obeys it. */
 bool alarm_fence_test(struct remote *remote, bool *ret_holds);

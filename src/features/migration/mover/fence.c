@@ -71,6 +71,13 @@ bool fence_close_lock(struct mover *mover, const struct kv *present)
     return is_done || mover_fail_remote(mover);
 }
 
+/* Under a NOSPACE alarm, an old etcd checks no rights and takes deletions, so that alarm opens a lock. */
+static bool end_fullness(struct mover *mover)
+{
+    return mover_may_act(mover) &&
+           (alarm_fences_end_fullness(&mover->remote, &mover->owner) || mover_fail_remote(mover));
+}
+
 /* An alarm that etcd lists but does not obey has to end before another can take effect. */
 bool fence_raise(struct mover *mover)
 {
@@ -81,7 +88,8 @@ bool fence_raise(struct mover *mover)
                    (remote_users_fetch(&mover->remote, &present) || mover_fail_remote(mover));
 
     if (is_done && (has_lock || (is_old && kv_auth_is_enabled(present))))
-        is_done = fence_close_lock(mover, present);
+        is_done = fence_close_lock(mover, present) &&
+                  (mover->remote.minor >= MINOR_WITH_RIGHTS || end_fullness(mover));
     else if (is_done)
         is_done = (alarm_fence_test(&mover->remote, &holds) || mover_fail_remote(mover)) &&
                   (holds || fence_lift_alarms(mover)) && fence_raise_alarm(mover, is_old && !holds);
@@ -134,14 +142,16 @@ bool fence_open_lock(struct mover *mover, bool *ret_is_gone)
 static bool check_lock(struct mover *mover, struct etcd_lock *lock, bool *ret_holds)
 {
     struct remote *remote = &mover->remote;
+    struct alarm_fences fences = {0};
     struct kv *present = NULL;
     bool is_enabled = true, is_done;
     uint64_t mark, changed;
 
-    *ret_holds = true;
-    if (!remote_users_mark(remote, &mark, &is_enabled))
+    if (!remote_users_mark(remote, &mark, &is_enabled) ||
+        (remote->minor < MINOR_WITH_RIGHTS && !alarm_fences_find(remote, &mover->owner, &fences)))
         return false;
-    if (mark == mover->work.guarded_mark)
+    *ret_holds = !fences.is_full;
+    if (fences.is_full || mark == mover->work.guarded_mark)
         return true;
     changed = remote->users_changed;
     is_done = remote_users_fetch(remote, &present);
@@ -193,7 +203,19 @@ static void log_breach(void *argument, const struct member_view *view)
         mover->logger, "migration_fence_broken",
         "lifts=%" PRIu64 " stray_revisions=%" PRId64 " hint=\"%s\"", mover->progress.fence_lifts,
         mover->progress.stray_revisions,
-        "etcd was open although decree serves; decree fences it again; stop etcd, and see `decree migrate --status`");
+        "etcd has lost its fence or has changed, although decree serves; stop etcd, and see `decree migrate --status`");
+}
+
+/* An etcd that does not answer is fine, because the operator is to stop it. One that refuses the mover may be open to others. */
+static bool judge_failed_test(struct mover *mover)
+{
+    enum grpc_status status = mover->remote.status;
+
+    return (status != GRPC_INVALID_ARGUMENT && status != GRPC_PERMISSION_DENIED &&
+            status != GRPC_UNAUTHENTICATED) ||
+           mover_fail(mover, MOVER_TRIES_AGAIN,
+                      "decree cannot test the fence, so etcd may take writes; stop etcd (%s)",
+                      mover->remote.text);
 }
 
 /* An etcd that was made anew at the same addresses has the same cluster id, but a shorter log. It is not decree's to fence. */
@@ -206,14 +228,16 @@ static bool guard(struct mover *mover)
     bool holds;
 
     if (!remote_revision(remote, &revision) || !remote_log_index(remote, &index))
-        return true; /* The operator has stopped etcd, as the manual says. */
+        return judge_failed_test(mover);
     progress->etcd_is_replaced = index < progress->fenced_index;
-    if (progress->etcd_is_replaced || !check_fence(mover, &holds))
+    if (progress->etcd_is_replaced)
         return true;
-    if (progress->fenced_index == 0) {
+    if (!check_fence(mover, &holds))
+        return judge_failed_test(mover);
+    if (progress->fenced_index == 0)
         progress->fenced_index = index;
+    if (progress->fenced_revision == 0)
         progress->fenced_revision = revision;
-    }
     stray = revision - progress->fenced_revision;
     progress->fence_lifts += !holds && !progress->etcd_is_open;
     if ((!holds && !progress->etcd_is_open) || stray > progress->stray_revisions) {
@@ -224,8 +248,7 @@ static bool guard(struct mover *mover)
     if (!holds && !(fence_raise(mover) && (check_fence(mover, &holds) || mover_fail_remote(mover))))
         return false;
     progress->etcd_is_open = !holds;
-    return holds || mover_fail(mover, MOVER_TRIES_AGAIN,
-                               "etcd does not obey the alarm that fences it; stop etcd");
+    return holds || mover_fail(mover, MOVER_TRIES_AGAIN, "etcd does not obey its fence; stop etcd");
 }
 
 bool fence_guard(struct mover *mover)

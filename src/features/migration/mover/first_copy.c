@@ -27,6 +27,42 @@ static bool send_batch(struct mover *mover, enum migration_kind kind, uint64_t f
     return is_sent;
 }
 
+static void drop_known_leases(void *argument, const struct member_view *view)
+{
+    struct lease_rows *rows = argument;
+    struct kv_lease lease;
+    size_t count = 0;
+
+    for (size_t i = 0; i < rows->count; i++)
+        if (!kv_lease(view->kv, rows->all[i].id, &lease))
+            rows->all[count++] = rows->all[i];
+    rows->count = count;
+}
+
+/* A watch does not show the time of a lease. The store gets that time before the first key of the lease. Otherwise the loss of etcd
+ * could leave a lock that never ends. */
+static bool copy_named_leases(struct mover *mover)
+{
+    struct lease_rows *rows = &mover->named_leases;
+    struct byte_buffer changes = mover->batch;
+    bool is_done;
+
+    if (rows->count == 0)
+        return true;
+    lease_rows_sort(rows);
+    is_done = mover_visit(mover, drop_known_leases, rows) &&
+              mover_call_for_leases(mover, LEASES_ASK, rows);
+    for (size_t i = 0; i < rows->count; i++)
+        if (rows->all[i].number <= 0)
+            rows->all[i].number = MOVER_ENDED_LEASE_SECONDS;
+    mover->batch = (struct byte_buffer){0};
+    is_done = is_done && first_copy_leases(mover, rows);
+    byte_buffer_release(&mover->batch);
+    mover->batch = changes;
+    rows->count = 0;
+    return is_done;
+}
+
 bool first_copy_flush(struct mover *mover, bool is_partial)
 {
     int64_t quota = mover->view.quota_bytes;
@@ -44,7 +80,8 @@ bool first_copy_flush(struct mover *mover, bool is_partial)
             mover, MOVER_GIVES_UP,
             "the index of etcd's keys exceeds its part of decree's memory; compact etcd, or give the members "
             "of decree more memory");
-    return send_batch(mover, MIGRATION_CHANGES, is_partial, 0) && mover_is_current(mover);
+    return copy_named_leases(mover) && send_batch(mover, MIGRATION_CHANGES, is_partial, 0) &&
+           mover_is_current(mover);
 }
 
 /* last_main is the revision of the change before it. */

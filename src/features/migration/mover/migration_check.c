@@ -68,7 +68,7 @@ static void check_endpoints(struct migration_check *check)
             report(check, remote->minor < 5 ? FINDING_OBSTACLE : FINDING_WARNING,
                    "%s; decree needs that page to see %s", remote->text,
                    remote->minor < 5 ? "changes of users"
-                                     : "etcd's clients, so the cut-over needs --ignore-clients");
+                                     : "etcd's clients, and refuses the cut-over while it fails");
     }
     remote->wanted_id = cluster_id;
     (void)remote_connect_to(remote, first);
@@ -108,30 +108,33 @@ static bool check_users(struct migration_check *check)
 static bool check_lock(struct migration_check *check)
 {
     struct remote *remote = check->remote;
-    const char *exposed = strcmp(remote->source->user, "root") != 0
-                              ? "a client that logs in as root"
-                          : remote->source->cert.len > 0
-                              ? "a client whose certificate has the name root"
-                              : NULL;
+    bool locks_root = strcmp(remote->source->user, "root") == 0;
+    const char *exposed = remote->source->cert.len == 0
+                              ? (locks_root ? NULL : "a client that logs in as root")
+                          : locks_root ? "a client with root's certificate"
+                                       : "a client with root's certificate or password";
     struct etcd_lock lock;
-    bool is_enabled = false, is_done;
+    bool is_enabled = false, has_own_user = false, is_done;
     uint64_t mark;
 
-    is_done = etcd_lock_find(remote, &(struct fence_owner){.is_anybody = true}, &lock);
+    is_done = etcd_lock_find(remote, &(struct fence_owner){.is_anybody = true}, &lock) &&
+              etcd_lock_has_own_user(remote, &has_own_user);
     if (lock.exists)
         report(check, FINDING_OBSTACLE,
                "etcd has the lock of a migration, so a cluster of decree may serve these data");
+    else if (has_own_user)
+        report(check, FINDING_OBSTACLE,
+               "etcd has the user " REMOTE_OWN_USER
+               ", and a migration makes and deletes a user of that name; use another name");
     etcd_lock_release(&lock);
     if (is_done && remote->minor < MINOR_WITH_RIGHTS &&
         remote_users_mark(remote, &mark, &is_enabled) && is_enabled && exposed != NULL)
         report(
             check, FINDING_WARNING,
             "etcd %s checks no rights under an alarm, so the cut-over takes the roles of its users instead. From then "
-            "until you stop etcd, %s can still write there, and decree would lack those writes%s",
+            "until you stop etcd, %s can still write there. decree reports such writes, and never takes them%s",
             remote->version, exposed,
-            strcmp(remote->source->user, "root") != 0
-                ? "; with --etcd-user root, decree locks root's password too"
-                : "");
+            locks_root ? "" : "; with --etcd-user root, decree locks root's password too");
     return is_done;
 }
 

@@ -24,6 +24,7 @@ static void close_watch(struct mover *mover)
 {
     mover->remote.link.watch_close(mover->remote.link.context);
     mover->work.is_watching = false;
+    mover->named_leases.count = 0;
     byte_buffer_reset(&mover->batch, 0);
 }
 
@@ -78,7 +79,11 @@ static bool take_event(struct mover *mover, const Mvccpb__Event *event)
                                  pair->lease},
                                 work->watch_sub,
                                 event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE};
-    return has_change(mover, &change) || first_copy_add(mover, &change, last_main);
+    if (has_change(mover, &change))
+        return true;
+    return first_copy_add(mover, &change, last_main) &&
+           (pair->lease == 0 || lease_rows_add(&mover->named_leases, pair->lease, 0) ||
+            mover_fail_memory(mover));
 }
 
 static bool take_response(struct mover *mover, struct kv_bytes message, bool *ret_goes_on)
@@ -163,6 +168,18 @@ static bool compact_to(struct mover *mover, int64_t revision)
            mover_propose(mover, MIGRATION_COMPACT, (uint64_t)revision, 0, 0, (struct kv_bytes){0});
 }
 
+/* The store keeps an ended lease without an end for as long as it has keys. So the deletions of those keys are copied first. */
+static bool catch_up_with_ended_leases(struct mover *mover, const struct lease_rows *here)
+{
+    int64_t revision;
+
+    for (size_t i = 0; i < here->count; i++)
+        if (lease_rows_find(&mover->leases, here->all[i].id) == NULL)
+            return remote_revision(&mover->remote, &revision) ? catch_up(mover, revision)
+                                                              : mover_fail_remote(mover);
+    return true;
+}
+
 /* A client can revoke a lease and grant its id again with another time. Only a question finds that, so the last chores ask for
  * all leases, unless that would lengthen the pause. */
 static bool follow_leases(struct mover *mover, bool is_last)
@@ -170,12 +187,14 @@ static bool follow_leases(struct mover *mover, bool is_last)
     struct lease_rows here = {0}, changed = {0}, *there = &mover->leases;
     int64_t revision;
     bool is_done = mover_list_leases_of_etcd(mover, there) &&
-                   mover_list_leases_here(mover, &here, &revision);
+                   mover_list_leases_here(mover, &here, &revision) &&
+                   (is_last || catch_up_with_ended_leases(mover, &here));
 
     for (size_t i = 0; is_done && i < there->count; i++) {
         const struct lease_row *row = lease_rows_find(&here, there->all[i].id);
 
         if (row == NULL || row->number == MIGRATION_ENDLESS_SECONDS ||
+            row->number == MOVER_ENDED_LEASE_SECONDS ||
             (is_last && there->count <= LEASES_ASKED_AGAIN_MAX))
             is_done = lease_rows_add(&changed, there->all[i].id, 0) || mover_fail_memory(mover);
     }
@@ -254,8 +273,10 @@ static bool prove(struct mover *mover)
         !mover_hash_here(mover, there.revision, &here))
         return false;
     if (here.hash == there.hash &&
-        (here.compacted == there.compacted || (here.compacted < 1 && there.compacted < 1)))
+        (here.compacted == there.compacted || (here.compacted < 1 && there.compacted < 1))) {
+        mover->progress.activity = (char *)(uintptr_t)FOLLOWING;
         return mover_note_proof(mover, here, order);
+    }
     return mover_fail(
         mover, ++mover->work.mismatches < MISMATCHES_MAX ? MOVER_TRIES_AGAIN : MOVER_COPIES_AGAIN,
         "at revision %" PRId64 ", the hash is %" PRIu32 " in etcd and %" PRIu32
@@ -312,13 +333,35 @@ static bool raise_fence(struct mover *mover, const struct cut *cut)
     return is_done;
 }
 
+/* A lock stops neither root's certificate nor the end of a lease. */
+static bool check_revision(struct mover *mover)
+{
+    int64_t revision;
+
+    if (!remote_revision(&mover->remote, &revision))
+        return mover_fail_remote(mover);
+    return revision == mover->progress.etcd_revision ||
+           mover_fail(mover, MOVER_TRIES_AGAIN,
+                      "etcd has changed although it was locked: a client with root's rights "
+                      "writes to it, or a lease has ended");
+}
+
+/* The guard counts etcd's later revisions from this note, so the note must not get lost with a leader that dies after the commit. */
+static bool note_fence(struct mover *mover)
+{
+    mover->progress.fenced_revision = mover->progress.etcd_revision;
+    return mover_note(mover, "taking over");
+}
+
 /* The last looks show that the fence stood all the time, and that no other cluster takes over too. */
 static bool take_the_rest(struct mover *mover, const struct cut *cut)
 {
     return raise_fence(mover, cut) && do_chores(mover, true) && other_clients_stay_away(mover) &&
            (remote_log_index(&mover->remote, &mover->progress.fenced_index) ||
             mover_fail_remote(mover)) &&
-           check_users(mover, cut) && check_alarms(mover, !cut->locks) && mover_is_current(mover) &&
+           check_users(mover, cut) && check_alarms(mover, !cut->locks) &&
+           (!cut->locks || (check_revision(mover) && note_fence(mover))) &&
+           mover_is_current(mover) &&
            (mover->work.is_proven ||
             mover_fail(mover, MOVER_TRIES_AGAIN, "the watch of etcd broke during the pause"));
 }
@@ -329,6 +372,7 @@ static bool withdraw(struct mover *mover)
     bool is_unlocked;
 
     mover->progress.fenced_index = 0;
+    mover->progress.fenced_revision = 0;
     if ((mover->is_auth_enabled && !fence_open_lock(mover, &is_unlocked)) ||
         !mover_enter(mover, MIGRATION_FOLLOWING, 0))
         return false;
@@ -419,7 +463,8 @@ static bool cut_over(struct mover *mover)
     work->paused_since_ms = began_ms;
     (void)withdraw(mover);
     work->next_try_ms = mover_now_ms(mover) + RETRY_MS;
-    return mover_fail(mover, verdict, "the cut-over was taken back: %s", trouble);
+    return mover_fail(mover, verdict, "the cut-over %s taken back: %s",
+                      mover->state.phase == MIGRATION_FENCED ? "is being" : "was", trouble);
 }
 
 /* ---- steps ---- */

@@ -49,6 +49,7 @@ void mover_free(struct mover *mover)
     byte_buffer_release(&mover->source);
     byte_buffer_release(&mover->batch);
     lease_rows_release(&mover->leases);
+    lease_rows_release(&mover->named_leases);
     free(mover);
 }
 
@@ -135,8 +136,10 @@ static void report_trouble(struct mover *mover)
                      phase == MIGRATION_FENCED;
     bool is_outward = phase == MIGRATION_RETURNING || phase == MIGRATION_CLOSED;
 
-    if (checksum(text.data, text.size, 0) != mover->logged_sum)
+    if (checksum(text.data, text.size, 0) != mover->logged_sum) {
         (void)mover_visit(mover, log_trouble, mover);
+        mover->noted_ms = 0; /* A new trouble is noted at once, because the next step forgets it. */
+    }
     mover->logged_sum = checksum(text.data, text.size, 0);
     if (mover->verdict == MOVER_GIVES_UP && (is_inward || is_outward)) {
         (void)mover_propose(mover, MIGRATION_ENTER,

@@ -27,6 +27,9 @@
 #define MOVER_TRIES_MAX 5u                    /* of a cut-over */
 #define MOVER_HASH_MS 3600000u
 
+/* A lease that has ended in etcd gets this time, if a change that is still to be copied names it. */
+#define MOVER_ENDED_LEASE_SECONDS 1
+
 enum mover_verdict {
     MOVER_TRIES_AGAIN = 0,
     MOVER_COPIES_AGAIN, /* the store cannot follow etcd from where it is */
@@ -116,8 +119,9 @@ struct mover {
     uint64_t attempt; /* that its steps name */
     uint64_t confirmed_ms;
     struct mover_work work;
-    struct byte_buffer batch; /* of the next step */
-    struct lease_rows leases; /* that etcd has */
+    struct byte_buffer batch;       /* of the next step */
+    struct lease_rows leases;       /* that etcd has */
+    struct lease_rows named_leases; /* The watch's changes in the batch name these leases. */
     uint64_t listed_ms, led_ms,
         phase_ms; /* of tending: the last list of leases, sign of a leader, and new attempt */
 

@@ -12,6 +12,7 @@
 #define LOOK_MS 250u
 #define BLIND_MS 15000u /* so long a member may run without showing its metrics */
 #define STREAMS_MS 20u
+#define READS_MAX 3u
 #define HELD_MS_MAX \
     1000u /* Renewals wait while streams are held, so a long --max-pause must not lengthen that. */
 #define FIND "; `ss -tnp` on that host shows their addresses"
@@ -32,7 +33,21 @@ static struct watched_member *watched(struct other_clients *clients, uint64_t id
     return NULL;
 }
 
-/* Returns the number of new calls. etcd's two counters do not rise at the same instant, so the highest difference counts. */
+/* The calls of other clients are the difference of two counters, which do not rise at the same instant. So a page can show a call of
+ * decree as a stranger's. A real call stays, so the page is read again while it shows more calls than the member is known to have. */
+static bool read_page(struct mover *mover, size_t url, struct metrics_page *ret_page)
+{
+    for (unsigned reads = 1; remote_metrics(&mover->remote, url, ret_page); reads++) {
+        const struct watched_member *member = watched(&mover->work.clients, ret_page->member_id);
+
+        if (member == NULL || ret_page->foreign_calls <= member->foreign_calls ||
+            reads == READS_MAX)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the number of new calls. A page can also show too few, so the highest count so far is the base. */
 static int64_t count_calls(struct watched_member *member, const struct metrics_page *page)
 {
     int64_t calls;
@@ -70,7 +85,7 @@ static bool look_at_members(struct mover *mover, const char **ret_busy)
          url++) {
         struct watched_member *member;
 
-        if (!remote_metrics(&mover->remote, url, &pages[count]))
+        if (!read_page(mover, url, &pages[count]))
             continue;
         member = watched(clients, pages[count].member_id);
         if (member == NULL && clients->count < METRICS_PEERS_MAX) {
@@ -109,8 +124,8 @@ bool other_clients_are_gone(struct mover *mover, bool *ret_are_gone)
     if (!look_at_members(mover, &busy))
         return mover_fail(
             mover, now_ms > clients->seen_all_ms + BLIND_MS ? MOVER_DROPS_WISH : MOVER_TRIES_AGAIN,
-            "decree cannot see whether all members of etcd are without clients (%s); name them all in --from, "
-            "or accept the risk with --ignore-clients",
+            "decree cannot see whether all members of etcd are without clients (%s); each running member must be "
+            "in --from and answer /metrics within a second; or accept the risk with --ignore-clients",
             mover->remote.text);
     clients->seen_all_ms = now_ms;
     if (busy != NULL && now_ms > clients->began_ms + mover->state.quiet_ms)
@@ -129,7 +144,7 @@ static bool await_silence(struct mover *mover, struct watched_member *member, ui
     int64_t streams;
 
     for (;; mover_rest(mover, STREAMS_MS)) {
-        if (!remote_metrics(&mover->remote, member->url, &page))
+        if (!read_page(mover, member->url, &page))
             return mover_fail_remote(mover);
         if (count_calls(member, &page) > 0) {
             mover->work.clients.quiet_since_ms = mover_now_ms(mover);

@@ -475,11 +475,10 @@ static bool judge_refusal(struct mover *mover, const struct remote_call *call)
 
 static bool fail_foreign_change(struct mover *mover, int64_t revision)
 {
-    return mover_fail(
-        mover, MOVER_GIVES_UP,
-        "etcd has a change that decree lacks, at about revision %" PRId64
-        ": a client with root's rights has written to it, or a lease has ended there" MOVER_RESTORE,
-        revision);
+    return mover_fail(mover, MOVER_GIVES_UP,
+                      "etcd has a change that decree lacks, at about revision %" PRId64
+                      ": somebody has written to it, or a lease has ended there" MOVER_RESTORE,
+                      revision);
 }
 
 /* lasts has the last revision of each call's chain. On success, the position is where etcd is now. */

@@ -61,10 +61,7 @@ static const char *serving_side(const struct migration *migration)
 {
     if (migration_serves(migration))
         return "decree";
-    return migration->phase == MIGRATION_FENCED || migration->phase == MIGRATION_CLOSED ||
-                   migration->phase == MIGRATION_OPENING
-               ? "nobody"
-               : "etcd";
+    return migration_pauses(migration) ? "nobody" : "etcd";
 }
 
 static void reply_report(struct grpc_call *call)
@@ -97,7 +94,7 @@ static void reply_report(struct grpc_call *call)
     report.owes_renewals = migration->owes_renewals != 0;
     report.progress = decree__v1__migration_progress__unpack(NULL, migration->note.size,
                                                              migration->note.data);
-    if (port->context != NULL && migration_relays(migration))
+    if (port->context != NULL && !migration_serves(migration))
         report.relay_trouble = loose(port->trouble(port->context));
     report.room = &room;
     grpc_reply(call, &report.base);

@@ -6,6 +6,7 @@
 
 #include "caller.h"
 #include "kv_auth.h"
+#include "migration.pb-c.h"
 #include "relay_passage.h"
 
 /* Returns true if the call now has the relay as its handler. */
@@ -83,14 +84,39 @@ static void relay_stop(void *relay)
     passages_end(relay);
 }
 
+/* A pause is no outage, unless etcd is away so that the pause cannot end. */
 static const char *relay_outage(const struct services *services)
 {
     const struct relay *relay = services->features[service_feature_place(&migration_services)];
+    const struct migration *migration = relay_migration(relay);
 
-    if (relay->port.context == NULL || !migration_relays(relay_migration(relay)) ||
-        relay->port.trouble(relay->port.context)[0] == '\0')
+    if (relay->port.context == NULL || migration_serves(migration))
+        return NULL;
+    if (!migration_relays(migration) && !migration_pauses(migration))
+        return "it cannot pass calls on to etcd until a migration has copied etcd's users";
+    if (relay->port.trouble(relay->port.context)[0] == '\0')
         return NULL;
     return "it cannot pass calls on to etcd, and `decree migrate --status` at this member shows why";
+}
+
+/* The guard of the fence (mover/fence.c) writes what it finds into the note. */
+static const char *fence_danger(const struct services *services)
+{
+    const struct migration *migration = kv_migration(services->backend->ops->kv(services->backend));
+    Decree__V1__MigrationProgress *note;
+    const char *danger = NULL;
+
+    if (migration->phase != MIGRATION_SERVING)
+        return NULL;
+    note = decree__v1__migration_progress__unpack(NULL, migration->note.size, migration->note.data);
+    if (note != NULL && note->stray_revisions > 0)
+        danger = "the old etcd has changed after the cut-over; see `decree migrate --status`";
+    else if (note != NULL && (note->fence_lifts > 0 || note->etcd_is_open))
+        danger = "the old etcd was open after the cut-over; see `decree migrate --status`";
+    else if (note != NULL && note->trouble[0] != '\0')
+        danger = "the fence of the old etcd cannot be tested; see `decree migrate --status`";
+    decree__v1__migration_progress__free_unpacked(note, NULL);
+    return danger;
 }
 
 static int relay_open(const struct service_parts *parts, void **ret_relay)
@@ -110,6 +136,7 @@ static int relay_open(const struct service_parts *parts, void **ret_relay)
     parts->hooks->follow = relay_turn;
     parts->hooks->follower = relay;
     parts->hooks->outage = relay_outage;
+    parts->hooks->danger = fence_danger;
     *ret_relay = relay;
     return 0;
 }

@@ -434,12 +434,6 @@ static uint64_t draw_due_ms(struct relay *relay, uint64_t now_ms)
     return due_us / 1000;
 }
 
-static bool is_pausing(const struct migration *migration)
-{
-    return migration->phase == MIGRATION_FENCED || migration->phase == MIGRATION_CLOSED ||
-           migration->phase == MIGRATION_OPENING;
-}
-
 /* A client of etcd itself would wait for a connection until its own deadline. */
 static void passage_await_etcd(struct passage *passage)
 {
@@ -469,7 +463,7 @@ static void passage_depart(struct passage *passage)
         passage_end(passage, GRPC_UNAVAILABLE, UNREACHABLE_TEXT);
     } else if (is_late) {
         passage_fail(passage, ETCD_TIMEOUT);
-    } else if (migration_serves(migration) || is_pausing(migration) ||
+    } else if (migration_serves(migration) || migration_pauses(migration) ||
                (migration->wants_cut_over != 0 && changes_users(passage->call)) ||
                (passage->is_stream ? migration->delay_ms != 0 : !passage->has_request) ||
                (call_method(passage->call)->metric == METHOD_READS &&
@@ -541,7 +535,7 @@ static bool passage_settle_users(struct passage *passage)
         return false;
     if (migration_relays(migration))
         return true;
-    if (is_pausing(migration)) {
+    if (migration_pauses(migration)) {
         tasks_poll(passage_tasks(passage), &passage->task);
         return false;
     }
@@ -611,11 +605,17 @@ static bool passage_change_proof(struct passage *passage)
     return true;
 }
 
+/* The calls of locks and elections change keys too, although the metrics do not count them as writes. */
+static bool changes_data(const struct method *method)
+{
+    return method->moves == MOVES_WITH_DATA && !method->is_repeatable;
+}
+
 static enum relayed_verdict passage_judge(struct passage *passage)
 {
     const struct kv *kv = call_kv(passage->call);
     struct relayed_answer answer = {.path = call_method(passage->call)->path,
-                                    .is_write = call_method(passage->call)->metric == METHOD_WRITES,
+                                    .is_write = changes_data(call_method(passage->call)),
                                     .attempt = passage->attempt,
                                     .refusal = passage->status != GRPC_OK ? passage->text : NULL,
                                     .request = {passage->request.data, passage->request.size}};

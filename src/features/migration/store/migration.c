@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* migration.c -- orders, phases, and the state in images; see migration.h. */
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "kv_build.h"
 #include "kv_extension.h"
 #include "migration_inside.h"
@@ -8,6 +11,9 @@
 #define PHASE(name) (1u << MIGRATION_##name)
 #define TAKES_COPIES (PHASE(COPYING) | PHASE(FOLLOWING) | PHASE(FENCED))
 #define GIVES_COPIES (PHASE(RETURNING) | PHASE(CLOSED))
+
+/* This byte begins the field fenced_revision of a MigrationProgress. */
+#define FENCED_REVISION_TAG (11u << 3)
 
 /* For each phase, those from which a mover may enter it. On the way back, each mover first enters the phase that it finds. */
 static const unsigned ENTERED_FROM[MIGRATION_RECALLING + 1] = {
@@ -249,8 +255,27 @@ static enum kv_error order_abandon(struct kv *kv, const struct command_extension
     return KV_OK;
 }
 
+/* The status shows the failure until the next order. If etcd comes back, the guard counts its revisions from the one in the note. */
+static void note_lost_writes(struct kv *kv)
+{
+    uint8_t note[1 + VARINT_BYTES_MAX];
+    struct writer writer;
+    char text[128];
+    int size = snprintf(text, sizeof(text),
+                        "etcd was given up, and decree lacks its writes after revision %" PRId64,
+                        kv->revision);
+
+    set_bytes(kv, &state_of(kv)->failure, (struct kv_bytes){(const uint8_t *)text, (size_t)size});
+    writer_init(&writer, note, sizeof(note));
+    write_u8(&writer, FENCED_REVISION_TAG);
+    write_varint(&writer, (uint64_t)kv->revision);
+    set_bytes(kv, &state_of(kv)->note, (struct kv_bytes){note, (size_t)(writer.at - note)});
+    hold_history(kv, kv->revision);
+}
+
 static enum kv_error apply_order(struct kv *kv, const struct command_extension *order)
 {
+    bool had_all = migration_serves(kv_migration(kv)) || is_in(kv, PHASE(CLOSED));
     enum kv_error error = order->kind == MIGRATION_FOLLOW     ? order_follow(kv, order)
                           : order->kind == MIGRATION_CUT_OVER ? order_cut_over(kv, order)
                           : order->kind == MIGRATION_BACK     ? order_back(kv, order)
@@ -262,6 +287,8 @@ static enum kv_error apply_order(struct kv *kv, const struct command_extension *
         return error;
     state_of(kv)->order++;
     set_bytes(kv, &state_of(kv)->failure, (struct kv_bytes){0});
+    if (order->kind == MIGRATION_ABANDON && !had_all)
+        note_lost_writes(kv);
     return KV_OK;
 }
 

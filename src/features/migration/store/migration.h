@@ -133,6 +133,13 @@ static inline bool migration_serves(const struct migration *migration)
            migration->phase == MIGRATION_RETURNING || migration->phase == MIGRATION_RECALLING;
 }
 
+/* Returns true if nobody serves, and calls wait. */
+static inline bool migration_pauses(const struct migration *migration)
+{
+    return migration->phase == MIGRATION_FENCED || migration->phase == MIGRATION_CLOSED ||
+           migration->phase == MIGRATION_OPENING;
+}
+
 /* Whether the calls of clients go to etcd. */
 static inline bool migration_relays(const struct migration *migration)
 {

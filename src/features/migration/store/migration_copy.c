@@ -35,7 +35,7 @@ static bool read_present_record(const struct kv *kv, struct kv_bytes key, struct
     return true;
 }
 
-/* A watch does not show grants, so a lease is endless until the mover has asked etcd for its time. */
+/* A lease that the store does not know has no end until the mover sends its time. */
 static bool copy_change(struct kv *kv, const struct kv_change *change)
 {
     const struct kv_pair *pair = &change->pair;

@@ -287,7 +287,9 @@ static void link_exchange(void *context, struct link_call *const *calls, size_t 
     if (terms->may_send != NULL && !link_await_marker(link, terms->timeout_ms))
         link_end_calls(link, count, GRPC_DEADLINE_EXCEEDED, "no answer in time");
     else if (terms->may_send != NULL && !terms->may_send(terms->argument))
-        link_end_calls(link, count, GRPC_ABORTED, "decree has withheld the call");
+        link_end_calls(
+            link, count, GRPC_ABORTED,
+            "decree has not sent the call, because its try is over or an earlier call may still arrive");
     for (size_t i = 0; i < count; i++)
         if (link->calls[i].context != NULL &&
             link_send(link, &link->calls[i],
