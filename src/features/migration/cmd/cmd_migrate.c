@@ -25,7 +25,8 @@
 #define LINE_MS 1000u
 #define TROUBLE_MS 8000u /* Within this time, a member has found out that etcd does not answer. */
 #define REPLAYED_REVISIONS_MAX 1000000 /* etcd takes about a quarter of an hour for so many. */
-#define LOST_MS 120000u                /* without an answer of decree */
+/* The command ends after so long without an answer of decree. */
+#define LOST_MS 120000u
 
 static const struct client_row CALLS[] = {
     CLIENT_ROW("/decree.v1.Migration/Order", decree__v1__migration_order,

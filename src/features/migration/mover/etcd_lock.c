@@ -146,7 +146,7 @@ static void write_grants(struct writer *writer, const struct kv *users)
     }
 }
 
-/* The first record decides about root, because only then has etcd just checked the operator's password. */
+/* The first record decides whether the lock changes root's password. Only at that time is the source's password known to be root's. */
 static uint8_t flags_of(const struct etcd_lock *lock, const struct kv *users)
 {
     const Decree__V1__MigrationSource *source = lock->remote->source;

@@ -20,8 +20,8 @@
 #include "fence_owner.h"
 #include "remote.h"
 
-#define MINOR_WITH_RIGHTS \
-    6u /* From etcd 3.6 on, an alarm leaves the check of rights and other alarms alone. */
+/* From etcd 3.6 on, an alarm leaves the check of rights and other alarms alone. */
+#define MINOR_WITH_RIGHTS 6u
 
 struct etcd_lock {
     struct remote *remote;

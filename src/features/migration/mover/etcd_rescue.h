@@ -9,8 +9,8 @@ struct etcd_rescue {
     int64_t revision;
     bool was_fenced;
     bool has_other_alarm; /* etcd refuses writes for a reason of its own. */
-    bool
-        lacks_record; /* The mover's user was there without a record, so a lock of the release 0.3.0 may have taken roles. */
+    /* The mover's user was there without a record, so a lock of the release 0.3.0 may have taken roles. */
+    bool lacks_record;
 };
 
 /* Lifts the fences of every cluster of decree. It can be repeated. After a failure, the remote has the reason. */

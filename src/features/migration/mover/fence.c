@@ -99,7 +99,8 @@ bool fence_raise(struct mover *mover)
 
 /* ---- lifting ---- */
 
-/* The attempt is proven after the list was read. So a fence of a later attempt stems from a history that `decree recover` has lost. */
+/* This lifts the fences of later attempts too. The mover confirms its attempt after it has read the list, so such a fence can only
+ * stem from a part of the log that `decree recover` has lost. */
 bool fence_lift_alarms(struct mover *mover)
 {
     struct alarm_fences fences;

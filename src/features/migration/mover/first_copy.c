@@ -268,7 +268,7 @@ void first_copy_drop_download(struct mover *mover)
     mover->progress.done_bytes = mover->progress.total_bytes = 0;
 }
 
-/* The mark is older than the snapshot, so a change in between only causes another one. */
+/* The mark of the users is read before the snapshot. If they change in between, the mover only takes one more snapshot. */
 bool first_copy_run(struct mover *mover, bool takes_keys)
 {
     struct copy copy = {.mover = mover};

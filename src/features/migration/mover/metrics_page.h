@@ -15,10 +15,11 @@ struct metrics_page {
     uint64_t auth_revision; /* plus 1; 0: the page lacks it */
     unsigned cluster_minor; /* The oldest member has the version 3.N; 0: unknown. */
     bool counts_clients;    /* it has the counters for the next two */
-    int64_t
-        foreign_calls; /* for keys, watches, leases and locks since its start, without those of decree */
+    /* Since its start, the member has had so many calls for keys, watches, leases and locks that were not decree's. */
+    int64_t foreign_calls;
     int64_t open_renewals; /* So many of the open streams renew leases. */
-    int64_t open_streams;  /* of watches, renewals and observers, with those of decree */
+    /* So many streams of watches, renewals and observers are open, including decree's. */
+    int64_t open_streams;
 };
 
 struct metrics_page metrics_page_read(struct kv_bytes text);

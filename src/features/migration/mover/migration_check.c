@@ -11,8 +11,10 @@
 
 #define MINOR_MIN 4u
 #define MINOR_MAX 7u
-#define KEY_BYTES 24u    /* of memory, in the index */
-#define LEASE_BYTES 200u /* likewise, with its deadline */
+/* A key takes about so much memory in the index. */
+#define KEY_BYTES 24u
+/* A lease takes about so much memory, with its deadline. */
+#define LEASE_BYTES 200u
 #define DISK_MARGIN_BYTES (UINT64_C(256) << 20)
 #define PROBED_BYTES_MAX (UINT64_C(64) << 20)
 #define PROBED_OPS_MAX 4096u

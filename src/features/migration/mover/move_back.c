@@ -17,7 +17,8 @@
 #define MISMATCHES_MAX 3u
 #define SHORT_LEASE_SECONDS 15
 #define LONG_LEASES_IN_PAUSE_MAX 256u
-#define REVOKED_MS 200u /* in which a former leader's revocations have failed at the fence */
+/* Within this time, the revocations that a former leader of etcd has begun fail at the fence. */
+#define REVOKED_MS 200u
 
 /* ---- is it an earlier state of this store? ---- */
 
@@ -416,7 +417,8 @@ static bool hand_over(struct mover *mover)
     return mover_fail(mover, verdict, "the hand-over was taken back: %s", trouble);
 }
 
-/* The last round is about as long as the one before it. If rounds never get short, the try itself shows whether it is too long. */
+/* The round in the pause takes about as long as the round before it, so the hand-over waits for a short round. The bound rises with
+ * each round, so that there is a try in the end. */
 static bool go_back(struct mover *mover)
 {
     struct mover_work *work = &mover->work;

@@ -11,10 +11,12 @@
 #define FOLLOWING "following etcd"
 #define PUMP_MS 50u
 #define CHORES_MS 500u
-#define SILENCE_MS 5000u /* of a watch that owes changes */
+/* A watch that still owes changes counts as broken after so long without a message. */
+#define SILENCE_MS 5000u
 #define RETRY_MS 1000u
 #define GAP_ROUNDS_MAX 16u
-#define COPIES_MAX 3u /* without a proof in between */
+/* The mover gives up after so many copies without equal hashes. */
+#define COPIES_MAX 3u
 #define MISMATCHES_MAX 3u
 #define LEASES_ASKED_AGAIN_MAX 256u
 
@@ -28,7 +30,8 @@ static void close_watch(struct mover *mover)
     byte_buffer_reset(&mover->batch, 0);
 }
 
-/* Before 3.4.36 and 3.5.18, a watch that begins at a compacted revision lacks its deletions. So it needs a new proof. */
+/* Before 3.4.36 and 3.5.18, a watch that begins at a compacted revision lacks that revision's deletions. So the hashes must be compared
+ * again after each new watch. */
 static bool open_watch(struct mover *mover, int64_t revision)
 {
     Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
@@ -220,7 +223,7 @@ static bool compare_users(struct mover *mover, uint64_t own_changes, bool *ret_a
     return true;
 }
 
-/* The change may be a lock that an earlier try has left. Such users must never reach the store. */
+/* etcd's users may differ because an earlier try has left its lock. So the lock is opened before the users are copied. */
 static bool follow_users(struct mover *mover)
 {
     bool are_equal = false, is_unlocked = false;
@@ -353,7 +356,7 @@ static bool note_fence(struct mover *mover)
     return mover_note(mover, "taking over");
 }
 
-/* The last looks show that the fence stood all the time, and that no other cluster takes over too. */
+/* The checks at the end show that the fence has held all the time, and that no other cluster of decree takes over too. */
 static bool take_the_rest(struct mover *mover, const struct cut *cut)
 {
     return raise_fence(mover, cut) && do_chores(mover, true) && other_clients_stay_away(mover) &&
@@ -366,7 +369,8 @@ static bool take_the_rest(struct mover *mover, const struct cut *cut)
             mover_fail(mover, MOVER_TRIES_AGAIN, "the watch of etcd broke during the pause"));
 }
 
-/* A lock opens before calls pass again, because clients would take its refusals for true ones. They wait for an alarm. */
+/* A lock is opened before calls pass again, because clients would take its refusals for true ones. An alarm can be lifted afterwards,
+ * because the relay recognizes its refusals and repeats those calls. */
 static bool withdraw(struct mover *mover)
 {
     bool is_unlocked;

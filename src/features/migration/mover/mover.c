@@ -7,14 +7,16 @@
 
 #define IDLE_MS 1000u
 #define RETRY_MS 200u
-#define HISTORY_BYTES_MAX (UINT64_C(8) << 30) /* of a store without a quota */
+/* A store without a quota keeps history for the way back up to this size. */
+#define HISTORY_BYTES_MAX (UINT64_C(8) << 30)
 #define TEND_MS 250u
 #define LIST_MS 500u
 #define FENCED_LIST_MS 5000u
-#define RENEW_MS 1000u       /* for a call */
-#define LEADERLESS_MS 60000u /* then a member may have missed the end of the migration */
+#define RENEW_MS 1000u /* for a call */
+/* After so long without a leader, a member may have missed the end of the migration, and stops renewing leases. */
+#define LEADERLESS_MS 60000u
 
-/* The proof must be newer than the calls, so an earlier one does not count. */
+/* The attempt must be confirmed after etcd has read the headers of the calls, so an earlier confirmation does not count. */
 static bool may_act_now(void *actor)
 {
     struct mover *mover = actor;
@@ -86,7 +88,7 @@ static bool lifts_fences(enum migration_phase phase)
 
 static bool work_in_phase(struct mover *mover)
 {
-    /* Only the phases before these lock etcd, so the calls that do it were proven before now. */
+    /* Only earlier phases lock etcd. So etcd drops the last call that locks it within REMOTE_DOUBT_MS from now. */
     if (mover->work.alone_ms == 0 && lifts_fences((enum migration_phase)mover->state.phase))
         mover->work.alone_ms = mover_now_ms(mover) + REMOTE_DOUBT_MS;
     if (mover->state.owes_renewals != 0 && migration_relays(&mover->state))

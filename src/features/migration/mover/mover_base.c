@@ -23,8 +23,8 @@ bool mover_fail(struct mover *mover, enum mover_verdict verdict, const char *for
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    for (size_t i = 0; (mover->trouble[i] = text[i]) != '\0';
-         i++) /* it has texts of etcd, and goes to logs and terminals */
+    /* The text quotes etcd, and goes to logs and terminals. */
+    for (size_t i = 0; (mover->trouble[i] = text[i]) != '\0'; i++)
         if (text[i] < ' ' || text[i] > '~' || text[i] == '"')
             mover->trouble[i] = text[i] == '"' ? '\'' : '?';
     mover->verdict = verdict;

@@ -23,8 +23,10 @@
 #include "remote.h"
 
 #define MOVER_TEXT_BYTES 1000u
-#define MOVER_BATCH_BYTES ((size_t)256 << 10) /* of a step; it takes a few milliseconds to apply */
-#define MOVER_TRIES_MAX 5u                    /* of a cut-over */
+/* A step has about this size, so that a member applies it in a few milliseconds. */
+#define MOVER_BATCH_BYTES ((size_t)256 << 10)
+/* A cut-over or a hand-over is given up after so many tries. */
+#define MOVER_TRIES_MAX 5u
 #define MOVER_HASH_MS 3600000u
 
 /* A lease that has ended in etcd gets this time, if a change that is still to be copied names it. */
@@ -39,7 +41,8 @@ enum mover_verdict {
 
 struct lease_row {
     int64_t id;
-    int64_t number; /* its seconds, or when it is to be renewed */
+    /* This is the lease's time in seconds, or in mover_tend() the time of its next renewal. */
+    int64_t number;
 };
 
 struct lease_rows { /* sorted by id; all zero: empty */
@@ -84,17 +87,18 @@ struct mover_work { /* all zero when the mover meets an attempt that it has not 
     int64_t watch_main, watch_sub; /* of the last event */
     unsigned copies, refusals;
     uint64_t next_chores_ms, chores_ms;
-    uint64_t order; /* that tries and clients are about */
+    /* `tries` and `clients` belong to the order with this number. */
+    uint64_t order;
     struct other_clients clients;
 
     /* To etcd: */
     bool is_prepared, knows_position;
     int64_t position, etcd_compacted;
     size_t rounds;
-    uint64_t
-        locked_revision; /* of decree's users, when etcd was locked; 0: it has to be locked again */
-    uint64_t revocations, revocations_ms,
-        opening_ms; /* of the lock; from these, the time that unlocking will take */
+    /* decree's users had this revision when etcd was locked. 0 means that etcd has to be locked again. */
+    uint64_t locked_revision;
+    /* The lock has revoked so many roles in so much time. Unlocking is estimated from that, as opening_ms. */
+    uint64_t revocations, revocations_ms, opening_ms;
     struct pace pace;
     size_t extra_revisions; /* A window may be so much longer than a chain; see replay.c. */
     unsigned resting_windows;
@@ -114,16 +118,20 @@ struct mover {
     uint64_t record_bytes, auth_revision;
     bool is_auth_enabled;
     struct fence_owner owner;
-    struct byte_buffer source; /* the bytes that the remote has */
+    /* The remote's source was unpacked from these bytes. */
+    struct byte_buffer source;
 
-    uint64_t attempt; /* that its steps name */
+    /* The mover's steps name this attempt. */
+    uint64_t attempt;
     uint64_t confirmed_ms;
     struct mover_work work;
-    struct byte_buffer batch;       /* of the next step */
-    struct lease_rows leases;       /* that etcd has */
+    /* This collects the data of the next step. */
+    struct byte_buffer batch;
+    /* etcd has these leases. */
+    struct lease_rows leases;
     struct lease_rows named_leases; /* The watch's changes in the batch name these leases. */
-    uint64_t listed_ms, led_ms,
-        phase_ms; /* of tending: the last list of leases, sign of a leader, and new attempt */
+    /* At these times, mover_tend() has last listed the leases, seen a leader, and seen a new attempt. */
+    uint64_t listed_ms, led_ms, phase_ms;
 
     enum mover_verdict verdict;
     char trouble[MOVER_TEXT_BYTES];
@@ -265,7 +273,7 @@ enum users_goal { USERS_LOCKED = 1, USERS_OPEN, USERS_AS_BEFORE };
 bool return_users_can_travel(struct mover *mover, uint64_t passwords_revision);
 bool return_users_set(struct mover *mover, enum users_goal goal);
 
-/* A refused login does not name its cluster, so it proves nothing at addresses that no mover has used. */
+/* A refused login does not name its cluster. So at new addresses, which may be another etcd's, it does not show that the user is gone. */
 static inline bool mover_own_user_is_gone(const struct mover *mover)
 {
     return mover->remote.lacks_own_user && mover->state.is_on_trial == 0;

@@ -135,7 +135,7 @@ static bool take_answer(enum lease_action action, const struct remote_call *call
     return true;
 }
 
-/* A lease that has run out blocks its renewal, so the others are renewed after a failure too. */
+/* etcd does not answer the renewal of a lease that has run out. So renewals go on after a failure, and all other actions stop. */
 bool mover_call_for_leases(struct mover *mover, enum lease_action action, struct lease_rows *rows)
 {
     union lease_request requests[REMOTE_BATCH];

@@ -10,11 +10,12 @@
 #include "mover_inside.h"
 
 #define LOOK_MS 250u
-#define BLIND_MS 15000u /* so long a member may run without showing its metrics */
+/* The cut-over is refused if a running member shows no metrics for so long. */
+#define BLIND_MS 15000u
 #define STREAMS_MS 20u
 #define READS_MAX 3u
-#define HELD_MS_MAX \
-    1000u /* Renewals wait while streams are held, so a long --max-pause must not lengthen that. */
+/* Streams are held for at most this time, however long --max-pause is, because renewals wait meanwhile. */
+#define HELD_MS_MAX 1000u
 #define FIND "; `ss -tnp` on that host shows their addresses"
 #define ADVICE "; point all clients at decree first, or accept the risk with --ignore-clients"
 #define CALLS                               \

@@ -2,8 +2,8 @@
 /* pace.c -- see pace.h. */
 #include "pace.h"
 
-#define SMALL_LAG \
-    128 /* With fewer revisions, etcd waits for the writers, and its rate says nothing. */
+/* If etcd lacks fewer revisions, it waits for the writers, and its rate does not show what it could take. */
+#define SMALL_LAG 128
 #define BREAK_MS 5000u  /* After so long without an update, the mover has done something else. */
 #define TRIAL_MS 15000u /* Within this time, a limit has to make the lag smaller. */
 #define FAILED_TRIALS_MAX 2u

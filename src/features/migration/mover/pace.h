@@ -14,8 +14,8 @@
 
 struct pace {        /* It begins all zero. */
     uint64_t gap_us; /* Each member leaves so long between two writes; 0: writers are free. */
-    uint64_t sent,
-        written;      /* These are the revisions of a second: into etcd, and by the writers. */
+    /* In a second, etcd takes `sent` revisions, and the writers make `written`. */
+    uint64_t sent, written;
     uint64_t left_ms; /* etcd will have caught up after about so long; 0: unknown. */
     bool is_hopeless;
 

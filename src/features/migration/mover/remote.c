@@ -11,8 +11,8 @@
 #define CALL_MS 3000u
 #define LOGIN_MS 10000u
 #define METRICS_MS 1000u
-#define LOGINS_MAX \
-    3u /* for one call: the same user again, the other one, and once more after a change of users */
+/* One call may log in as the same user again, then as the other user, and once more after a change of users. */
+#define LOGINS_MAX 3u
 
 _Static_assert(REMOTE_DOUBT_MS > CALL_MS, "the clocks of both sides may differ in speed");
 

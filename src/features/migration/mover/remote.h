@@ -17,40 +17,44 @@
 #define REMOTE_TOKEN_BYTES 8192u
 #define REMOTE_SECRET_BYTES 33u
 #define REMOTE_OWN_USER "decree-migration" /* This user has a locked etcd to itself. */
-#define REMOTE_LOCK_ROLE \
-    REMOTE_OWN_USER "-" /* The role with a lock's record begins so; see etcd_lock.h. */
+/* The name of the role that holds a lock's record begins with this; see etcd_lock.h. */
+#define REMOTE_LOCK_ROLE REMOTE_OWN_USER "-"
 #define REMOTE_BATCH 64u
-#define REMOTE_DOUBT_MS \
-    3500u /* after which etcd has dropped a call of remote_act() that it had begun to count */
+/* After this time, etcd has dropped each call of remote_act() whose headers it had read. */
+#define REMOTE_DOUBT_MS 3500u
 
 struct remote {
     struct link_port link;
     Decree__V1__MigrationSource *source; /* NULL: there is none */
     uint64_t wanted_id;                  /* of the cluster; 0: any */
     char secret[REMOTE_SECRET_BYTES]; /* Only decree knows this password; empty: there is none. */
-    bool has_private_data;        /* decree's authentication is on; see remote_own_password(). */
-    uint64_t deadline_ms;         /* of all calls; 0: each has a time of its own */
-    uint64_t timeout_ms;          /* that time; 0: the default */
+    bool has_private_data; /* decree's authentication is on; see remote_own_password(). */
+    /* All calls end by this time. If it is 0, each call has only timeout_ms. */
+    uint64_t deadline_ms;
+    /* A call may take so long; 0 means the default. */
+    uint64_t timeout_ms;
     bool (*may_act)(void *actor); /* for remote_act() */
     void *actor;
-    uint64_t doubt_until_ms; /* so long a change without an answer may still reach etcd */
+    /* Until then, a change that has got no answer may still reach etcd. */
+    uint64_t doubt_until_ms;
 
-    char urls[REMOTE_URLS_MAX]
-             [REMOTE_URL_BYTES]; /* of the source, then those that members advertise */
+    /* The source's URLs come first, and then those that etcd's members advertise. */
+    char urls[REMOTE_URLS_MAX][REMOTE_URL_BYTES];
     size_t url_count, at;
     bool is_connected;
-    uint64_t cluster_id, member_id; /* of the connection, like the next two */
+    /* These ids, the version and its minor number describe the connected member. */
+    uint64_t cluster_id, member_id;
     char version[32];
     unsigned minor;
     char token[REMOTE_TOKEN_BYTES];
     bool is_own_user;
     bool lacks_own_user; /* its last login was refused */
-    bool
-        has_former_password; /* The own user has logged in with another password than remote_own_password(). */
-    char key_secret
-        [REMOTE_SECRET_BYTES]; /* It is derived from the source's private key; empty: there is none. */
-    uint64_t
-        users_changed; /* etcd has taken so many changes of users and roles from this remote. */
+    /* The own user has logged in with another password than remote_own_password(). */
+    bool has_former_password;
+    /* This password is derived from the source's private key, and is empty without one. */
+    char key_secret[REMOTE_SECRET_BYTES];
+    /* etcd has taken so many changes of users and roles from this remote. */
+    uint64_t users_changed;
 
     enum grpc_status status; /* of the last failure */
     char text[REMOTE_TEXT_BYTES];

@@ -27,40 +27,49 @@
 #include "kv_walk.h"
 #include "mover_inside.h"
 
-#define REVISIONS_MAX 1024u                 /* of a portion */
-#define PORTION_BYTES ((size_t)1 << 20)     /* after which it ends with its revision */
-#define DELETED_BYTES_MAX ((size_t)2 << 20) /* of a revision; further deletions are only counted */
-#define REQUEST_BYTES ((size_t)1 << 20)     /* that etcd surely takes */
+/* The mover reads the store's changes in portions of at most so many revisions. */
+#define REVISIONS_MAX 1024u
+/* A portion that has reached this size ends with its present revision. */
+#define PORTION_BYTES ((size_t)1 << 20)
+/* A revision keeps so many bytes of deletions. Further ones are only counted. */
+#define DELETED_BYTES_MAX ((size_t)2 << 20)
+/* Every etcd takes a request of this size. */
+#define REQUEST_BYTES ((size_t)1 << 20)
 #define CHANGES_PER_LOOK 1024u
 #define FLAT_OPS_MAX 120u
-#define NESTED_OPS 32u /* three levels of them stay below etcd's limit */
+/* A nested txn has so many ops. Three levels of such txns stay below etcd's limit. */
+#define NESTED_OPS 32u
 #define CHAIN_REVISIONS 16u
 #define WINDOW_GROWTH 8u
-#define SHORT_CHAIN \
-    8u /* A copy in a longer window has so many txns, and SHORT_CHAIN_AHEAD of them after its own. */
+/* In a long window, each call has a chain of so many txns. SHORT_CHAIN_AHEAD of them come after its own revision. */
+#define SHORT_CHAIN 8u
 #define SHORT_CHAIN_AHEAD 2u
-#define RESTING_WINDOWS \
-    16u /* So many windows stay short after a long one has made less than they do. */
+/* If a long window has made fewer revisions than a short one would, so many windows stay short. */
+#define RESTING_WINDOWS 16u
 #define WINDOW_REVISIONS REMOTE_BATCH
-#define WINDOW_BYTES ((size_t)48 << 10) /* of a chain */
+/* A chain has at most about this size. */
+#define WINDOW_BYTES ((size_t)48 << 10)
 #define COMPARES_MAX 3u
 #define RUN_MIN 64u
-#define STAND_IN_SECONDS 60 /* of a lease that has ended in decree by now */
-#define DELAY_MS_MAX \
-    512u /* It bounds the delay that members of the release 0.3.0 give each write. */
+/* etcd gets this time for a lease that has already ended in decree. */
+#define STAND_IN_SECONDS 60
+/* Members of the release 0.3.0 delay each write by at most this time. */
+#define DELAY_MS_MAX 512u
 
 /* ---- the changes of some revisions ---- */
 
 struct portion {
     int64_t first, last; /* revisions; last is lowered to what the portion has */
-    struct byte_buffer
-        bytes; /* CHANGEs; the first may be of the revision before, without its value */
+    /* These are CHANGEs (change_bytes.h). The first may belong to the revision before, and then has no value. */
+    struct byte_buffer bytes;
     struct kv_walk walk;
     int64_t main;
-    size_t main_at, key_at,
-        key_size;     /* in bytes: where that revision begins, and the key of its last deletion */
-    uint64_t skipped; /* deletions of the last revision that follow those in bytes */
-    struct byte_buffer last_key; /* of these */
+    /* These give two places in `bytes`: the start of the revision `main`, and the key of its last deletion. */
+    size_t main_at, key_at, key_size;
+    /* The last revision has so many more deletions than `bytes` holds. */
+    uint64_t skipped;
+    /* This is the key of the last skipped deletion. */
+    struct byte_buffer last_key;
     bool is_pinned, has_place, is_over, is_abandoned, is_spoiled, is_lost, is_too_large;
 
     struct kv_change *changes;
@@ -229,8 +238,8 @@ struct op {
 struct revision_txn {
     const struct kv_change *changes;
     size_t count;
-    const struct kv_change
-        *before; /* a change of the revision before; NULL: none is needed or known */
+    /* This is a change of the revision before, or NULL if none is needed or known. */
+    const struct kv_change *before;
     uint64_t skipped;
     Etcdserverpb__TxnRequest txn;
     Etcdserverpb__Compare compares[COMPARES_MAX], *compare_list[COMPARES_MAX];

@@ -76,8 +76,8 @@ static bool plan_add(struct plan *plan, struct command_auth change)
     return true;
 }
 
-/* Passwords are set apart from the difference, so that all users of a kind go in one batch. So is the switch: root must have
- * its password first, or the loss of decree could leave an etcd that nobody can enter. */
+/* Passwords are left for later, so that changes of one kind go in one batch. Authentication is switched on after them. Otherwise
+ * the loss of decree could leave an etcd whose root has a password that nobody knows. */
 static bool plan_difference(void *context, const struct command_auth *change)
 {
     return change->action == AUTH_USER_SET_PASSWORD || change->action == AUTH_ENABLE ||
@@ -211,7 +211,8 @@ static void estimate_opening(struct mover_work *work, uint64_t read_ms, uint64_t
                        (2 * work->revocations >= grants ? as_revocations_ms : as_reads_ms);
 }
 
-/* The own user goes last. So if it is gone, nothing is left to do, and the operator's user may not work any more. */
+/* The mover's own user is deleted last. If it is gone, an earlier mover has done everything. A refused login shows that too, because
+ * the operator's user may have lost its rights in decree. */
 static bool reach_goal(struct plan *plan, enum users_goal goal)
 {
     struct mover *mover = plan->mover;
@@ -242,9 +243,8 @@ static bool reach_goal(struct plan *plan, enum users_goal goal)
         !etcd_lock_set_root(&plan->lock, true) || !etcd_lock_record(&plan->lock, plan->open))
         return mover_fail_remote(mover);
     estimate_opening(&mover->work, read_ms, users, grants);
-    mover->work.locked_revision = read_users >= users
-                                      ? revision
-                                      : 0; /* else the reading was too short to tell */
+    /* If etcd has had too few users for an estimate, the mover does all this again. */
+    mover->work.locked_revision = read_users >= users ? revision : 0;
     return mover_propose(mover, MIGRATION_TOUCH, mover->state.touch,
                          mover->remote.minor >= 5 ? revision : mover->state.passwords_revision, 0,
                          (struct kv_bytes){0});

@@ -26,7 +26,7 @@ static void look_at_questions(void *argument, const struct member_view *view)
     telling->answered = view->users->answered;
 }
 
-/* The telling gets the earlier users, to free them. */
+/* Hands the new users to the relay. The earlier ones come back in telling->users, and the caller frees them. */
 static void give_answer(void *argument, const struct member_view *view)
 {
     struct telling *telling = argument;

@@ -27,8 +27,8 @@ struct relay {
     struct list_link passages;
     size_t queued_bytes; /* answers of etcd that clients have not taken */
     unsigned questions;  /* of hearings, under way to etcd */
-    uint64_t asked_ms,
-        answered; /* of etcd's users: the last question, and the answer as of the last turn */
+    /* The relay has last asked for etcd's users at asked_ms, and had seen so many answers in its last turn. */
+    uint64_t asked_ms, answered;
     bool refuses_any_token; /* etcd does so while its authentication is off; see pick_proof() */
     /* Of the migration, as of the last turn: */
     uint64_t attempt, order, delay_ms;

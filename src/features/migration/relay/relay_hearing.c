@@ -4,7 +4,8 @@
 
 #include "protobuf_wire.h"
 
-#define QUESTIONS_MAX 8u /* of a member at a time; an answer has all keys of a lease */
+/* A member has at most so many questions under way, because an answer has all keys of a lease. */
+#define QUESTIONS_MAX 8u
 #define QUESTION_MS 5000u
 #define RENEWALS_ASK_MS 1000u
 

@@ -13,7 +13,8 @@
 #include "relay_spools.h"
 #include "simple_token.h"
 
-#define QUEUED_BYTES_MAX ((size_t)8 << 20) /* of a stream; all together may have four times that */
+/* A stream queues so many bytes for its client, and all streams together four times as many. */
+#define QUEUED_BYTES_MAX ((size_t)8 << 20)
 #define RETRY_MS 20u
 #define REPEATED_BYTES_MAX ((size_t)64 << 10) /* a stream that has sent more is not repeated */
 #define TEXT_BYTES 512u
@@ -29,7 +30,8 @@ struct passage {
     struct relay *relay;
     struct grpc_call *call; /* NULL: it has ended, or has gone to its own handler */
     struct relay_call *upstream;
-    bool is_unary, is_stream;   /* neither: a call of a lock, which may wait for long */
+    /* A call that is neither waits for a lock or an election, which can take long. */
+    bool is_unary, is_stream;
     struct byte_buffer request; /* of a stream, only while a message is on its way */
     bool has_request;
     bool borrows_certificate, has_no_token; /* how it goes to etcd; see pick_proof() */
@@ -42,11 +44,12 @@ struct passage {
     uint64_t attempt;         /* The migration had this attempt when the call was sent. */
     bool is_past_fence;       /* The answer holds; see relay_fence.h. */
     struct byte_buffer queue; /* etcd's messages, each after its prefix */
-    struct relay_spools
-        spools; /* large ones; in the queue of a stream, each has only a prefix that begins with 1 */
+    /* Large messages wait here. In a stream's queue, a prefix that begins with 1 stands for each. */
+    struct relay_spools spools;
     bool takes_pieces;
-    size_t taken;             /* by the client */
-    size_t cleared, clearing; /* renewals that a read has confirmed, and is confirming */
+    size_t taken; /* by the client */
+    /* A read has confirmed the renewals in the first `cleared` bytes. The running read will confirm `clearing` bytes. */
+    size_t cleared, clearing;
     /* What a stream has sent before etcd's first answer, each message after its prefix. Another member can get it again. */
     struct byte_buffer unanswered;
     bool is_under_way;     /* a stream has had an answer, or the call is too large to be repeated */
@@ -170,7 +173,7 @@ static void passage_on_backend(void *argument, int error, decree_slot slot, void
         passage_wake(passage);
 }
 
-/* Returns true, once, when a linearizable read has ended. The passage has another turn in any other case. */
+/* Returns true once after each linearizable read of decree. Otherwise it begins or awaits a read, and the passage runs again later. */
 static bool passage_confirm(struct passage *passage)
 {
     struct backend *backend = passage->relay->services->backend;
@@ -312,8 +315,9 @@ static bool needs_certificate(const struct grpc_call *call)
     return kv_auth_is_enabled(call_kv(call)) && has_named_certificate(call);
 }
 
-/* Only a call that has a hearing gets the name in decree's certificate. etcd ignores that name in the calls of a gateway, but logs a
- * warning for each. So while there are no users at all, a token that is none takes its place: it fails once authentication is on. */
+/* A call may use the name in decree's certificate only if decree has judged its rights. Other calls are marked as a gateway's, and etcd
+ * then ignores that name. But etcd logs a warning for each such call. So while there are no users, the calls carry an invalid token
+ * instead, which etcd refuses as soon as authentication is on. */
 static void pick_proof(struct passage *passage, struct relay_request *request)
 {
     struct kv_user user;
@@ -792,7 +796,7 @@ static void passage_stream(struct passage *passage)
         passage_go_on(passage);
 }
 
-/* The stream keeps its proof, because its messages were judged for that one. */
+/* The new stream uses the same token or certificate as the old one, because its messages were judged for that. */
 static void passage_reopen(struct passage *passage)
 {
     if (tasks_now_ms(passage_tasks(passage)) < passage->ended_ms + RETRY_MS ||

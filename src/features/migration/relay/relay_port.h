@@ -16,8 +16,8 @@ struct relay_call;
 
 /* etcd's users and roles, without passwords. The relay asks for them, and a mover answers (mover_tell_users()). */
 struct relay_users {
-    uint64_t asked,
-        answered;    /* count the questions; an answer shows etcd as it was after its question */
+    /* These count questions and answers. An answer shows etcd as it was after the question. */
+    uint64_t asked, answered;
     struct kv *kv;   /* of the last answer that has not failed; NULL: there was none */
     bool has_failed; /* the last one */
 };

@@ -70,7 +70,7 @@ static void migration_release(struct kv *kv)
     set_bytes(kv, &state_of(kv)->former_source, (struct kv_bytes){0});
 }
 
-/* The store learns the new floor first. */
+/* Frees compacted history. The store must know the new floor before that. */
 static void forget(struct kv *kv)
 {
     kv_update_custody(kv);
@@ -335,7 +335,7 @@ static enum kv_error step_enter(struct kv *kv, const struct command_extension *s
     return KV_OK;
 }
 
-/* The floor carries the compacted revision to migration_pass_on(). */
+/* migration_pass_on() finds etcd's compacted revision in the field `floor`. */
 static enum kv_error step_renew(struct kv *kv, const struct command_extension *step)
 {
     if (step->numbers[0] > (uint64_t)KV_BUMP_MAX)

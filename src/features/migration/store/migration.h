@@ -40,8 +40,9 @@
 #include "change_bytes.h"
 #include "kv.h"
 
-#define MIGRATION_TEXT_BYTES_MAX ((size_t)1 << 20)     /* of source, note and failure */
-#define MIGRATION_ENDLESS_SECONDS KV_LEASE_SECONDS_MAX /* of a lease that only a key has named */
+#define MIGRATION_TEXT_BYTES_MAX ((size_t)1 << 20) /* of source, note and failure */
+/* A lease has this time while the store does not know its real one. */
+#define MIGRATION_ENDLESS_SECONDS KV_LEASE_SECONDS_MAX
 
 /* While etcd catches up, delay_ms slows the writers. With this bit, the lower bits are the microseconds that each member leaves
  * between two writes. Without it, each write waits so many milliseconds, which is all that the release 0.3.0 can do. */

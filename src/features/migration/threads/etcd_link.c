@@ -182,7 +182,7 @@ static bool link_connect(void *context, const Decree__V1__MigrationSource *sourc
     return false;
 }
 
-/* Returns false if the call has ended already, as does the next. */
+/* This function and the next return false if the call has ended already. */
 static bool link_begin(struct etcd_link *link, struct grpc_client_call *call)
 {
     call->api_version = method_path_has_data(call->path) ? RELAY_API_VERSION : NULL;
@@ -342,7 +342,7 @@ static void spooled_fail(struct spooled *stream, int error)
     memcpy(stream->reason, text, sizeof(text));
 }
 
-/* The journal has the first claim to the disk. */
+/* These files must leave room on the disk for the journal. */
 static bool spooled_write(struct spooled *stream, uint64_t at, const uint8_t *data, size_t size)
 {
     if (at / ROOM_CHECK_BYTES != (at + size) / ROOM_CHECK_BYTES &&

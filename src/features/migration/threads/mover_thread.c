@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* mover_thread.c -- see mover_thread.h. A thread has one errand at a time. The mutex passes it to the loop, and is_done back. */
+/* mover_thread.c -- see mover_thread.h. A thread gives the loop one errand at a time, under the mutex, and waits for is_done. */
 #include "mover_thread.h"
 
 #include <pthread.h>
