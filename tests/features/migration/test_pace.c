@@ -12,12 +12,23 @@
 #define MEMBERS 3u
 #define FREE_RATE 20000u
 
+/* These are the earliest and the latest end that any estimate of a run has named. */
+static uint64_t earliest_end_ms, latest_end_ms;
+
+static void note_estimate(uint64_t end_ms)
+{
+    earliest_end_ms = end_ms < earliest_end_ms ? end_ms : earliest_end_ms;
+    latest_end_ms = end_ms > latest_end_ms ? end_ms : latest_end_ms;
+}
+
 /* Each write waits a second at most. Returns the seconds until etcd has caught up, or the brake has given up. */
 static uint64_t run(struct pace *pace, uint64_t writers, uint64_t free_rate, uint64_t etcd_rate)
 {
     int64_t position = 0, revision = 10000;
     uint64_t now_ms = 0;
 
+    earliest_end_ms = UINT64_MAX;
+    latest_end_ms = 0;
     while (!pace->is_hopeless && revision - position > 200) {
         uint64_t rate = pace->gap_us == 0 ? free_rate : MEMBERS * 1000000 / pace->gap_us;
 
@@ -27,6 +38,8 @@ static uint64_t run(struct pace *pace, uint64_t writers, uint64_t free_rate, uin
         revision += (int64_t)(rate < free_rate ? rate : free_rate) / 2;
         position += (int64_t)etcd_rate / 2;
         pace_update(pace, now_ms, position < revision ? position : revision, revision);
+        if (pace->left_ms > 0)
+            note_estimate(now_ms + pace->left_ms);
     }
     return now_ms / 1000;
 }
@@ -39,6 +52,17 @@ static void many_writers_are_limited_until_etcd_has_caught_up(void **state)
     assert_in_range(run(&pace, 200, FREE_RATE, 600), 50, 120);
     assert_false(pace.is_hopeless);
     assert_in_range(pace.written, 250, 350);
+}
+
+static void every_estimate_is_about_right(void **state)
+{
+    (void)state;
+    for (uint64_t etcd_rate = 500; etcd_rate <= 4000; etcd_rate += 500) {
+        uint64_t took_ms = 1000 * run(&(struct pace){0}, 200, FREE_RATE, etcd_rate);
+
+        assert_in_range(earliest_end_ms, took_ms * 3 / 4, took_ms * 5 / 4);
+        assert_in_range(latest_end_ms, took_ms * 3 / 4, took_ms * 5 / 4);
+    }
 }
 
 static void slow_writers_stay_free(void **state)
@@ -63,7 +87,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_writers_are_limited_until_etcd_has_caught_up),
-        cmocka_unit_test(slow_writers_stay_free),
+        cmocka_unit_test(every_estimate_is_about_right), cmocka_unit_test(slow_writers_stay_free),
         cmocka_unit_test(it_gives_up_early_if_no_limit_helps)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -23,6 +23,16 @@ static uint64_t next_gap_us(const struct pace *pace)
     return gap_us < GAP_US_MIN ? 0 : gap_us > GAP_US_MAX ? GAP_US_MAX : gap_us;
 }
 
+/* A limit needs some updates to take effect, so the estimate counts on it unless the gap has reached its bound. */
+static uint64_t estimate_ms(const struct pace *pace, uint64_t lag)
+{
+    bool limit_works = pace->gap_us > 0 && pace->gap_us < GAP_US_MAX;
+    uint64_t written = limit_works && pace->written > pace->sent / 2 ? pace->sent / 2
+                                                                     : pace->written;
+
+    return pace->sent > written ? lag * 1000 / (pace->sent - written) : 0;
+}
+
 static void judge_trial(struct pace *pace, uint64_t now_ms, int64_t lag)
 {
     if (pace->trial_ms != 0 && now_ms < pace->trial_ms + TRIAL_MS)
@@ -50,9 +60,7 @@ void pace_update(struct pace *pace, uint64_t now_ms, int64_t position, int64_t r
         pace->sent = pace->sent == 0 ? sent : (3 * pace->sent + sent) / 4;
         pace->written = (uint64_t)(revision - pace->revision) * 1000 / passed_ms;
         pace->gap_us = next_gap_us(pace);
-        pace->left_ms = pace->sent > pace->written
-                            ? (uint64_t)lag * 1000 / (pace->sent - pace->written)
-                            : 0;
+        pace->left_ms = estimate_ms(pace, (uint64_t)lag);
         judge_trial(pace, now_ms, lag);
     }
     pace->at_ms = now_ms;
