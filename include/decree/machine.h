@@ -79,6 +79,10 @@ struct decree_machine_versions {
  * earlier one than its peers. Any thread may call this. */
 uint32_t decree_node_machine_version(struct decree_node *node);
 
+/* Returns the newest version that a member's program can run, or 0 if this node has not heard that member lately. Any thread
+ * may call this. */
+uint32_t decree_node_member_version(struct decree_node *node, decree_node_id member);
+
 /* Called once, on the loop thread. text explains an error, and is valid during the call. */
 typedef void decree_machine_done(void *argument, int error, const char *text);
 

@@ -773,6 +773,11 @@ uint32_t decree_node_machine_version(struct decree_node *node)
     return node->watch.version;
 }
 
+uint32_t decree_node_member_version(struct decree_node *node, decree_node_id member)
+{
+    return node_members_version(&node->members, member);
+}
+
 int decree_node_switch(struct decree_node *node, uint32_t version, uint64_t timeout_ms,
                        decree_machine_done *done, void *argument)
 {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine_machine.h"
 #include "host_carrier.h"
 #include "member_forms.h"
 #include "user_transport.h"
@@ -72,6 +73,28 @@ void node_members_publish(void *context)
         members->options.changed(members->options.context, &list);
 }
 
+static void node_members_note_versions(struct node_members *members, const struct engine *engine)
+{
+    memset(members->versions, 0, sizeof(members->versions));
+    for (uint32_t i = 0; i < members->list.count && engine != NULL; i++) {
+        members->versions[i].id = members->list.members[i].id;
+        members->versions[i].newest =
+            engine_member_versions(engine, members->versions[i].id).newest;
+    }
+}
+
+uint32_t node_members_version(struct node_members *members, decree_node_id id)
+{
+    uint32_t newest = 0;
+
+    uv_mutex_lock(&members->lock);
+    for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)
+        if (members->versions[i].id == id)
+            newest = members->versions[i].newest;
+    uv_mutex_unlock(&members->lock);
+    return newest;
+}
+
 void node_members_turn(struct node_members *members)
 {
     uint64_t now_ns = members->carrier != NULL ? uv_hrtime() : 0;
@@ -85,6 +108,7 @@ void node_members_turn(struct node_members *members)
     }
     uv_mutex_lock(&members->lock);
     member_list_note_progress(&members->list, members->host);
+    node_members_note_versions(members, host_engine(members->host));
     if (members->has_new_checks && host_engine(members->host) != NULL)
         engine_set_checks(host_engine(members->host), &members->checks);
     members->has_new_checks = false;

@@ -44,7 +44,11 @@ struct node_members {
     uv_mutex_t lock;
     /* Under the lock; the loop thread reads the list without it: */
     struct decree_member_list list;
-    struct node_change *changes; /* not completed yet, oldest first */
+    struct {
+        decree_node_id id;
+        uint32_t newest;
+    } versions[DECREE_MEMBERS_MAX]; /* of the members in the list, as of the last turn */
+    struct node_change *changes;    /* not completed yet, oldest first */
     struct engine_checks checks;
     atomic_bool has_new_checks; /* also read without it */
 };
@@ -67,6 +71,9 @@ void node_waits_wake(struct node_waits *waits);
 
 /* A group has no loop. This follows when its carrier was called. */
 void node_members_on_call(struct node_members *members);
+
+/* As decree_node_member_version(). */
+uint32_t node_members_version(struct node_members *members, decree_node_id id);
 
 /* As decree_node_compare_states(), decree_node_members() and decree_node_change(). */
 void node_members_compare(struct node_members *members, void *context,

@@ -20,7 +20,8 @@ enum engine_difference {
     ENGINE_PEER_WITHOUT_REGISTERS,
     ENGINE_NEEDS_LOAD, /* this node lacks slots that the peer has only in a checkpoint */
     ENGINE_WITHHOLDS,  /* the peer needs this node's checkpoint, but a voter has another state */
-    ENGINE_ABSTAINS    /* the peer needs this node's state, which is damaged; see abstention.h */
+    ENGINE_ABSTAINS,   /* the peer needs this node's state, which is damaged; see abstention.h */
+    ENGINE_NO_COMMON_VERSION /* a new cluster waits, because the peer has only other versions */
 };
 
 /* Why a node takes no further part. Its owner should close it. */

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +35,7 @@ static struct place {
     struct decree_node *node;
     _Atomic decree_node_id join_as;
     _Atomic uint32_t digests;
+    atomic_bool has_named_stranger;
 } places[PLACES];
 
 static struct bed {
@@ -48,6 +50,18 @@ static struct bed {
 } bed;
 
 /* ---- the bed ---- */
+
+static void on_log(void *context, enum decree_log_level level, const char *line)
+{
+    struct place *place = context;
+
+    (void)level;
+    if (strstr(line, "no_common_version") != NULL && strstr(line, "1 to 1") != NULL &&
+        strstr(line, "2 to 3") != NULL)
+        place->has_named_stranger = true;
+    else
+        fprintf(stderr, "%s\n", line);
+}
 
 /* With newest 0, the program names no versions. */
 static int try_open(int at, uint32_t oldest, uint32_t newest)
@@ -92,6 +106,8 @@ static int try_open(int at, uint32_t oldest, uint32_t newest)
     options.hub = process.hub;
     options.heartbeat_ms = process.heartbeat_ms;
     options.election_ms = process.election_ms;
+    options.log = on_log;
+    options.log_context = place;
     return decree_node_open_with(&place->node, &options, &extras, &bed.why);
 }
 
@@ -240,7 +256,11 @@ static void a_cluster_is_upgraded_rolled_back_and_switched(void **state)
     pay(0);
     WAIT_UNTIL(ask_switch(0, 2, 50) == DECREE_REFUSED &&
                strstr(bed.why, "n3 cannot run version 2") != NULL);
+    WAIT_UNTIL(decree_node_member_version(places[0].node, 1) == 3 &&
+               decree_node_member_version(places[0].node, 2) == 2 &&
+               decree_node_member_version(places[0].node, 3) == 1);
     stop(2);
+    WAIT_UNTIL(decree_node_member_version(places[0].node, 3) == 0);
     WAIT_UNTIL(ask_switch(0, 2, 50) == DECREE_REFUSED &&
                strstr(bed.why, "n3 does not answer") != NULL);
     start(2, 1, 3);
@@ -403,6 +423,44 @@ static void founders_that_await_their_version_outvote_nobody(void **state)
     expect_all();
 }
 
+static void note_outcome(void *argument, int error, decree_slot slot, void *result)
+{
+    (void)slot, (void)result;
+    *(atomic_int *)argument = error;
+}
+
+/* The first program of n1 holds the switch back, so the cluster stops with a roster, and still at version 1. */
+static void a_founder_that_restarts_before_the_first_switch_waits_for_it(void **state)
+{
+    static atomic_int outcome;
+
+    (void)state;
+    outcome = 1;
+    start(0, 1, 1);
+    start(1, 2, 2);
+    start(2, 2, 2);
+    WAIT_UNTIL(has_decided(0) && has_decided(1) && has_decided(2));
+    stop(1);
+    stop(2);
+    start(0, 1, 2);
+    assert_int_equal(decree_node_propose(places[0].node, "x", 1, note_outcome, &outcome), 0);
+    start(1, 2, 2);
+    start(2, 2, 2);
+    WAIT_UNTIL(outcome != 1);
+    assert_int_equal(outcome, 0);
+    bed.version = 2;
+    bed.sum = purse_after_command(bed.sum, bed.version, 'x');
+    expect_all();
+}
+
+static void founders_without_a_common_version_say_so(void **state)
+{
+    (void)state;
+    start(0, 1, 1);
+    start(1, 2, 3);
+    WAIT_UNTIL(places[0].has_named_stranger && places[1].has_named_stranger);
+}
+
 static void two_of_three_founders_begin_with_their_oldest_version(void **state)
 {
     (void)state;
@@ -505,6 +563,8 @@ int main(int argc, char **argv)
         ALL(a_new_cluster_begins_with_the_oldest_version_without_its_last_founder),
         ALL(a_new_cluster_begins_with_a_version_that_a_quorum_can_run),
         WITH(founders_that_await_their_version_outvote_nobody, memory),
+        ALL(a_founder_that_restarts_before_the_first_switch_waits_for_it),
+        WITH(founders_without_a_common_version_say_so, memory),
         WITH(two_of_three_founders_begin_with_their_oldest_version, no_folder),
         ALL(a_start_after_a_save_applies_nothing),
         ALL(a_failed_conversion_ends_the_node_and_is_repeated),

@@ -285,6 +285,27 @@ static void a_damaged_state_is_no_proof_for_giving_up(void **state)
     RUN_UNTIL(stuck_n5_gives_up());
 }
 
+/* The cluster is idle, so no vote waits for the stuck journals. The member that gets stuck last is needed for a quorum, so it does not pause. */
+static void a_stuck_peer_is_no_proof_for_giving_up(void **state)
+{
+    const struct shortage_room stuck = {.is_stuck = true};
+    const struct shortage_room ample = {.command_bytes = UINT32_MAX, .beside_bytes = UINT32_MAX};
+
+    (void)state;
+    propose(2);
+    n5->wants_checkpoint = true;
+    RUN_UNTIL(n5->checkpoints == 1);
+    assert_false(stuck_n5_gives_up());
+    for (unsigned i = 0; i < 2; i++) {
+        run(SHORTAGE_WAIT_NS / 4);
+        engine_note_room(nodes[i].engine, &stuck, 0);
+    }
+    for (uint64_t end_ns = now_ns + 2 * SHORTAGE_PROOF_NS; now_ns < end_ns; run(STEP_NS))
+        assert_false(stuck_n5_gives_up());
+    engine_note_room(nodes[1].engine, &ample, 0);
+    RUN_UNTIL(stuck_n5_gives_up());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -308,6 +329,7 @@ int main(void)
         CASE(a_damaged_member_votes_however_many_learners_are_stuck),
         CASE(a_member_without_a_checkpoint_keeps_its_state),
         CASE(a_damaged_state_is_no_proof_for_giving_up),
+        CASE(a_stuck_peer_is_no_proof_for_giving_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

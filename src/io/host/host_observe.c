@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "engine_cores.h"
+#include "engine_machine.h"
 #include "give_way.h"
 #include "host_inside.h"
 #include "member_event.h"
@@ -128,6 +129,20 @@ void host_on_checkpoint_refused(void *context)
              host->name);
 }
 
+static void warn_of_versions(const struct host *host, decree_node_id peer)
+{
+    struct version_range own = engine_member_versions(host->engine, host_self(host));
+    struct version_range other = engine_member_versions(host->engine, peer);
+
+    log_error(host->logger, "no_common_version",
+              "node=%s peer=%s reason=\"this node's state machine has the versions %" PRIu32
+              " to %" PRIu32 ", and the peer's has %" PRIu32 " to %" PRIu32
+              ". This node takes no command until one of them runs a program that has a version of "
+              "the other\"",
+              host->name, host_name_of(host, peer), own.oldest, own.newest, other.oldest,
+              other.newest);
+}
+
 void host_on_difference(void *context, enum engine_difference difference, decree_node_id id)
 {
     struct host *host = context;
@@ -160,6 +175,9 @@ void host_on_difference(void *context, enum engine_difference difference, decree
             "node=%s peer=%s reason=\"a quorum lacks decisions that only this node has, and its "
             "store is damaged. It does not vote until they have decided these slots again\"",
             host->name, peer);
+        break;
+    case ENGINE_NO_COMMON_VERSION:
+        warn_of_versions(host, id);
         break;
     case ENGINE_WITHHOLDS:
         log_warn(host->logger, "checkpoint_withheld",

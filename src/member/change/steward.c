@@ -127,6 +127,12 @@ static bool steward_has_founded(const struct steward *steward)
            (lacking == 0 || 2 * knowing > steward->view->standing.roster.count);
 }
 
+/* Returns true if the cluster may have no command yet. A roster does not tell, because it comes before the first switch. */
+static bool steward_may_be_first(const struct steward *steward)
+{
+    return !steward->has_commands && steward->view->machine_slot == 0;
+}
+
 /* A program without versions does not wait for greetings, because its peers may be of a release that sends none. */
 bool steward_holds_commands(struct steward *steward)
 {
@@ -141,8 +147,8 @@ bool steward_holds_commands(struct steward *steward)
         return true;
     support = switcher_support(steward->switcher, view->version);
     steward->has_begun = support == SUPPORT_QUORUM;
-    return support == SUPPORT_LACKING ||
-           (support == SUPPORT_UNKNOWN && view->applied_epoch == 0 && view->versions.newest > 1);
+    return support == SUPPORT_LACKING || (support == SUPPORT_UNKNOWN && view->versions.newest > 1 &&
+                                          steward_may_be_first(steward));
 }
 
 /* Returns true if enough voters have done their part of the move. A voter without registers has no copy of

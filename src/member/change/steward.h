@@ -30,6 +30,7 @@ struct steward {
     struct roster next;
 
     bool founds_first; /* see engine_founding.h */
+    bool has_commands; /* This run has applied a command of the machine. */
     bool has_begun;    /* Commands need not wait any more in this run. */
 };
 

@@ -47,6 +47,32 @@ static bool switcher_must_leave(const struct switcher *switcher)
            SUPPORT_LACKING;
 }
 
+struct version_range switcher_range_of(const struct switcher *switcher, decree_node_id member)
+{
+    if (member == switcher->view->self)
+        return switcher->view->versions;
+    return peers_progress(switcher->peers, member).heard
+               ? peers_find(switcher->peers, member)->greeting.versions
+               : (struct version_range){0, 0};
+}
+
+decree_node_id switcher_stranger(const struct switcher *switcher)
+{
+    const struct view *view = switcher->view;
+    const struct roster *roster = &view->standing.roster;
+
+    if (view->versions.oldest <= roster_version(roster) && !switcher_must_leave(switcher))
+        return 0;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        struct version_range range = switcher_range_of(switcher, roster->members[i].id);
+
+        if (range.newest != 0 &&
+            (range.newest < view->versions.oldest || range.oldest > view->versions.newest))
+            return roster->members[i].id;
+    }
+    return 0;
+}
+
 /* Returns true for a founder that a new cluster does not wait for. Volatile nodes have no roster before their first switch. */
 static bool switcher_excuses(const struct switcher *switcher, const struct roster_member *member)
 {

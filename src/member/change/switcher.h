@@ -44,6 +44,12 @@ enum version_support {
 
 enum version_support switcher_support(const struct switcher *switcher, uint32_t version);
 
+/* As engine_member_versions(). */
+struct version_range switcher_range_of(const struct switcher *switcher, decree_node_id member);
+
+/* If a new cluster waits for its first switch, returns a member that has no version in common with this one. Otherwise 0. */
+decree_node_id switcher_stranger(const struct switcher *switcher);
+
 /* Returns the version that the standing should have as agreed_version. */
 uint32_t switcher_agreement(const struct switcher *switcher);
 

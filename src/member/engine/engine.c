@@ -121,11 +121,13 @@ static bool engine_vote_is_late(const struct engine *engine, const struct decree
            vote->slot + vote->count - 1 <= engine->told.decided;
 }
 
-/* The core does not know that this member drops the leader's commands before they reach it. */
+/* The core does not know that this member drops the leader's commands before they reach it. It notices a stuck journal only when a
+ * vote waits for that, but a peer must not give up its state in reliance on this member (shortage.h). */
 static bool engine_cannot_vote(const struct engine *engine)
 {
     return engine_refuses_commands(engine, false) || engine_is_paused(engine) ||
-           engine_gets_state(engine) || engine->holder.bytes > HOLDER_BYTES_MAX;
+           engine->shortage.room.is_stuck || engine_gets_state(engine) ||
+           engine->holder.bytes > HOLDER_BYTES_MAX;
 }
 
 static void engine_send_own(struct engine *engine, struct decree_message own)
@@ -200,6 +202,7 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
         engine->hooks.on_decision(engine->hooks.context, decision->slot, command);
     engine->view.applied = decision->slot;
     engine->counters.decisions += !is_loaded;
+    engine->steward.has_commands |= is_for_machine;
     if (is_for_machine && engine->applier != NULL)
         applier_on_command(engine->applier, decision); /* it completes the proposal */
     else if (is_for_machine)

@@ -255,6 +255,9 @@ bool engine_check_versions(struct engine *engine);
 /* The latest roster may have changed: agrees to its next version, or takes that back. */
 void engine_follow_versions(struct engine *engine);
 
+/* Warns if a new cluster cannot begin, because its founders have no version in common. */
+void engine_warn_of_versions(struct engine *engine);
+
 /* Returns true if this node's agreement to the next version is durable. */
 bool engine_agrees(const struct engine *engine);
 

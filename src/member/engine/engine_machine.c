@@ -122,6 +122,11 @@ uint32_t engine_version(const struct engine *engine)
     return engine->view.version;
 }
 
+struct version_range engine_member_versions(const struct engine *engine, decree_node_id member)
+{
+    return switcher_range_of(&engine->switcher, member);
+}
+
 void engine_await(struct engine *engine, uint32_t version, bool is_awaited)
 {
     if (version != 0 && version != engine->switcher.wanted)

@@ -35,6 +35,9 @@ int engine_copy_versions(struct engine_versions *ret_versions,
 /* Returns the version of the machine that is in force at the applied slot. */
 uint32_t engine_version(const struct engine *engine);
 
+/* Returns the versions that a member can run. Both numbers are 0 if it is not heard. */
+struct version_range engine_member_versions(const struct engine *engine, decree_node_id member);
+
 /* Says what the owner waits for. The engine works for a switch to this version, unless it is 0, and is not idle while
  * is_awaited is set. */
 void engine_await(struct engine *engine, uint32_t version, bool is_awaited);

@@ -460,6 +460,7 @@ static void members_step_parts(struct engine *engine)
         follow_turn(&engine->follow);
     engine_carry_out(engine);
     steward_turn(&engine->steward, &own);
+    engine_warn_of_versions(engine);
     if (engine->config.compares && !engine->view.standing.recovering)
         members_compare(engine);
 }

@@ -87,6 +87,15 @@ void engine_follow_versions(struct engine *engine)
     }
 }
 
+void engine_warn_of_versions(struct engine *engine)
+{
+    decree_node_id stranger = engine->steward.has_commands ? 0
+                                                           : switcher_stranger(&engine->switcher);
+
+    if (stranger != 0)
+        engine_warn(engine, ENGINE_NO_COMMON_VERSION, stranger);
+}
+
 /* A node without a folder cannot return with another program. */
 bool engine_agrees(const struct engine *engine)
 {
