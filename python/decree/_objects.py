@@ -257,7 +257,7 @@ class Objects:
     def _tables(self) -> bytes:
         return json.dumps(self._dicts.tables, ensure_ascii=False).encode(errors="surrogatepass")
 
-    def contents(self) -> bytes | None:
+    def contents(self, simplify: Callable[[bytes], bytes] = bytes) -> bytes | None:
         """Returns bytes that are equal for equal states, or None if this state has no such bytes."""
         try:
             head = self.codec.canonical((attributes_of(self.target), self._locks.last, self._locks.holders), self.target)
@@ -266,7 +266,7 @@ class Objects:
             return None
         if head is None:
             self._report("nothing notices if members differ, because a set has objects with equal attributes; use a list")
-        return head and head + self._tables()
+        return head and simplify(head) + self._tables()
 
     def save(self) -> bytes:
         try:

@@ -11,6 +11,7 @@ from typing import Any, NoReturn
 
 from ._calls import Caller
 from ._code import survey_program
+from ._earlier import VERSIONS
 from ._errors import InvalidError, LockedError, TimedOutError
 from ._keeping import compare_contents, save_before_close
 from ._node import Node
@@ -21,6 +22,8 @@ from ._waiting import Deadline, Future
 from ._witness import Witness
 
 CHECK_SECONDS = 10  # A member that is alone answers a read at once, unless its disk is full.
+UNCHECKED = ("this start has run %d old call(s) again, and could not check that they gave the same state as before. The class is "
+             "the same, so this matters only if a method is not deterministic, or uses a package, file or setting that has changed")
 
 
 class Nothing:
@@ -116,7 +119,7 @@ class Replicated:
                            Witness(options.get("data_dir")), logger)
         options.setdefault("ids_by_name", options.get("hub") is None)
         try:
-            node = Node(machine, **options)
+            node = Node(machine, versions=VERSIONS, **options)
         except LockedError as error:
             raise LockedError(f"{error}. If this is a worker of a server, open the object once, before the server forks: "
                               "for gunicorn, use --preload") from None
@@ -129,6 +132,8 @@ class Replicated:
                 if len(caller.upgrader.members()) == 1:
                     with contextlib.suppress(TimedOutError):
                         node.read(caller.upgrader.check_alone, timeout=CHECK_SECONDS)
+                if machine.unchecked_calls > 0:
+                    logger.warning(UNCHECKED, machine.unchecked_calls)
         except BaseException:
             node.close()
             raise

@@ -13,10 +13,11 @@ from collections.abc import Callable
 from typing import Any
 
 from . import _abi
+from ._earlier import EXACT_NAME, NoPlainForm, plain_call
 from ._errors import Error, FullError, LostError, VersionError
 from ._library import library
 from ._machine import Adapter, NotSaved
-from ._members import members_of
+from ._members import Members, members_of
 from ._session import RETRY_SECONDS, Request, Session
 from ._threads import pause, start_thread
 from ._upgrades import ANNOUNCEMENT, CALLS, FROZEN, SHARED, Step, Upgrades
@@ -24,7 +25,7 @@ from ._waiting import Deadline
 
 JOBS_MAX = 4096
 STEP_HEAD_BYTES = 256  # at most, before the data
-LOOK_SECONDS = 1.0  # While the members differ, each looks so often whether one of them was removed.
+LOOK_SECONDS = 1.0  # While the members differ, each looks so often whether one of them was removed or upgraded.
 RESUME_SECONDS = 10.0  # A state that could not be saved is asked for again after this time.
 COURTESY_SECONDS = 0.1  # After another member's step has lost, this one waits so much longer than its own round takes.
 REMEDY = ("Start the earlier program once more, and stop it cleanly when this member has the state; nothing is lost. "
@@ -70,9 +71,11 @@ class Upgrader:
         self._arrived: collections.deque[Job] = collections.deque()
         self._jobs: list[Job] = []  # Only this thread and its reads use them.
         self._is_closed = self._has_warned = self._runs_singly = False
+        self._warnings: set[str] = set()  # about members of release 0.3.0
         self._resumes, self._announces_at = self._machine.resumes, 0.0
         self._machine.member = session.id
         self._machine.on_step = self._ring
+        self._machine.earlier.versions = self._versions
         session.cleanups.callback(self._close)
         start_thread("decree-upgrader", self._run)
 
@@ -91,13 +94,50 @@ class Upgrader:
         self._is_closed = True
         self._ring()
 
-    def members(self) -> list[str]:
+    def _members(self) -> Members:
         members = _abi.decree_member_list()
         self._session.call(library().decree_node_members, self._session.node, members)
-        return [str(member.id) for member in members_of(members)]
+        return members_of(members)
+
+    def members(self) -> list[str]:
+        return [str(member.id) for member in self._members()]
+
+    def _versions(self) -> dict[str, int]:
+        session = self._session
+        return {member.name or str(member.id): session.call(library().decree_node_member_version, session.node, member.id)
+                for member in self._members() if member.id != session.id}
+
+    def _warn_once(self, text: str) -> None:
+        if text not in self._warnings:
+            self._warnings.add(text)
+            self._session.logger.warning("%s", text)
+
+    def for_all_members(self, call: bytes) -> bytes:
+        """Returns the call in a form that all members can read. Raises VersionError if it has none."""
+        if EXACT_NAME not in call or (earlier := self._machine.earlier_member()) is None:
+            return call
+        try:
+            plain = plain_call(call)
+        except NoPlainForm as error:
+            raise VersionError(f"{earlier}, which cannot read a {error}; upgrade the package there first") from None
+        if plain != call:
+            self._warn_once(f"{earlier}. Until it is upgraded, values are copied as in that release: a time keeps only its "
+                            "offset from UTC, not its zone or fold")
+        return plain
+
+    def _awaited_upgrade(self) -> str | None:
+        """Says why this member must not announce its code yet."""
+        machine, code = self._machine, self._machine.progress.code
+        if machine.takes_calls or code is None or (earlier := machine.earlier_member()) is None:
+            return None
+        text = f"this member needs the state of a peer, but {earlier}, which cannot follow that; upgrade the package there"
+        return text if code == machine.code else (f"{text}. The class has the code {machine.code} here, and {code} in the "
+                                                  f'cluster. If both do the same, you can pass code="{code}" to Replicated')
 
     def obstacle(self) -> str | None:
         """Says why calls wait, if the reason is this member's code."""
+        if (awaited := self._awaited_upgrade()) is not None:
+            return awaited
         if not self._machine.lacks_state:
             return None
         if self._machine.has_strayed:
@@ -120,7 +160,8 @@ class Upgrader:
                     continue
             except Exception as error:
                 self._end_jobs(len(self._jobs), error)
-            self._sleep(None if self._machine.takes_calls and not self._jobs else LOOK_SECONDS)
+            is_settled = self._machine.earlier_member() is None and self._machine.takes_calls
+            self._sleep(None if is_settled and not self._jobs and not self._machine.witness.is_behind else LOOK_SECONDS)
         self._gather()
         self._end_jobs(len(self._jobs), self._session.refusal())
 
@@ -149,6 +190,9 @@ class Upgrader:
                 return done.get().result()
             pause(RETRY_SECONDS)
 
+    def _read(self, query: Callable[[Upgrades], Any]) -> Request[Any]:
+        return Request(library().decree_node_read, (self._session.node,), self._adapter.finish_read(query))
+
     def _propose(self, command: bytes) -> bool:
         arguments = self._session.node, command, len(command)
         return bool(self._perform(Request(library().decree_node_propose, arguments, self._adapter.finish_proposal)))
@@ -174,13 +218,15 @@ class Upgrader:
         """Returns True if there may be more to do at once."""
         machine, began = self._machine, time.monotonic()
         self._release(lambda job: machine.takes_calls or (job.is_read and machine.progress.mode == SHARED))
+        if machine.witness.is_due:
+            with contextlib.suppress(LostError):
+                self._perform(self._read(Upgrades.note_state))
         if machine.takes_calls:
             self._has_warned = False
             return False
         lost_steps = machine.lost_steps
-        read = Request(library().decree_node_read, (self._session.node,), self._adapter.finish_read(self._plan))
         try:
-            plan = self._perform(read)
+            plan = self._perform(self._read(self._plan))
         except LostError:
             return True
         if plan.announcement:
@@ -217,7 +263,12 @@ class Upgrader:
         if machine.takes_calls:
             return Plan()
         if progress.mode == CALLS and progress.code is None:
-            return Plan(dataclasses.replace(step, verb="claim"), machine.state() if machine.is_new else b"")
+            is_first = machine.is_new and machine.earlier_member() is None
+            return Plan(dataclasses.replace(step, verb="claim"), machine.state() if is_first else b"")
+        if machine.earlier_member() is not None:
+            if (awaited := self._awaited_upgrade()) is not None:
+                self._warn_once(awaited)
+            return Plan()
         if len(members) == 1:
             self.check_alone(machine)
         else:

@@ -10,24 +10,25 @@ The replicated state names the code in force, by the fingerprint of _code.py, an
              member that takes it. When all members have announced the same code, one of them puts that in force.
 
 A member also lacks the state if its replay has not reached what _witness.py has noted. And since release 0.3.0 ignores the
-program's decimal context, a member that has one of its own announces its code once before it takes calls.
+program's decimal context, a member that has one of its own announces its code once, as soon as no such member is left.
 
 Each step raises the revision, and a change counts only if it was made from the present revision. So of two members that run
 calls at the same time, one has to run its calls again. _upgrader.py proposes the steps.
 
 An announcement is a call of the method decree_upgrade, with the member's id, its code, and whether it lacks the state. It
-stops a member of release 0.3.0, which cannot follow from there. That release ignores the other steps. Each of them is the
-byte 0xff, the JSON of a Step, a line feed, and data:
+would stop a member of release 0.3.0, so it waits until _earlier.py finds none. That release ignores the other steps. Each of
+them is the byte 0xff, the JSON of a Step, a line feed, and data:
 
     piece    data is a part of the data of the member's next step
-    claim    puts the first code in force; data is the first state, which counts if there was no call yet
+    claim    puts the first code in force; data is the first state, or is empty if release 0.3.0 has taken part
     share    data replaces the state, apart from keep[0] bytes at its beginning and keep[1] at its end
     settle   does the same, and puts the code in force
     resume   returns from FROZEN to CALLS, because the state cannot be saved
 
 Until the first announcement, a saved state is that of Objects, with the code in a first dict of its own, so release 0.3.0 can
-load it. Later it is ["tuple",2], the JSON of a Progress, and the state of Objects, with line feeds between them. Commit
-ccb9aa75 is the first that writes these forms.
+load it. That dict also has the key "upgraded" if its writer knows of no member of that release. Later the state is ["tuple",2],
+the JSON of a Progress, and the state of Objects, with line feeds between them. Commit ccb9aa75 is the first that writes these
+forms.
 """
 import contextlib
 import dataclasses
@@ -39,6 +40,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._code import Program, settings_of
+from ._earlier import EXACT_FORM, EarlierMembers, NoPlainForm, plain_value
 from ._errors import LostError, Rejected, VersionError
 from ._exact import MissingZone
 from ._machine import NotSaved
@@ -50,8 +52,9 @@ CALLS, FROZEN, SHARED = "calls", "frozen", "shared"
 CODE = "[0-9a-zA-Z._-]{1,64}"
 ANNOUNCEMENT = '["tuple","object","decree_upgrade",["tuple",%d,"%s",%d],["dict"],null]'
 ANNOUNCED = re.compile(re.escape(ANNOUNCEMENT).replace("%d", r"(\d{1,10})").replace("%s", f"({CODE})").encode())
-CODE_TABLE = b'\n{"decree: code": {"": "%s"}'
-SAVED_CODE = re.compile(rb'\{"decree: code": \{"": "(%s)"\}(?:, )?' % CODE.encode())
+CODE_TABLE = b'\n{"decree: code": {"": "%s"%s}'
+UPGRADED = b', "upgraded": ""'
+SAVED_CODE = re.compile(rb'\{"decree: code": \{"": "(%s)"(%s)?\}(?:, )?' % (CODE.encode(), UPGRADED))
 LATER_STATE = b'["tuple",2]\n'
 STEP = b"\xff"
 
@@ -96,6 +99,12 @@ class Progress:
     pieces: dict[str, list[Any]] = dataclasses.field(default_factory=dict)  # the draft, then its pieces as Latin-1
 
 
+def plain_if_possible(data: bytes) -> bytes:
+    with contextlib.suppress(NoPlainForm, Unknown):
+        return plain_value(data)
+    return data
+
+
 class Upgrades:
     def __init__(self, objects: Objects, program: Program, witness: Witness, logger: logging.Logger) -> None:
         self.objects, self.code, self.witness, self._logger = objects, program.code, witness, logger
@@ -105,10 +114,13 @@ class Upgrades:
         self.target = self.decree_target = objects.target  # No other node may use it.
         self.codec, self.methods = objects.codec, objects.methods
         self.progress = Progress()
+        self.earlier = EarlierMembers()
         self.image: bytes | None = None  # the state as bytes; None: only the objects have it, or this member lacks it
         self.lacks_state = False
         self.is_new = True  # There was no call, and no state was loaded.
         self.calls = 0  # that this member has run since its last image
+        self.unchecked_calls = 0  # that this run has applied beyond the note of the last run
+        self._has_run_call = False  # for the last command
         self.lost_steps = self.resumes = 0  # of other members, in this run
         self.changes = 0  # counts all commands and loads
         self.member = 0
@@ -118,7 +130,11 @@ class Upgrades:
     @property
     def takes_calls(self) -> bool:
         return (self.progress.mode == CALLS and self.progress.code == self.code and not self.lacks_state
-                and (self.progress.revision > 0 or not self._has_own_context))
+                and (self.progress.revision > 0 or not self._has_own_context or self.earlier_member() is not None))
+
+    def earlier_member(self) -> str | None:
+        """Works as EarlierMembers.find(). No member of release 0.3.0 gets past the first announcement."""
+        return self.earlier.find() if self.progress.revision == 0 else None
 
     def _in_context(self) -> contextlib.AbstractContextManager[Any]:
         if self.progress.code is None:  # Release 0.3.0 has run these calls in the context of its thread.
@@ -154,6 +170,7 @@ class Upgrades:
     def apply(self, command: bytes) -> Any:
         """Returns the result and the exception of a call, or whether a step has counted."""
         self.changes += 1
+        self._has_run_call = False
         if announcement := ANNOUNCED.fullmatch(command):
             counts = self._announce(announcement[1].decode(), announcement[2].decode(), announcement[3] != b"0")
         elif command.startswith(STEP):
@@ -170,23 +187,33 @@ class Upgrades:
         if self.calls == 0 or self.lacks_state:
             return
         if noted is None:
-            self.witness.note_if_cheap(self.objects.contents)
-        elif noted != digest_of(self.objects.contents() or b""):
+            was_behind = self.witness.is_behind
+            self.unchecked_calls += self.witness.awaited is None and self.progress.code is not None and self._has_run_call
+            self.witness.note_if_cheap(self._contents)
+            if self.witness.is_behind and not was_behind:
+                self.on_step()
+        elif noted != digest_of(self._contents() or b""):
             self.lacks_state = self.has_strayed = True
             self._logger.warning("the calls up to slot %d have not given this member the right state, so it needs that of a "
                                  "peer; a method is not deterministic, or the program has changed", slot)
             self.on_step()
 
+    def note_state(self) -> None:
+        self.witness.note_now(lambda: self._contents() if self.calls > 0 and not self.lacks_state else None)
+
     def _call(self, call: bytes) -> tuple[Any, Exception | None]:
         if self.progress.mode != CALLS:
             return None, Postponed()
         self.is_new = False
+        if self.progress.code is None or EXACT_FORM in call:
+            self.earlier.may_exist = self.progress.code is None
         if self.progress.code not in (None, self.code) or self.lacks_state:
             self.image, self.lacks_state = None, True
             return None, LostError("the call has run at the members with other code, so its result is not known here")
         self._load_image()
         self.image = self._loaded = None
         self.calls += 1
+        self._has_run_call = True
         if self.progress.revision > 0:  # No member of release 0.3.0 is left, so all that run this call have this code.
             try:
                 return self.objects.apply(call)
@@ -235,6 +262,7 @@ class Upgrades:
 
     def _claim(self, code: str, first_state: bytes) -> None:
         self.progress = Progress(code)
+        self.earlier.may_exist |= not first_state
         if self.is_new and first_state:
             if code == self.code and first_state != self._loaded:
                 self._logger.warning("the object was made with other first values than those with which its cluster began; "
@@ -263,6 +291,10 @@ class Upgrades:
 
     # ---- the state ----
 
+    def _contents(self) -> bytes | None:
+        """Each save of release 0.3.0 has made the values plain, so members that have come from there may differ in that."""
+        return self.objects.contents(plain_if_possible) if self.progress.revision == 0 else self.objects.contents()
+
     def contents(self) -> bytes | None:
         """Returns bytes that are equal at all members with equal states, or None."""
         if self.progress.mode == SHARED:
@@ -270,7 +302,7 @@ class Upgrades:
         if not self.takes_calls:
             return None
         self._load_image()
-        return self.objects.contents()
+        return self._contents()
 
     def save(self) -> bytes:
         progress = self.progress
@@ -279,12 +311,16 @@ class Upgrades:
         if self.calls > 0 and self.witness.awaited is not None:  # The replay may yet turn out to be wrong.
             raise NotSaved
         state = self.state()
-        if progress.revision > 0 or progress.pieces:
+        if progress.revision > 0:
             return LATER_STATE + json.dumps(vars(progress)).encode() + b"\n" + state
+        earlier = self.earlier_member()
+        if progress.pieces or (earlier is not None and EXACT_FORM in state):  # A member that is behind would get these bytes.
+            raise NotSaved
         if progress.code is None:
             return state
         head, _, tables = state.partition(b"\n{")
-        return head + CODE_TABLE % progress.code.encode() + (b"" if tables == b"}" else b", ") + tables
+        table = CODE_TABLE % (progress.code.encode(), UPGRADED if earlier is None else b"")
+        return head + table + (b"" if tables == b"}" else b", ") + tables
 
     def load(self, state: bytes) -> None:
         if state.startswith(LATER_STATE):
@@ -292,8 +328,10 @@ class Upgrades:
             self.progress = Progress(**json.loads(head))
         elif saved := SAVED_CODE.match(state, state.find(b"\n") + 1):
             self.progress, image = Progress(saved[1].decode()), state[:saved.start() + 1] + state[saved.end():]
+            self.earlier.may_exist = saved[2] is None
         else:
             self.progress, image = Progress(), state
+            self.earlier.may_exist = True
         self.is_new = False
         self.changes += 1
         self._set_image(image)

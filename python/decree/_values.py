@@ -16,7 +16,7 @@ for a Flag, the names of its bits with "|" between them, and the bits that have 
 constant of the program are followed by its name. Commit 5d60385f is the first that writes these parts.
 
 Values that those forms would change have the forms of _exact.py. A reader of release 0.3.0 takes their names for classes that
-it lacks, so it stops instead of computing with another value.
+it lacks, and would stop. So _earlier.py keeps them away from such a member.
 """
 import base64
 import collections

@@ -3,7 +3,8 @@
 
 No fingerprint sees every change of a program, and a method may read a clock. Then a replay reaches another state than the one
 that callers were told of. The note finds that out, whatever the cause. It is written before the caller gets its result, unless
-the digests would take more than a twentieth of the time. It is not synced: after a power cut an older note, or none, is left.
+the digests would take more than a twentieth of the time; then it follows after a rest. It is not synced, so a power cut may leave
+an older note, or none. A start warns if it has run calls that its note does not cover.
 
 The file has the version of the digest (4 bytes), a slot (8), the CRC-32 of its command (4), the digest of the state after it
 (16), and the CRC-32 of all that (4), little-endian. A digest of zeros says that the state differed from that of a majority.
@@ -39,6 +40,7 @@ class Witness:
         if isinstance(data_dir, (str, bytes, os.PathLike)):
             self.path = os.path.abspath(os.path.join(os.fsdecode(data_dir), FILE_NAME))
         self.awaited: tuple[int, int, bytes] | None = None  # the note of the last run, until the replay has reached it
+        self.is_behind = False  # A note was left out, and no later one was written.
         self._last = 0, 0  # the slot and the CRC of the last command
         self._rests_until = 0.0
         with contextlib.suppress(OSError, ValueError, struct.error), open(self.path, "rb") as file:
@@ -64,15 +66,24 @@ class Witness:
                 os.close(descriptor)
 
     def note(self, contents: bytes | None) -> None:
+        self.is_behind = False
         if self.path and contents and self.awaited is None:
             self._write(*self._last, digest_of(contents))
 
+    def note_now(self, contents: Callable[[], bytes | None]) -> None:
+        now, began = time.monotonic(), time.thread_time()
+        self.note(contents())
+        self._rests_until = max(now, self._rests_until) + REST_FACTOR * (time.thread_time() - began)
+
     def note_if_cheap(self, contents: Callable[[], bytes | None]) -> None:
-        now = time.monotonic()
-        if self.path and self.awaited is None and now + CREDIT_SECONDS >= self._rests_until:
-            began = time.thread_time()
-            self.note(contents())
-            self._rests_until = max(now, self._rests_until) + REST_FACTOR * (time.thread_time() - began)
+        if self.path and self.awaited is None:
+            self.is_behind = time.monotonic() + CREDIT_SECONDS < self._rests_until
+            if not self.is_behind:
+                self.note_now(contents)
+
+    @property
+    def is_due(self) -> bool:
+        return self.is_behind and time.monotonic() >= self._rests_until
 
     def note_wrong(self) -> None:
         if self.path:

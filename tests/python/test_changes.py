@@ -6,15 +6,18 @@ import enum
 import fractions
 import importlib
 import logging
+import math
 import os
+import re
 import shutil
 import sys
+import time
 
 import pytest
 
 import decree
 from bed import NAMES, WAIT
-from decree import _objects
+from decree import _objects, _witness
 from decree._code import survey_program
 from decree._values import Codec, Unknown
 
@@ -99,6 +102,57 @@ def test_an_unseen_change_rewrites_nothing(tmp_path, monkeypatch):
     monkeypatch.setenv("BANK_FEE", "7")
     with decree.Replicated(Bank(), data_dir=copy) as bank:
         assert bank.book() == 192
+
+
+@pytest.mark.parametrize("cause", ["power cut", "load", "unlisted value", None])
+def test_a_replay_that_cannot_be_checked_says_so(tmp_path, monkeypatch, caplog, cause):
+    monkeypatch.setenv("BANK_FEE", "1")
+    with decree.Replicated(Bank(), data_dir=tmp_path / "a", compare_states=False) as bank:
+        bank.node._session.before_close = lambda: None
+        bank.book()
+        if cause == "load":
+            monkeypatch.setattr(_witness, "CREDIT_SECONDS", -math.inf)
+            monkeypatch.setattr(_witness.Witness, "is_due", False)
+        bank.choose() if cause == "unlisted value" else bank.book()
+    if cause == "power cut":
+        (tmp_path / "a" / _witness.FILE_NAME).write_bytes(b"")
+    with decree.Replicated(Bank(), data_dir=tmp_path / "a") as bank:
+        bank.node._session.before_close = lambda: None
+    count = {"power cut": ["2"], None: []}.get(cause, ["1"])
+    assert re.findall(r"run (\d+) old call.* could not check", caplog.text) == count
+
+
+def test_the_note_catches_up_after_a_load(tmp_path, monkeypatch):
+    monkeypatch.setenv("BANK_FEE", "1")
+    monkeypatch.setattr(_witness, "CREDIT_SECONDS", -math.inf)
+    for compares in True, False:
+        with decree.Replicated(Bank(), data_dir=tmp_path / str(compares), compare_states=compares) as bank:
+            bank.book()
+            deadline = time.monotonic() + WAIT
+            while _witness.Witness(tmp_path / str(compares)).awaited is None:
+                assert time.monotonic() < deadline
+                time.sleep(0.02)
+
+
+class Pool:
+    """The two numbers have the same place in the set's table, so the earlier one comes first. A copy adds them in another order."""
+
+    def fill(self):
+        self.free = set()
+        self.free.update([8, 0])
+
+    def take(self):
+        return self.free.pop()
+
+
+def test_the_order_of_a_set_rewrites_nothing(tmp_path):
+    with decree.Replicated(Pool(), data_dir=tmp_path / "a") as pool:
+        pool.fill()
+        pool.node.save()
+        assert pool.take() == 8
+        pool.node._session.before_close = lambda: None
+    with pytest.raises(decree.VersionError, match="not deterministic"):
+        decree.Replicated(Pool(), data_dir=tmp_path / "a")
 
 
 def test_a_wrong_replay_gives_way_to_the_state_of_a_peer(on_hub, tmp_path, monkeypatch):
