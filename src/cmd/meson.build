@@ -17,7 +17,7 @@ cmd_sources = cmd_sim_sources + features_cmd + files(
   'demo/cmd_demo.c', 'demo/demo_cluster.c', 'demo/demo_load.c',
   'folder/base_file.c', 'folder/base_store.c', 'folder/etcd_file.c', 'folder/etcd_folder.c', 'folder/etcd_snapshot.c',
   'folder/folder_layout.c', 'folder/snapshot_annex.c', 'folder/recovery_trial.c',
-  'folder/folder_remains.c', 'folder/folder_salvage.c', 'folder/lost_commands.c', 'folder/file_store.c', 'folder/snapshot_target.c',
+  'folder/folder_remains.c', 'folder/folder_salvage.c', 'folder/lost_commands.c', 'folder/file_store.c', 'folder/given_snapshot.c', 'folder/snapshot_target.c',
   'keys/cmd_compact.c', 'keys/cmd_del.c', 'keys/cmd_get.c', 'keys/cmd_put.c', 'keys/cmd_txn.c',
   'lab/cmd_lab.c',
   'lease/cmd_elect.c', 'lease/cmd_lease.c', 'lease/cmd_lock.c', 'lease/lock_session.c',

@@ -22,15 +22,11 @@
 #define REMEDY "; restore again, or replace this member"
 
 /* Appends the file to the buffer, but stops once that has enough bytes. Returns 0 or an errno. */
-static int read_base(const char *data_dir, size_t enough, struct byte_buffer *bytes)
+static int read_base(const char *path, size_t enough, struct byte_buffer *bytes)
 {
-    char path[PATH_BYTES];
-    FILE *file;
+    FILE *file = fopen(path, "rb");
     int error = 0;
 
-    if (snprintf(path, sizeof(path), "%s/" SNAPSHOT_BASE_NAME, data_dir) >= (int)sizeof(path))
-        return ENAMETOOLONG;
-    file = fopen(path, "rb");
     if (file == NULL)
         return errno;
     while (error == 0 && bytes->size < enough && !feof(file)) {
@@ -44,17 +40,31 @@ static int read_base(const char *data_dir, size_t enough, struct byte_buffer *by
     return error;
 }
 
-enum base_form base_image_form(const char *data_dir)
+static enum base_form form_of_file(const char *path)
 {
     struct byte_buffer head = {0};
     enum base_form form = BASE_IS_OTHER;
 
-    if (read_base(data_dir, HEAD_BYTES, &head) == 0 && head.size >= HEAD_BYTES &&
+    if (read_base(path, HEAD_BYTES, &head) == 0 && head.size >= HEAD_BYTES &&
         memcmp(head.data, IMAGE_MAGIC, strlen(IMAGE_MAGIC)) == 0)
         form = image_get_u32(head.data + strlen(IMAGE_MAGIC)) == IMAGE_VERSION_LIST ? BASE_IS_LIST
                                                                                     : BASE_IS_IMAGE;
     byte_buffer_release(&head);
     return form;
+}
+
+enum base_form base_image_form(const char *data_dir)
+{
+    char path[PATH_BYTES];
+
+    if (snprintf(path, sizeof(path), "%s/" SNAPSHOT_BASE_NAME, data_dir) >= (int)sizeof(path))
+        return BASE_IS_OTHER;
+    return form_of_file(path);
+}
+
+bool base_image_is_at(const char *path)
+{
+    return form_of_file(path) != BASE_IS_OTHER;
 }
 
 void base_image_write_tail(const uint8_t sum[static SHA256_BYTES],
@@ -90,8 +100,8 @@ static int fail_on_slab_file(const char *data_dir, uint64_t number, int read_err
                          data_dir, number);
 }
 
-static int explain(const char *data_dir, const struct image_loader *loader,
-                   enum snapshot_error error, char *sentence)
+static int explain(const char *path, const struct image_loader *loader, enum snapshot_error error,
+                   char *sentence)
 {
     uint64_t offset;
     const char *reason = image_loader_reason(loader, &offset);
@@ -99,16 +109,14 @@ static int explain(const char *data_dir, const struct image_loader *loader,
     if (error == SNAPSHOT_NO_MEMORY)
         return sentence_explain(sentence, DECREE_NOMEM);
     if (error == SNAPSHOT_VERSION)
-        return sentence_fail(sentence, DECREE_VERSION, "'%.500s/" SNAPSHOT_BASE_NAME "': %s",
-                             data_dir, reason);
+        return sentence_fail(sentence, DECREE_VERSION, "'%.500s': %s", path, reason);
     return sentence_fail(sentence, DECREE_CORRUPT,
-                         "'%.500s/" SNAPSHOT_BASE_NAME
-                         "' is damaged: %s, in the part that begins at byte %" PRIu64 REMEDY,
-                         data_dir, reason, offset);
+                         "'%.500s' is damaged: %s, in the part that begins at byte %" PRIu64 REMEDY,
+                         path, reason, offset);
 }
 
-static int load_image(const char *data_dir, struct kv_bytes image, const struct kv_options *options,
-                      struct kv **ret_kv, char *sentence)
+static int load_image(const char *path, const char *data_dir, struct kv_bytes image,
+                      const struct kv_options *options, struct kv **ret_kv, char *sentence)
 {
     const struct unclaimed_file *unclaimed = &options->folder->unclaimed;
     struct image_loader *loader = image_loader_new(options);
@@ -123,32 +131,31 @@ static int load_image(const char *data_dir, struct kv_bytes image, const struct 
     if (outcome != SNAPSHOT_OK)
         error = unclaimed->error > 0
                     ? fail_on_slab_file(data_dir, unclaimed->number, unclaimed->error, sentence)
-                    : explain(data_dir, loader, outcome, sentence);
+                    : explain(path, loader, outcome, sentence);
     image_loader_free(loader);
     return error;
 }
 
-int base_image_load(const char *data_dir, const struct kv_options *options, struct kv **ret_kv,
-                    char *sentence)
+int base_image_load(const char *path, const char *data_dir, const struct kv_options *options,
+                    struct kv **ret_kv, uint8_t ret_sum[static SHA256_BYTES], char *sentence)
 {
     struct byte_buffer bytes = {0};
     struct kv_damage damage;
     struct kv *kv = NULL;
-    int error = read_base(data_dir, SIZE_MAX, &bytes);
+    int error = read_base(path, SIZE_MAX, &bytes);
 
     if (error != 0)
         error = sentence_fail(sentence, error == ENOMEM ? DECREE_NOMEM : DECREE_IO,
-                              "cannot read '%.500s/" SNAPSHOT_BASE_NAME "': %s", data_dir,
-                              strerror(error));
+                              "cannot read '%.500s': %s", path, strerror(error));
     else if (!base_image_has_tail(bytes.data, bytes.size))
         error = sentence_fail(sentence, DECREE_CORRUPT,
-                              "'%.500s/" SNAPSHOT_BASE_NAME
-                              "' is incomplete, or damaged at its end" REMEDY,
-                              data_dir);
+                              "'%.500s' is incomplete, or damaged at its end" REMEDY, path);
     else
-        error = load_image(data_dir,
+        error = load_image(path, data_dir,
                            (struct kv_bytes){bytes.data, bytes.size - BASE_IMAGE_TAIL_BYTES},
                            options, &kv, sentence);
+    if (error == 0)
+        memcpy(ret_sum, bytes.data + bytes.size - SHA256_BYTES, SHA256_BYTES);
     byte_buffer_release(&bytes);
     if (error == 0 && !kv_is_complete(kv))
         error = kv_damage_next(kv, 0, &damage)

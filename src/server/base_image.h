@@ -26,15 +26,18 @@ enum base_form { BASE_IS_OTHER = 1, BASE_IS_IMAGE, BASE_IS_LIST };
 /* Judges by the first bytes. A file that is missing, unreadable, shrunk or a snapshot is BASE_IS_OTHER. */
 enum base_form base_image_form(const char *data_dir);
 
+/* Returns true if the file begins as an image, whatever its name is. */
+bool base_image_is_at(const char *path);
+
 void base_image_write_tail(const uint8_t sum[static SHA256_BYTES],
                            uint8_t ret_tail[static BASE_IMAGE_TAIL_BYTES]);
 
 /* Returns true if these bytes of a whole file end with a sum and its checksum. */
 bool base_image_has_tail(const uint8_t *data, size_t size);
 
-/* The options have the slab files of data_dir as their folder. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM, VERSION, and
+/* Loads the image at path. The options have the slab files of data_dir as their folder. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM, VERSION, and
  * CORRUPT, also if a slab file is missing or has a damaged table. */
-int base_image_load(const char *data_dir, const struct kv_options *options, struct kv **ret_kv,
-                    char *sentence);
+int base_image_load(const char *path, const char *data_dir, const struct kv_options *options,
+                    struct kv **ret_kv, uint8_t ret_sum[static SHA256_BYTES], char *sentence);
 
 #endif

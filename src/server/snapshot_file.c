@@ -302,7 +302,7 @@ int snapshot_base_load(const char *data_dir, const struct kv_options *options,
     if (error != 0)
         return error;
     if (base_image_form(data_dir) != BASE_IS_OTHER)
-        return base_image_load(data_dir, options, ret_kv, sentence);
+        return base_image_load(path, data_dir, options, ret_kv, summary.sum, sentence);
     file.loader = snapshot_loader_new(options);
     error = read_all(&file, ret_kv, &summary);
     close_file(&file);

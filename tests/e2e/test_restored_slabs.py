@@ -2,12 +2,14 @@
 """test_restored_slabs.py -- a restore writes slab files and their list, and each remedy works for such a folder."""
 import pathlib
 import shutil
+import subprocess
 
 import pytest
 
 import rpc
 from etcd_files import database, delete, put
-from test_remedies import refused_recoveries, refused_start, run
+from nodes import DECREE
+from test_remedies import contents, refusal, refused_recoveries, refused_start, run
 from wait import wait_until
 
 PAIRS = {b"%02d" % i: bytes([65 + i]) * 300_000 for i in range(20)}
@@ -61,6 +63,45 @@ def test_the_first_start_writes_no_value_again(make_cluster, snapshot, tmp_path,
         assert files(node, "*.slabs") == slabs
         assert node.terminate() == 0
     assert files(node, "base.snapshot")[0].stat().st_size == 32
+
+
+def readings(path, folder):
+    """Returns what the commands make of a snapshot."""
+    folder.mkdir()
+    (folder / "etcdutl").symlink_to(DECREE)
+    run("snapshot", "convert", str(path), str(folder / "native"), "--native")
+    run("snapshot", "restore", str(path), "--data", str(folder / "again"))
+    again = next(folder.rglob("base.snapshot"))
+    return (run("snapshot", "status", str(path), "--native", "--json").stdout, (folder / "native").read_bytes(),
+            subprocess.run([folder / "etcdutl", "hashkv", path], check=True, capture_output=True).stdout,
+            run("snapshot", "status", str(again), "--native", "--json").stdout)
+
+
+@pytest.mark.parametrize("has_slab_files", [True, False])
+def test_commands_take_a_new_base_as_the_snapshot_that_it_came_from(make_cluster, snapshot, tmp_path, has_slab_files):
+    """In release 0.3.0 the base was a copy of that snapshot."""
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    if has_slab_files:
+        restore(cluster, snapshot)
+    cluster.started()
+    for value in b"first", b"second":
+        node.client.put(b"key", value)
+    run("lease", "grant", "1000", "--endpoints", node.endpoint)
+    run("compaction", "3", "--endpoints", node.endpoint)
+    run("snapshot", "save", str(tmp_path / "own"), "--endpoints", node.endpoint, "--native")
+    node.kill()
+    shutil.rmtree(node.data)
+    restore(cluster, tmp_path / "own")
+    assert bool(files(node, "*.slabs")) == has_slab_files
+    before, base = contents(node.data), files(node, "base.snapshot")[0]
+    assert readings(base, tmp_path / "of_base") == readings(tmp_path / "own", tmp_path / "of_snapshot")
+    assert contents(node.data) == before
+    for path in files(node, "*.slabs")[:1]:
+        path.write_bytes(path.read_bytes().replace(b"A" * 1000, b"B" * 1000, 1))
+        assert "is damaged" in refusal(node.data, "snapshot", "status", str(base))
+        assert "is damaged" in refusal(node.data, "snapshot", "restore", str(base), "--data", str(tmp_path / "refused"))
+        assert path.name in refusal(node.data, "snapshot", "status", shutil.copy(base, tmp_path))
 
 
 @pytest.mark.parametrize("harm", ["missing", "table", "list", "sum"])

@@ -9,7 +9,7 @@
 
 #include "environment.h"
 #include "etcd_snapshot.h"
-#include "snapshot_file.h"
+#include "given_snapshot.h"
 
 /* Files in /dev, as beside /dev/stdout, would be memory. */
 static void file_store_choose_folder(struct file_store *store, const char *near)
@@ -51,7 +51,7 @@ static int file_store_load(struct file_store *store, const char *path, const cha
     error = base_store_init(&store->base, &limit, store->folder, HOST_STORE_IS_SCRATCH);
     if (error != 0)
         return sentence_explain(sentence, error);
-    error = snapshot_file_load(path, options, &store->kv, &summary, sentence);
+    error = given_snapshot_load(path, options, &store->kv, &summary, sentence);
     return error == DECREE_INVALID ? file_store_load_etcd(store, path, leaves_values, sentence)
                                    : error;
 }

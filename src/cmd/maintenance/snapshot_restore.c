@@ -29,6 +29,7 @@
 #include "exit_status.h"
 #include "folder_salvage.h"
 #include "fs_util.h"
+#include "given_snapshot.h"
 #include "kv_build.h"
 #include "output_finish.h"
 #include "restore_arguments.h"
@@ -37,7 +38,6 @@
 #include "sha256.h"
 #include "snapshot_annex.h"
 #include "snapshot_commands.h"
-#include "snapshot_file.h"
 
 #define REVISION_MAX ((int64_t)1 << 61)
 
@@ -67,14 +67,20 @@ static const char *data_dir(const struct restoring *restoring)
 
 /* ---- writing the base ---- */
 
-/* A snapshot of decree names the cluster by its own sum, unless the restore has changed the store. */
+/* Such a base stands for the very bytes of the snapshot, whose sum names the cluster. It keeps the earlier members too, which
+ * each start removes. */
+static bool is_exact_copy(const struct restoring *restoring)
+{
+    return restoring->bump == 0 && !restoring->is_of_etcd && !restoring->salvages;
+}
+
 static int write_base(struct restoring *restoring, const struct kv *kv,
                       const struct snapshot_summary *summary)
 {
     int error = restoring->salvages ? base_file_copy_store(restoring->base, kv) : 0;
 
     memcpy(restoring->sum, summary->sum, SHA256_BYTES);
-    if (error == 0 && (restoring->bump > 0 || restoring->is_of_etcd || restoring->salvages))
+    if (error == 0 && !is_exact_copy(restoring))
         error = base_file_sum(restoring->base, restoring->sum, NULL);
     return error != 0 ? error : base_file_write(restoring->base, restoring->sum);
 }
@@ -401,7 +407,7 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
         error = folder_salvage(restoring->file, &restoring->settings.options.memory_limit, &kv,
                                restoring->sentence);
     else
-        error = snapshot_file_load(restoring->file, options, &kv, &summary, restoring->sentence);
+        error = given_snapshot_load(restoring->file, options, &kv, &summary, restoring->sentence);
     if (error == DECREE_INVALID && !restoring->salvages)
         error = load_etcd(restoring, options, &kv);
     if (error != 0)
@@ -414,7 +420,8 @@ static int restore_with(struct restoring *restoring, const struct kv_options *op
         error = sentence_fail(restoring->sentence, DECREE_INVALID,
                               "--bump-revision would exceed the highest possible revision");
     if (error == 0) {
-        kv_begin_cluster(kv, restoring->bump);
+        if (!is_exact_copy(restoring))
+            kv_begin_cluster(kv, restoring->bump);
         if (restoring->bump > 0 &&
             restoring->is_of_etcd) /* so that the hashes are those of etcd's restore */
             kv_build_keyless(kv, kv_revision(kv));

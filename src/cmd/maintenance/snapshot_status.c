@@ -11,13 +11,13 @@
 #include "etcd_snapshot.h"
 #include "etcdctl_name.h"
 #include "exit_status.h"
+#include "given_snapshot.h"
 #include "message_json.h"
 #include "output_finish.h"
 #include "sha256.h"
 #include "short_text.h"
 #include "snapshot_annex.h"
 #include "snapshot_commands.h"
-#include "snapshot_file.h"
 #include "table.h"
 
 static const char doc[] =
@@ -114,7 +114,7 @@ static int check_file(const char *path, struct status_row *ret_row, char *senten
 {
     struct snapshot_summary summary;
     const struct snapshot_header *header = &summary.header;
-    int error = snapshot_file_check(path, &summary, sentence);
+    int error = given_snapshot_check(path, &summary, sentence);
 
     if (error != 0)
         return error == DECREE_INVALID ? check_etcd(path, ret_row, sentence) : error;

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: MIT */
+/* given_snapshot.c -- see given_snapshot.h. */
+#include "given_snapshot.h"
+
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base_store.h"
+#include "kv_mend.h"
+
+#define PORTION_BYTES ((size_t)256 << 10)
+
+struct image_reading {
+    const char *path;
+    char folder[PATH_MAX];
+    struct base_store store;
+    struct kv *kv;
+    struct snapshot_reader *reader; /* One of these two gets the bytes. */
+    struct snapshot_loader *loader;
+    char *sentence;
+    uint8_t portion[PORTION_BYTES];
+};
+
+/* The slab files are beside the file itself, not beside a link to it. */
+static int open_store(struct image_reading *reading, uint8_t ret_sum[static SHA256_BYTES])
+{
+    const struct memory_limit limit = memory_limit_find("", 0);
+    char whole[PATH_MAX];
+    const char *folder;
+    int error;
+
+    if (realpath(reading->path, whole) == NULL)
+        return sentence_fail(reading->sentence, DECREE_IO, "cannot find the folder of '%.500s'",
+                             reading->path);
+    folder = dirname(whole);
+    memcpy(reading->folder, folder, strlen(folder) + 1);
+    error = base_store_init(&reading->store, &limit, reading->folder, HOST_STORE_IS_SCRATCH);
+    if (error != 0)
+        return sentence_explain(reading->sentence, error);
+    return base_image_load(reading->path, reading->folder, &reading->store.options, &reading->kv,
+                           ret_sum, reading->sentence);
+}
+
+static enum snapshot_error pass_bytes(struct image_reading *reading)
+{
+    struct snapshot_writer *writer = snapshot_writer_new(reading->kv);
+    enum snapshot_error outcome = SNAPSHOT_OK;
+
+    if (writer == NULL || (reading->reader == NULL && reading->loader == NULL))
+        outcome = SNAPSHOT_NO_MEMORY;
+    while (outcome == SNAPSHOT_OK && snapshot_writer_measure(writer)) {}
+    while (outcome == SNAPSHOT_OK && snapshot_writer_left(writer) > 0) {
+        size_t size = 0;
+
+        if (!snapshot_writer_read(writer, reading->portion, PORTION_BYTES, &size))
+            outcome = SNAPSHOT_NO_MEMORY;
+        else if (reading->loader != NULL)
+            outcome = snapshot_loader_add(reading->loader, reading->portion, size);
+        else
+            outcome = snapshot_reader_add(reading->reader, reading->portion, size);
+    }
+    snapshot_writer_free(writer);
+    return outcome;
+}
+
+static int judge_outcome(const struct image_reading *reading, enum snapshot_error outcome)
+{
+    if (kv_spoiled_reads(reading->kv) > 0 && kv_is_unreadable(reading->kv))
+        return sentence_fail(reading->sentence, DECREE_IO,
+                             "cannot read a slab file in '%.400s', and '%.400s' needs it",
+                             reading->folder, reading->path);
+    if (kv_spoiled_reads(reading->kv) > 0)
+        return sentence_fail(reading->sentence, DECREE_CORRUPT,
+                             "a slab file in '%.400s' is damaged, and '%.400s' needs it",
+                             reading->folder, reading->path);
+    if (outcome == SNAPSHOT_NO_MEMORY)
+        return sentence_explain(reading->sentence, DECREE_NOMEM);
+    if (outcome != SNAPSHOT_OK)
+        return sentence_fail(reading->sentence, DECREE_CORRUPT, "'%.500s' is damaged",
+                             reading->path);
+    return 0;
+}
+
+/* ret_kv is NULL if there is a reader. */
+static int read_store(struct image_reading *reading, struct kv **ret_kv,
+                      struct snapshot_summary *ret_summary)
+{
+    enum snapshot_error outcome;
+    int error = open_store(reading, ret_summary->sum);
+
+    if (error == 0)
+        error = judge_outcome(reading, pass_bytes(reading));
+    if (error != 0)
+        return error;
+    outcome = ret_kv != NULL ? snapshot_loader_finish(reading->loader, ret_kv)
+                             : snapshot_reader_finish(reading->reader);
+    if (outcome != SNAPSHOT_OK)
+        return judge_outcome(reading, outcome);
+    ret_summary->header = ret_kv != NULL ? *snapshot_loader_header(reading->loader)
+                                         : *snapshot_reader_header(reading->reader);
+    ret_summary->file_bytes = ret_summary->header.bytes + SHA256_BYTES;
+    return 0;
+}
+
+static int read_image(const char *path, const struct kv_options *options, struct kv **ret_kv,
+                      struct snapshot_summary *ret_summary, char *sentence)
+{
+    static const struct snapshot_visitor nobody = {0};
+    struct image_reading *reading = calloc(1, sizeof(*reading));
+    int error;
+
+    if (reading == NULL)
+        return sentence_explain(sentence, DECREE_NOMEM);
+    reading->path = path;
+    reading->sentence = sentence;
+    if (ret_kv != NULL)
+        reading->loader = snapshot_loader_new(options);
+    else
+        reading->reader = snapshot_reader_new(&nobody);
+    error = read_store(reading, ret_kv, ret_summary);
+    snapshot_loader_free(reading->loader);
+    snapshot_reader_free(reading->reader);
+    kv_free(reading->kv);
+    if (reading->folder[0] != '\0')
+        base_store_release(&reading->store);
+    free(reading);
+    return error;
+}
+
+int given_snapshot_check(const char *path, struct snapshot_summary *ret_summary, char *sentence)
+{
+    int error = snapshot_file_check(path, ret_summary, sentence);
+
+    return error == DECREE_INVALID && base_image_is_at(path)
+               ? read_image(path, NULL, NULL, ret_summary, sentence)
+               : error;
+}
+
+int given_snapshot_load(const char *path, const struct kv_options *options, struct kv **ret_kv,
+                        struct snapshot_summary *ret_summary, char *sentence)
+{
+    int error = snapshot_file_load(path, options, ret_kv, ret_summary, sentence);
+
+    return error == DECREE_INVALID && base_image_is_at(path)
+               ? read_image(path, options, ret_kv, ret_summary, sentence)
+               : error;
+}

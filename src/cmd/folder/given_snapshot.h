@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: MIT */
+/* given_snapshot.h -- reads the file that a command is given as a snapshot of decree.
+ *
+ * That may be the base.snapshot of a new data folder, which is an image (base_image.h). Its store is then loaded with the slab files
+ * beside it, and gives the bytes of the snapshot that it was made from. No file of that folder changes.
+ */
+#ifndef DECREE_CMD_GIVEN_SNAPSHOT_H
+#define DECREE_CMD_GIVEN_SNAPSHOT_H
+
+#include "snapshot_file.h"
+
+/* As snapshot_file_check() and snapshot_file_load(). */
+int given_snapshot_check(const char *path, struct snapshot_summary *ret_summary, char *sentence);
+int given_snapshot_load(const char *path, const struct kv_options *options, struct kv **ret_kv,
+                        struct snapshot_summary *ret_summary, char *sentence);
+
+#endif
