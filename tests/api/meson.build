@@ -22,7 +22,7 @@ test('storage', executable('test_storage', 'test_storage.c', dependencies: [node
 test('driven_member', executable('test_member', 'test_member.c', '../io/loop/fake_resolver.c', include_directories: ['..', '../io/loop'],
   dependencies: [node_dep, cmocka_dep]), suite: ['api', 'threads'], timeout: 180)
 test('groups', executable('test_groups', 'test_groups.c', include_directories: '..', dependencies: [node_dep, cmocka_dep],
-  link_args: '-Wl,--wrap=fdatasync,--wrap=fsync'), suite: ['api', 'threads'], timeout: 120)
+  link_args: '-Wl,--wrap=fdatasync,--wrap=fsync,--wrap=node_watch_order'), suite: ['api', 'threads'], timeout: 120)
 test('groups_process', executable('test_groups_process', 'test_groups_process.c', include_directories: '..',
   dependencies: [node_dep, cmocka_dep], link_args: '-Wl,--wrap=fdatasync,--wrap=fsync,--wrap=os_write_at,--wrap=os_reserve'),
   suite: ['api', 'threads', 'thorough'], timeout: 180)

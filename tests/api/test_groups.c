@@ -17,6 +17,7 @@
 
 #include <decree/disk.h>
 #include <decree/groups.h>
+#include <decree/machine.h>
 
 #include "free_port.h"
 
@@ -40,12 +41,26 @@ static char root[40], cluster[128];
 static struct decree_groups *processes[PROCESSES];
 static struct shard as[PROCESSES], bs[PROCESSES];
 static atomic_bool syncs_fail;
+static void (*before_order)(
+    void); /* runs when a node has accepted an order, and before the order is queued */
 static uv_mutex_t lock;
 static uv_cond_t news;
 
 /* NOLINTBEGIN(clang-diagnostic-reserved-identifier): the linker demands these names */
 int __wrap_fdatasync(int file);
 int __wrap_fsync(int file);
+int __wrap_node_watch_order(void *watch, uint32_t version, uint64_t timeout_ms,
+                            decree_machine_done *done, void *argument);
+int __real_node_watch_order(void *watch, uint32_t version, uint64_t timeout_ms,
+                            decree_machine_done *done, void *argument);
+
+int __wrap_node_watch_order(void *watch, uint32_t version, uint64_t timeout_ms,
+                            decree_machine_done *done, void *argument)
+{
+    if (before_order != NULL)
+        before_order();
+    return __real_node_watch_order(watch, version, timeout_ms, done, argument);
+}
 
 /* No test here loses power. */
 int __wrap_fdatasync(int file)
@@ -496,6 +511,43 @@ static void test_a_failed_sync_ends_all_groups(void **state)
     assert_int_equal(read_count(&bs[0]), 1);
 }
 
+/* The group's thread takes the metrics in a turn of its own, so the turn of the failure is over then. */
+static void fail_group_a(void)
+{
+    struct decree_metrics metrics = {.struct_size = sizeof(metrics)};
+
+    syncs_fail = true;
+    decree_node_close(bs[0].node);
+    WAIT_UNTIL(decree_node_fate(as[0].node, NULL, NULL) == DECREE_FATE_FAILED);
+    (void)decree_node_metrics(as[0].node, &metrics);
+}
+
+static void note_outcome(void *argument, int error, const char *text)
+{
+    (void)text;
+    *(atomic_int *)argument = error;
+}
+
+static void test_an_order_that_meets_a_failed_sync_is_answered(void **state)
+{
+    static atomic_int outcome;
+
+    (void)state;
+    assert_int_equal(try_open(0, &as[0], "a", "n1", false), 0);
+    assert_int_equal(try_open(0, &bs[0], "b", "n1", false), 0);
+    propose(&as[0]);
+    propose(&bs[0]);
+    close_process(1);
+    close_process(2);
+    before_order = fail_group_a;
+    assert_int_equal(decree_node_save(as[0].node, UINT32_MAX, note_outcome, &outcome), 0);
+    before_order = NULL;
+    WAIT_UNTIL(outcome != 0);
+    assert_int_equal(outcome, DECREE_LOST);
+    close_process(0);
+    syncs_fail = false;
+}
+
 static int setup(void **state)
 {
     unsigned ports[PROCESSES];
@@ -530,7 +582,7 @@ static int teardown(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-int main(void)
+int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_groups_are_apart_and_survive_a_restart),
@@ -542,8 +594,11 @@ int main(void)
         TEST(test_a_blocked_machine_holds_up_no_other_group),
         TEST(test_a_group_has_its_own_members),
         TEST(test_a_failed_sync_ends_all_groups),
+        TEST(test_an_order_that_meets_a_failed_sync_is_answered),
     };
 
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
     if (uv_mutex_init(&lock) != 0 || uv_cond_init(&news) != 0)
         return 1;
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 #include <uv.h>
@@ -450,6 +451,24 @@ static void test_a_process_starts_on_a_full_disk_and_removes_a_group(void **stat
     assert_int_equal(read_count(0, 1), 0);
 }
 
+/* No peer runs, so no message makes the process try again. */
+static void test_the_first_write_of_the_notes_is_repeated(void **state)
+{
+    char path[96];
+
+    (void)state;
+    for (int at = 0; at < PROCESSES; at++)
+        close_process(at);
+    (void)snprintf(path, sizeof(path), "%s/groups/process", processes[0].folder);
+    assert_int_equal(unlink(path), 0);
+    disks_are_full = true;
+    open_process(0);
+    assert_true(logged(0, "disks_not_noted ") > 0);
+    assert_int_not_equal(access(path, F_OK), 0);
+    disks_are_full = false;
+    WAIT_UNTIL(access(path, F_OK) == 0);
+}
+
 /* ---- moves and waits ---- */
 
 static void change(int at, struct decree_change wish)
@@ -607,6 +626,7 @@ int main(int argc, char **argv)
         TEST(test_processes_that_wait_for_founders_found_no_group_twice),
         TEST(test_a_process_exposes_a_disk_that_it_knows_from_another),
         TEST(test_a_process_starts_on_a_full_disk_and_removes_a_group),
+        TEST(test_the_first_write_of_the_notes_is_repeated),
         TEST(test_a_member_that_has_missed_all_moves_is_told),
         TEST(test_a_member_hears_that_its_peers_have_removed_the_group),
         TEST(test_waits_can_be_ended_and_a_refused_change_says_why),
