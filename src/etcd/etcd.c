@@ -123,7 +123,7 @@ static void spoil(struct grpc_call *call)
                                     ? "the disk of this member has failed to read a file"
                                     : "a file of this member is damaged");
     else
-        kept_call_fail(call, ETCD_DAMAGED);
+        etcd_fail(call, ETCD_DAMAGED);
 }
 
 /* Every call passes here before its handler. */
@@ -142,7 +142,7 @@ static bool admit(struct grpc_call *call)
         return false;
     }
     if (!kv_is_complete(call_kv(call)) && call_method(call)->shows != SHOWS_NO_KEYS) {
-        kept_call_fail(call, ETCD_DAMAGED);
+        etcd_fail(call, ETCD_DAMAGED);
         return false;
     }
     if (hooks->admit != NULL) {

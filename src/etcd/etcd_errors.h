@@ -107,6 +107,7 @@
       "decree: the order does not fit the phase of the migration, or the store is not empty")    \
     X(DAMAGED, GRPC_UNAVAILABLE,                                                                 \
       "decree: a file of this member is damaged; ask another member, or see this one's log")     \
+    X(DAMAGED_ALONE, GRPC_UNAVAILABLE, "decree: a file of this member is damaged; see its log")  \
     X(UNREADABLE, GRPC_UNAVAILABLE,                                                              \
       "decree: the disk of this member has failed to read a file; try again, or see its log")    \
     X(TIMEOUT, GRPC_UNAVAILABLE, "etcdserver: request timed out")                                \
@@ -126,7 +127,10 @@ const char *etcd_error_text(enum etcd_error error);
 /* Returns etcd's error for an error of the store. */
 enum etcd_error etcd_error_of_kv(enum kv_error error);
 
-/* Answers the call with the error, which is not ETCD_OK. */
+/* Returns the error for a damaged store: UNREADABLE after a read error of the disk, and DAMAGED_ALONE without another member. */
+enum etcd_error etcd_error_of_damage(const struct grpc_call *call);
+
+/* Answers the call with the error, which is not ETCD_OK. DAMAGED stands for the result of etcd_error_of_damage(). */
 void etcd_fail(struct grpc_call *call, enum etcd_error error);
 
 /* The same for services that are clients of the other services in etcd. They pass errors on as bare

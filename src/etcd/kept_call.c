@@ -4,7 +4,6 @@
 
 #include <assert.h>
 
-#include "kv_mend.h"
 #include "services.h"
 
 #define QUORUM_MS_DEFAULT 5000u
@@ -39,12 +38,6 @@ enum kept_call_state kept_call_settle(struct grpc_call *call, int error)
     return error == DECREE_FULL ? KEPT_CALL_FULL : KEPT_CALL_REFUSED;
 }
 
-void kept_call_fail(struct grpc_call *call, enum etcd_error error)
-{
-    etcd_fail(call,
-              error == ETCD_DAMAGED && kv_is_unreadable(call_kv(call)) ? ETCD_UNREADABLE : error);
-}
-
 int kept_call_offered(struct grpc_call *call, int error)
 {
     if (error == KEPT_CALL_UNPERMITTED)
@@ -57,7 +50,7 @@ int kept_call_offered(struct grpc_call *call, int error)
     case KEPT_CALL_REFUSED:
         break;
     }
-    kept_call_fail(call, etcd_error_of_backend(error));
+    etcd_fail(call, etcd_error_of_backend(error));
     return 0;
 }
 

@@ -26,9 +26,6 @@ enum kept_call_state {
 /* error: what the backend returned. Unless the call waits, it is not kept any more. */
 enum kept_call_state kept_call_settle(struct grpc_call *call, int error);
 
-/* As etcd_fail(), but DAMAGED becomes UNREADABLE if the cause is a read error of the disk. */
-void kept_call_fail(struct grpc_call *call, enum etcd_error error);
-
 /* As kept_call_settle(), for handlers that answer with etcd's errors: if the operation was refused, the call is
  * answered here. Returns what the handler has to return: 0, or FULL. */
 int kept_call_offered(struct grpc_call *call, int error);

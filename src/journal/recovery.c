@@ -54,6 +54,17 @@ static int recovery_corrupt(struct recovery *recovery, uint64_t position, const 
                            path, position_offset(position), why, recovery->next_lsn - 1);
 }
 
+static int recovery_missing(struct recovery *recovery, uint64_t segment, const char *evidence)
+{
+    char path[FS_PATH_MAX];
+
+    disk_journal_path(recovery->journal, segment, path);
+    return store_error_set(recovery->error, DECREE_CORRUPT, 0,
+                           "%s is missing, but %s; the records before it, up to lsn %" PRIu64
+                           ", are intact",
+                           path, evidence, recovery->next_lsn - 1);
+}
+
 static int check_header(struct recovery *recovery, uint64_t number, uint64_t file_bytes)
 {
     struct segment_header header;
@@ -145,8 +156,7 @@ static int load_segment(struct recovery *recovery, uint64_t number)
             "needs",
             journal->directory);
     if (result == -ENOENT)
-        return recovery_corrupt(recovery, position_make(number, 0),
-                                "the file is missing, but later ones exist");
+        return recovery_missing(recovery, number, "later ones exist");
     if (result != 0)
         return fs_fail(recovery->error, result, "open", path);
     result = read_segment(recovery, file, path, &known_bytes, &bytes);
@@ -348,8 +358,7 @@ static int check_end_mark(struct recovery *recovery)
     if (result != 0)
         return result;
     if (position_segment(mark.synced) > journal->segment_last)
-        return recovery_corrupt(recovery, position_make(journal->segment_last + 1, 0),
-                                "the file is missing");
+        return recovery_missing(recovery, journal->segment_last + 1, "records were synced there");
     if (mark.synced > recovery->end)
         return recovery_corrupt(recovery, recovery->end,
                                 "the journal ends here, but more was synced");

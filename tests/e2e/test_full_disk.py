@@ -155,7 +155,9 @@ def test_a_full_disk_on_one_node_stops_no_cluster(make_cluster, small_disk):
         has_no_margin = quorum["survives"] == 0 and "one more failure stops" in quorum["text"]
         return has_no_margin and victim.name in findings.get("disk_full", "")
     wait_until(is_named, 60, "a full disk counts as a failure")
-    assert [check(victim, path)[0] for path in ("/readyz", "/health")] == [503, 503]
+    for path in "/readyz", "/health":
+        status, text = check(victim, path)
+        assert status == 503 and "the disk of this member is full" in text
     assert [check(victim, path)[0] for path in ("/livez", "/health?serializable=true")] == [200, 200]
     os.remove(ballast)
     wait_until(lambda: check(victim, "/readyz")[0] == check(victim, "/health")[0] == 200, 60, "the checks pass again", pause=0.2)

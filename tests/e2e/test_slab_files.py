@@ -163,11 +163,12 @@ def test_a_damaged_value_does_not_stop_the_only_member(make_cluster):
     flip(node.data, value_of(7))
     cluster.started()
     keep = messages.TxnRequest(success=[messages.RequestOp(request_put=messages.PutRequest(key=b"k007", ignore_value=True))])
-    for call in [lambda: swap(node.client, b"k007", value_of(7), b"new"),
+    for call in [lambda: swap(node.client, b"k007", value_of(7), b"new"), lambda: node.client.range(b"k007"),
                  lambda: node.client.put(b"k007", b"", ignore_value=True),
                  lambda: node.client.call("/etcdserverpb.KV/Txn", keep, messages.TxnResponse, 20)]:
-        with pytest.raises(rpc.Failure, match="a file of this member is damaged"):
+        with pytest.raises(rpc.Failure, match="a file of this member is damaged") as caught:
             call()
+        assert "another member" not in str(caught.value)
     assert re.search('slab_damaged .* key="k007" ', node.text_of_log())
     assert swap(node.client, b"k008", value_of(8), value_of(8))
     node.client.put(b"k007", value_of(7))
@@ -188,9 +189,22 @@ def test_the_only_member_names_the_file_that_it_needs(make_cluster, harm):
     assert node.wait() in (74, 78)
     last_line = node.text_of_log().splitlines()[-1]
     assert re.search(path.name + ".*put back a copy of this file, or restore a snapshot", last_line), last_line
+    assert ("wrong checksum" in node.text_of_log()) == (harm == "key")
     path.write_bytes(whole)
     cluster.started()
     assert values(node) == ALL
+
+
+def test_values_that_are_cut_off_have_no_wrong_checksum(make_cluster):
+    cluster = make_cluster(1, SMALL_JOURNAL).started()
+    node = fill(cluster)
+    node.kill()
+    path = next(path for path in slab_files(node.data) if value_of(7) in path.read_bytes())
+    os.truncate(path, path.read_bytes().index(value_of(7)))
+    cluster.started()
+    with pytest.raises(rpc.Failure, match="a file of this member is damaged"):
+        node.client.range(b"k007")
+    assert "values are lost, because the file is too short" in node.text_of_log() and "checksum" not in node.text_of_log()
 
 
 def test_a_member_with_a_missing_file_says_what_is_wrong(make_cluster):

@@ -273,7 +273,7 @@ static void test_a_missing_segment_is_damage(void **state)
         assert_int_equal(fixture_open(&copy), DECREE_CORRUPT);
         assert_non_null(strstr(copy.error.text, number == names.first_segment
                                                     ? "data lacks a part of the journal: no segment"
-                                                    : "the file is missing, but later ones exist"));
+                                                    : ".journal is missing, but later ones exist"));
         assert_int_equal(list_names(copy.disk).segments, names.segments - 1);
         fixture_release(&copy);
     }

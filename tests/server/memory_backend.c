@@ -116,6 +116,7 @@ static void get_status(struct backend *backend, struct backend_status *ret_statu
                      : memory->leader_id != 0 ? memory->leader_id
                                               : backend->member_id,
         .expects_leader = !memory->leaderless,
+        .is_disk_full = memory->is_disk_full,
         .term = 7,
         .decided = memory->applied + is_behind(memory),
         .applied = memory->applied,

@@ -31,7 +31,7 @@ struct memory_backend {
     uint64_t worked_ms;
     bool held; /* nothing is done */
     bool lags; /* the next change of users is decided but not applied, and all later work waits */
-    bool leaderless;
+    bool leaderless, is_disk_full;
     bool is_cut_off;      /* no other member is heard */
     bool receiving;       /* a checkpoint */
     uint64_t leader_id;   /* 0: this member */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* memory_server.c -- the front over a memory backend, to be tried by programs and people.
  *
- *     memory_server [port=N] [room=N] [timeout=N] [progress=N] [snapshot_timeout=N] [quota=N] [budget=N] [pause=N] [held=1] [leaderless=1] [fail=N] [election=N] [step=N] [receiving=1]
+ *     memory_server [port=N] [room=N] [timeout=N] [progress=N] [snapshot_timeout=N] [quota=N] [budget=N] [pause=N] [held=1] [leaderless=1] [disk_full=1] [fail=N] [election=N] [step=N] [receiving=1]
  *
  * election: the election timeout, in milliseconds. On SIGUSR1 there is no leader any more. Prints
  * "listening on PORT", and at the end how often the backend was full; ends well on SIGTERM. room:
@@ -239,6 +239,7 @@ int main(int argc, char **argv)
     program->backend.pause_ms = (uint32_t)option(argv, "pause");
     program->backend.held = option(argv, "held") != 0;
     program->backend.leaderless = option(argv, "leaderless") != 0;
+    program->backend.is_disk_full = option(argv, "disk_full") != 0;
     program->backend.receiving = option(argv, "receiving") != 0;
     set_standing(&program->backend, argv);
     if (etcd_front_open(&program->front, &program->loop, &options, error_text) != 0) {

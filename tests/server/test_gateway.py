@@ -279,6 +279,14 @@ def test_no_leader(start):
     assert b"\netcd_server_has_leader 0\n" in web.get("/metrics")[1]
 
 
+@pytest.mark.parametrize("leaderless", [0, 1])
+def test_a_full_disk_is_named_even_without_a_leader(start, leaderless):
+    web = Web(start("disk_full=1", f"leaderless={leaderless}"))
+    assert web.get("/health") == (503, b'{"health":"false","reason":"NOSPACE: the disk of this member is full"}')
+    assert b"the disk of this member is full" in web.get("/readyz")[1]
+    assert web.get("/health?exclude=NOSPACE")[0] == (503 if leaderless else 200)
+
+
 # ---- streams ----
 
 def test_watch(server, web):

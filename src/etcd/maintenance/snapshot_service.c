@@ -97,8 +97,9 @@ static void stream_fail(struct snapshot_stream *stream, int error)
     if (error == DECREE_NOMEM)
         stream_end(stream, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for the snapshot");
     else if (error == DECREE_CORRUPT)
-        stream_end(stream, GRPC_DATA_LOSS,
-                   "decree: the ordered log of this member is damaged; save another member");
+        stream_end(
+            stream, GRPC_DATA_LOSS,
+            "decree: the ordered log of this member is damaged; save another member if there is one");
     else
         stream_end(
             stream, GRPC_UNAVAILABLE,

@@ -306,7 +306,8 @@ static void stop_at_damage(const struct kv_backend *backend)
                                                                    damage.read_error,
                                                                    damage.range.first.main,
                                                                    damage.range.last.main,
-                                                                   {NULL, 0}});
+                                                                   {NULL, 0},
+                                                                   damage.file_bytes});
 }
 
 /* The roster is known only after the journal is replayed. Commands are held until then. */

@@ -389,6 +389,18 @@ static bool is_missing(const char *path)
     return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
+/* What a file lacks reads as zeros, so the store finds only a wrong checksum. */
+static const char *cause_of_damage(const struct slab_event *event, const char *path)
+{
+    struct stat status;
+
+    if (is_missing(path))
+        return "are lost, because the file is missing";
+    if (stat(path, &status) == 0 && (uint64_t)status.st_size < event->file_bytes)
+        return "are lost, because the file is too short";
+    return "have a wrong checksum";
+}
+
 static void report_damage(const struct slab_files *files, const struct slab_event *event,
                           const char *path, const char *effect)
 {
@@ -408,14 +420,15 @@ static void report_damage(const struct slab_files *files, const struct slab_even
     log_error(
         files->options.logger, "slab_damaged",
         "path=%s first_revision=%" PRId64 " last_revision=%" PRId64
-        "%s%s%s reason=\"%s have a wrong checksum\" effect=\"%s\""
+        "%s%s%s reason=\"%s %s\" effect=\"%s\""
         " hint=\"peers repair it; without one, %sput back a copy of this file, or restore a snapshot\"",
         path, event->first, event->last, key[0] != '\0' ? " key=\"" : "", key,
         key[0] != '\0' ? "\"" : "",
         event->kind == SLAB_VALUE_DAMAGED   ? "values"
         : event->kind == SLAB_TABLE_DAMAGED ? "keys"
                                             : "records",
-        effect, key[0] != '\0' ? "put or delete the key and compact, or " : "");
+        cause_of_damage(event, path), effect,
+        key[0] != '\0' ? "put or delete the key and compact, or " : "");
 }
 
 static void end_if_unreadable(const struct slab_event *event, const char *path)

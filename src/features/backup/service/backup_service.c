@@ -187,9 +187,7 @@ static void backup_work(struct task *task)
     /* What a damaged store says about its history does not count. */
     if (!kv_is_complete(call_kv(stream->call)) ||
         spoiled != kv_spoiled_reads(call_kv(stream->call))) {
-        backup_end(stream, GRPC_UNAVAILABLE,
-                   etcd_error_text(kv_is_unreadable(call_kv(stream->call)) ? ETCD_UNREADABLE
-                                                                           : ETCD_DAMAGED));
+        backup_end(stream, GRPC_UNAVAILABLE, etcd_error_text(etcd_error_of_damage(stream->call)));
         return;
     }
     if (result == FEED_IDLE)

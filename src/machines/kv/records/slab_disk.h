@@ -53,6 +53,7 @@ struct slab_event {
     int error;
     int64_t first, last; /* revisions of the slab */
     struct kv_bytes key; /* the key of a damaged value; empty if it is not known */
+    uint64_t file_bytes; /* the size that the file should have; 0 if it is not known */
 };
 
 struct slab_disk {

@@ -159,7 +159,8 @@ void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind k
                                      .file = slab->file->number,
                                      .error = slab->read_error,
                                      .first = slab->first.main,
-                                     .last = slab->last.main};
+                                     .last = slab->last.main,
+                                     .file_bytes = slab->file->size};
 
     folder->disk.report(folder->disk.context, &event);
 }

@@ -133,7 +133,8 @@ static void report_values(const struct slab_folder *folder, const struct filed_s
                                .file = filed->file->number,
                                .error = filed->read_error,
                                .first = filed->first.main,
-                               .last = filed->last.main};
+                               .last = filed->last.main,
+                               .file_bytes = filed->file->size};
     uint32_t count = 0;
 
     for (uint32_t at = 0; count < REPORTED_VALUES_MAX && next_damaged(filed, &at, &event.key);

@@ -46,8 +46,11 @@ bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_da
         const struct filed_slab *filed = kv->store.slabs[i].filed;
 
         if (filed != NULL && filed->damage != SLAB_UNDAMAGED) {
-            *ret_damage = (struct kv_damage){
-                i, filed->file->number, {filed->first, filed->last}, filed->read_error};
+            *ret_damage = (struct kv_damage){i,
+                                             filed->file->number,
+                                             {filed->first, filed->last},
+                                             filed->read_error,
+                                             filed->file->size};
             return true;
         }
     }

@@ -37,7 +37,8 @@ struct kv_damage {
     uint32_t slab;
     uint64_t file; /* its number */
     struct revision_range range;
-    int read_error; /* an errno; 0: a checksum is wrong */
+    int read_error;      /* an errno; 0: a checksum is wrong */
+    uint64_t file_bytes; /* the size that the file should have */
 };
 
 /* How often a reader may have got a damaged value, of this store or of another one in its folder. */
