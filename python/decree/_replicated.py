@@ -23,7 +23,7 @@ from ._witness import Witness
 
 CHECK_SECONDS = 10  # A member that is alone answers a read at once, unless its disk is full.
 UNCHECKED = ("this start has run %d old call(s) again, and could not check that they gave the same state as before. The class is "
-             "the same, so this matters only if a method is not deterministic, or uses a package, file or setting that has changed")
+             "the same, so this matters only if a method is not deterministic, or if a package or setting has changed")
 
 
 class Nothing:

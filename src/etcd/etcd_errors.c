@@ -2,9 +2,6 @@
 /* etcd_errors.c -- see etcd_errors.h. */
 #include "etcd_errors.h"
 
-#include "kv_mend.h"
-#include "services.h"
-
 static const struct {
     enum grpc_status status;
     const char *text;
@@ -24,37 +21,6 @@ const char *etcd_error_text(enum etcd_error error)
 {
     assert(error < sizeof(ERRORS) / sizeof(ERRORS[0]));
     return ERRORS[error].text;
-}
-
-enum etcd_error etcd_error_of_damage(const struct grpc_call *call)
-{
-    struct backend *backend = call_backend(call);
-    const struct roster *roster = backend->ops->roster(backend);
-
-    if (kv_is_unreadable(call_kv(call)))
-        return ETCD_UNREADABLE;
-    return roster != NULL && roster->count == 1 ? ETCD_DAMAGED_ALONE : ETCD_DAMAGED;
-}
-
-static const char *text_for_call(const struct grpc_call *call, enum etcd_error error)
-{
-    return ERRORS[error == ETCD_DAMAGED ? etcd_error_of_damage(call) : error].text;
-}
-
-void etcd_fail(struct grpc_call *call, enum etcd_error error)
-{
-    assert(error != ETCD_OK);
-    assert(error < sizeof(ERRORS) / sizeof(ERRORS[0]));
-    grpc_fail(call, ERRORS[error].status, text_for_call(call, error));
-}
-
-void etcd_fail_bare(struct grpc_call *call, enum etcd_error error)
-{
-    enum grpc_status status = ERRORS[error].status;
-
-    assert(error != ETCD_OK);
-    grpc_fail(call, status == GRPC_UNAVAILABLE || error == ETCD_NO_MEMORY ? status : GRPC_UNKNOWN,
-              text_for_call(call, error));
 }
 
 enum etcd_error etcd_error_of_kv(enum kv_error error)

@@ -127,14 +127,4 @@ const char *etcd_error_text(enum etcd_error error);
 /* Returns etcd's error for an error of the store. */
 enum etcd_error etcd_error_of_kv(enum kv_error error);
 
-/* Returns the error for a damaged store: UNREADABLE after a read error of the disk, and DAMAGED_ALONE without another member. */
-enum etcd_error etcd_error_of_damage(const struct grpc_call *call);
-
-/* Answers the call with the error, which is not ETCD_OK. DAMAGED stands for the result of etcd_error_of_damage(). */
-void etcd_fail(struct grpc_call *call, enum etcd_error error);
-
-/* The same for services that are clients of the other services in etcd. They pass errors on as bare
- * text, with the code UNKNOWN unless a retry is worthwhile. */
-void etcd_fail_bare(struct grpc_call *call, enum etcd_error error);
-
 #endif

@@ -4,7 +4,7 @@ etcd_rooms = [include_directories('.', 'about', 'files', 'keys', 'lease', 'lock'
   'watch'), features_services_rooms]
 etcd_needs = [base_dep, kv_dep, proto_dep, calls_dep, engine_dep]
 etcd_lib = static_library('etcd',
-  'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'service_feature.c', 'shown.c', 'spool.c',
+  'backend.c', 'etcd.c', 'etcd_errors.c', 'kept_call.c', 'memory_budget.c', 'service_feature.c', 'services.c', 'shown.c', 'spool.c',
   'about/health_service.c', 'about/proto_files.c', 'about/reflection_service.c',
   'files/bolt.c', 'files/crc32c.c', 'files/etcd_database.c', 'files/etcd_position.c', 'files/etcd_tail.c', 'files/etcd_wal.c',
   'files/annex.c', 'files/bolt_writer.c', 'files/etcd_hash.c', 'files/etcd_history.c', 'files/etcd_small.c', 'files/etcd_writer.c',

@@ -91,4 +91,14 @@ static inline const struct kv *call_kv(const struct grpc_call *call)
     return backend->ops->kv(backend);
 }
 
+/* Returns the error for a damaged store: UNREADABLE after a read error of the disk, and DAMAGED_ALONE without another member. */
+enum etcd_error etcd_error_of_damage(const struct grpc_call *call);
+
+/* Answers the call with the error, which is not ETCD_OK. DAMAGED stands for the result of etcd_error_of_damage(). */
+void etcd_fail(struct grpc_call *call, enum etcd_error error);
+
+/* The same for services that are clients of the other services in etcd. They pass errors on as bare
+ * text, with the code UNKNOWN unless a retry is worthwhile. */
+void etcd_fail_bare(struct grpc_call *call, enum etcd_error error);
+
 #endif

@@ -136,6 +136,14 @@ static int load_image(const char *path, const char *data_dir, struct kv_bytes im
     return error;
 }
 
+/* Returns the image before the tail. */
+static struct kv_bytes take_tail(const struct byte_buffer *file,
+                                 uint8_t ret_sum[static SHA256_BYTES])
+{
+    memcpy(ret_sum, file->data + file->size - SHA256_BYTES, SHA256_BYTES);
+    return (struct kv_bytes){file->data, file->size - BASE_IMAGE_TAIL_BYTES};
+}
+
 int base_image_load(const char *path, const char *data_dir, const struct kv_options *options,
                     struct kv **ret_kv, uint8_t ret_sum[static SHA256_BYTES], char *sentence)
 {
@@ -151,11 +159,7 @@ int base_image_load(const char *path, const char *data_dir, const struct kv_opti
         error = sentence_fail(sentence, DECREE_CORRUPT,
                               "'%.500s' is incomplete, or damaged at its end" REMEDY, path);
     else
-        error = load_image(path, data_dir,
-                           (struct kv_bytes){bytes.data, bytes.size - BASE_IMAGE_TAIL_BYTES},
-                           options, &kv, sentence);
-    if (error == 0)
-        memcpy(ret_sum, bytes.data + bytes.size - SHA256_BYTES, SHA256_BYTES);
+        error = load_image(path, data_dir, take_tail(&bytes, ret_sum), options, &kv, sentence);
     byte_buffer_release(&bytes);
     if (error == 0 && !kv_is_complete(kv))
         error = kv_damage_next(kv, 0, &damage)

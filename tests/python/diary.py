@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""diary.py OPTIONS -- a member that runs with this package and with that of release 0.3.0. Each line of the input is an expression."""
+"""diary.py OPTIONS -- a member for this package and that of release 0.3.0. Each line of the input is an expression."""
 import datetime
 import decimal
 import json

@@ -11,7 +11,6 @@ import os
 import re
 import shutil
 import sys
-import time
 
 import pytest
 
@@ -20,6 +19,7 @@ from bed import NAMES, WAIT
 from decree import _objects, _witness
 from decree._code import survey_program
 from decree._values import Codec, Unknown
+from e2e.wait import wait_until
 
 FEES = [  # the head of the module, and the expression for the fee
     ("import types; C = types.SimpleNamespace(fee=FEE)", "C.fee"),
@@ -128,14 +128,11 @@ def test_the_note_catches_up_after_a_load(tmp_path, monkeypatch):
     for compares in True, False:
         with decree.Replicated(Bank(), data_dir=tmp_path / str(compares), compare_states=compares) as bank:
             bank.book()
-            deadline = time.monotonic() + WAIT
-            while _witness.Witness(tmp_path / str(compares)).awaited is None:
-                assert time.monotonic() < deadline
-                time.sleep(0.02)
+            wait_until(lambda: _witness.Witness(tmp_path / str(compares)).awaited, WAIT, "the note is written")
 
 
 class Pool:
-    """The two numbers have the same place in the set's table, so the earlier one comes first. A copy adds them in another order."""
+    """The two numbers have the same place in the set's table, so the earlier one comes first. A copy has another order."""
 
     def fill(self):
         self.free = set()

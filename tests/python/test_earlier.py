@@ -5,13 +5,13 @@ import os
 import random
 import subprocess
 import sys
-import time
 import zoneinfo
 
 import pytest
 
 from bed import NAMES, QUICK, SOURCE, WAIT
 from decree._earlier import NoPlainForm, plain_value
+from e2e.wait import wait_until
 from ports import free_ports
 from test_values import CODEC, new_key
 
@@ -75,13 +75,6 @@ def members(released, tmp_path):
         opened.kill(name)
 
 
-def repeat_until(condition):
-    deadline = time.monotonic() + WAIT
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
-
-
 def test_plain_forms_are_those_of_the_release(released):
     program = "import sys; from decree._values import Codec\nfor line in sys.stdin.buffer: Codec().decode(line)"
     lines = []
@@ -116,7 +109,7 @@ def test_zones_count_when_all_members_are_upgraded(members, has_run_before):
     members.start("c", is_released=True)
     assert a_week_after_noon("b") == WITH_OFFSET
     members.start("c")
-    repeat_until(lambda: members.ask("a", "diary.node.machine.earlier_member()") == "None")
+    wait_until(lambda: members.ask("a", "diary.node.machine.earlier_member()") == "None", WAIT, "a has heard c")
     members.kill("c")
     assert a_week_after_noon("a") == a_week_after_noon("b") == WITH_ZONE
 
@@ -130,7 +123,7 @@ def test_the_decimal_context_counts_when_all_members_are_upgraded(members):
         members.do(name, "diary.cents()")
         members.expect("diary.last()", "0.12")
     members.start("c")
-    repeat_until(lambda: members.ask("c", "diary.cents() or diary.last()") == "0.13")
+    wait_until(lambda: members.ask("c", "diary.cents() or diary.last()") == "0.13", WAIT, "the context counts")
     members.expect("diary.entries[:3] + diary.entries[-1:]", "['0.12', '0.12', '0.12', '0.13']")
 
 
@@ -140,7 +133,7 @@ def test_a_member_that_needs_a_state_waits_for_the_last_upgrade(members):
     members.start("a")
     members.do("a", "diary.book()")
     members.start("b", DIARY_FEE="1")
-    repeat_until(lambda: "c runs decree 0.3.0" in members.ask("b", "diary.with_timeout(0.2).last()"))
+    wait_until(lambda: "c runs decree 0.3.0" in members.ask("b", "diary.with_timeout(0.2).last()"), WAIT, "b says why it waits")
     members.do("c", "diary.book()")
     members.start("c")
     members.do("b", "diary.book()")
@@ -178,7 +171,7 @@ def test_the_way_back_stays_open(members):
     members.do("a", "diary.book()")
     members.expect("diary.last() and diary.node.save()", "None")
     members.start("c", is_released=True)
-    repeat_until(lambda: "c runs" in members.ask("a", "diary.node.machine.earlier_member()"))
+    wait_until(lambda: "c runs" in members.ask("a", "diary.node.machine.earlier_member()"), WAIT, "a has heard c")
     members.do("a", "diary.note(NOON)")
     members.start("ab", is_released=True)
     members.expect("diary.entries[0], diary.a_week_later()", f"(10, '{WITH_OFFSET}')")
