@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* backend.c -- makes ids of 64 bits from names, so that all members know them; finds members, and
- * the leases that a command is about. */
+/* backend.c -- derives 64-bit ids from names, so that all members compute the same ones. It also
+ * finds members, and the leases that a command affects.
+ */
 #include "backend.h"
 
 #include <assert.h>
@@ -74,7 +75,8 @@ static void count_lease(struct backend *backend, enum command_op op)
     backend->leases_expired += op == COMMAND_LEASE_EXPIRE;
 }
 
-/* Reads the op before it decodes the command: most commands are about keys. */
+/* Checks the op byte before decoding the command, because most commands are about keys and need no
+ * decoding here. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result)
 {

@@ -19,10 +19,10 @@
 #include "kv.h"
 
 enum lease_event {
-    LEASE_RENEWED = 1, /* or granted */
+    LEASE_RENEWED = 1, /* also for a new grant */
     LEASE_ENDED,
     LEASE_CHECKPOINTED, /* its remaining time is in the log */
-    LEASE_QUESTIONED    /* a member asks for its remaining time */
+    LEASE_QUESTIONED    /* a member asks for the lease's remaining time */
 };
 
 enum backend_role {
@@ -46,8 +46,8 @@ struct backend {
     uint64_t repairs;       /* how often this member has been repaired */
     /* the promotions that MemberPromote has asked for at this member */
     uint64_t promotions, promotions_failed;
-    /* Called for each lease that a command is about, after it was applied; there may be no such
-     * lease. May be NULL. */
+    /* Called for each lease that a command names, after the command was applied. The lease need not
+     * exist. May be NULL. */
     void (*on_lease_event)(void *context, int64_t id, enum lease_event event);
     void *lease_context;
     /* Called for each auth command that was applied without an error. May be NULL. */
@@ -56,24 +56,28 @@ struct backend {
     /* Called for each command that was applied without an error, with its size. May be NULL. */
     void (*on_command)(void *context, size_t size, const struct kv_result *result);
     void *command_context;
-    /* Likewise for each command about leases or users, for the streams of backups. May be NULL. */
+    /* Called in the same way for each command about leases or users, for the streams of backups.
+     * May be NULL. */
     void (*on_side_command)(void *context, const struct command *command);
     void *side_context;
     /* Counts how often another store, with a later revision, has replaced the store. Services that
      * keep revisions or leases between turns check it for a change. */
     uint64_t store_changes;
-    uint64_t leases_granted, leases_revoked, leases_expired; /* expired ones are revoked too */
+    /* An expired lease also counts as revoked. */
+    uint64_t leases_granted, leases_revoked, leases_expired;
     const struct annex_source
         *annex; /* the state beside the store, for snapshots; NULL: there is none */
     const uint64_t *spoiled_reads; /* see kv_mend.h; NULL: the store has no files */
     struct member_memory *memory;  /* NULL: there is no budget of memory */
-    /* Reads the node's metrics. Returns false if there is no node now. NULL: there is never one. */
+    /* Reads the node's metrics. Returns false if there is no node now. It is NULL for a backend
+     * that never has a node. */
     bool (*metrics)(struct backend *backend, struct host_metrics *ret_metrics);
 };
 
 struct backend_status {
-    uint64_t leader_id;            /* 0: none known */
-    bool expects_leader;           /* one is known, or the voters have just changed and elect one */
+    uint64_t leader_id; /* 0: none known */
+    /* A leader is known, or the voters have just changed and are electing one. */
+    bool expects_leader;
     uint64_t term;                 /* the round of the leader's ballot */
     uint64_t decided;              /* slots known to be decided */
     uint64_t applied;              /* slots applied to the store */
@@ -96,7 +100,8 @@ struct backend_status {
     const char *trouble;
 };
 
-/* Called once; reply is borrowed for the call. error: 0, or LOST, and then reply is NULL. */
+/* Called once. `reply` is borrowed for the call. `error` is 0 or LOST, and with LOST `reply` is
+ * NULL. */
 typedef void backend_replied(void *argument, int error,
                              const struct decree_register_message *reply);
 
@@ -115,7 +120,7 @@ struct backend_ops {
      * CLOSED. */
     int (*read)(struct backend *backend, decree_done *done, void *argument);
 
-    /* The store as of now. */
+    /* Returns the current store. */
     const struct kv *(*kv)(struct backend *backend);
 
     /* Performs a txn that only reads, on the store as it is now. The outcome is borrowed until the
@@ -138,8 +143,8 @@ struct backend_ops {
     int (*call_acceptor)(struct backend *backend, const struct decree_register_message *message,
                          backend_replied *done, void *argument);
 
-    /* Whether a command of this size fits into the store. If not, the alarm NOSPACE is raised. To
-     * be called before propose. */
+    /* Returns true if a command of this size fits into the store. Otherwise it raises the alarm
+     * NOSPACE. Call it before propose(). */
     bool (*room)(struct backend *backend, size_t size);
 
     /* Returns true if a command that adds this many bytes may be proposed now, and then counts it.
@@ -154,7 +159,8 @@ struct backend_ops {
     /* Asks another member to lead, if this one does. The message may be lost. */
     void (*hand_over)(struct backend *backend, uint64_t member_id);
 
-    /* The members; borrowed until the next turn. NULL: there is no node now. */
+    /* Returns the members, which are borrowed until the next turn, or NULL if there is no node
+     * now. */
     const struct roster *(*roster)(struct backend *backend);
     struct engine_progress (*progress)(struct backend *backend, decree_node_id member);
 
@@ -168,8 +174,8 @@ struct backend_ops {
     /* Returns false if a member may run the release 0.3.0 or an earlier one. */
     bool (*all_are_after_0_3)(struct backend *backend);
 
-    /* As engine_change(); strict and learners_max are set from the server's settings. Errors, without a
-     * call of done: FULL, NOMEM, CLOSED. */
+    /* Works like engine_change(); strict and learners_max are set from the server's settings.
+     * Errors, without a call of done: FULL, NOMEM, CLOSED. */
     int (*change_members)(struct backend *backend, struct roster_change *change,
                           uint64_t timeout_ns, engine_changed *done, void *argument);
 };
@@ -179,7 +185,7 @@ struct backend_ops {
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result);
 
-/* The role of a member of the roster, as far as this member knows. */
+/* Returns the role of a member of the roster, as far as this member knows. */
 enum backend_role backend_role_of(struct backend *backend, const struct roster_member *member);
 
 static inline bool backend_role_is_learner(enum backend_role role)
@@ -187,11 +193,11 @@ static inline bool backend_role_is_learner(enum backend_role role)
     return role == BACKEND_LEARNER || role == BACKEND_JOINING || role == BACKEND_IN_DOUBT;
 }
 
-/* NULL: no member has this public id. Borrowed until the next turn. */
+/* Returns the member with this public id, or NULL. It is borrowed until the next turn. */
 const struct roster_member *backend_find_member(struct backend *backend, uint64_t member_id);
 
-/* Ids of a cluster and its founders, as clients see them: the same on every member and after every
- * restart. Never 0. */
+/* These return the ids that clients see for a cluster and its founders. They are the same on every
+ * member and after every restart, and never 0. */
 uint64_t backend_cluster_id(const char *cluster_token);
 uint64_t backend_member_id(const char *cluster_token, const char *member_name);
 

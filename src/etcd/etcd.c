@@ -21,10 +21,12 @@
 #include "watch_hub.h"
 
 #define LEASE_SECONDS_MIN 2u
+/* This default is etcd's: 5 s plus two election timeouts of one second. */
 #define REQUEST_TIMEOUT_MS 7000u
 /* After this many election timeouts without a leader, the streams that require one are ended. */
 #define LEADERLESS_ELECTIONS 3u
 #define LEADERLESS_CHECKS 10u /* The member checks for a leader this many times in that period. */
+/* The lack of a leader is logged at most once in this time. */
 #define LEADERLESS_LOG_MS 60000u
 /* As in etcd, a message may exceed the limit of a request by this much. */
 #define MESSAGE_OVERHEAD_BYTES ((size_t)512 * 1024)
@@ -98,8 +100,8 @@ static void check_for_leader(struct task *task)
 
 /* ---- admission ---- */
 
-/* A new stream is admitted for as long as open streams go on without a leader:
- * when a leader dies, its clients come to the other members at once, while these are still
+/* A new stream is admitted without a leader for as long as open streams may continue without one.
+ * When a leader dies, its clients come to the other members at once, while these are still
  * electing. */
 static bool finds_leader(struct grpc_call *call)
 {
@@ -113,7 +115,8 @@ static bool finds_leader(struct grpc_call *call)
     return status.expects_leader;
 }
 
-/* Some reader has got a damaged value since the call began (kv_mend.h), so its next message may have that. */
+/* Fails a call whose next message may contain a damaged value, because some reader has got one
+ * since the call began (kv_mend.h). */
 static void spoil(struct grpc_call *call)
 {
     if (call_method(call)->shows != SHOWS_VALUES)
@@ -207,7 +210,8 @@ static int make_parts(struct etcd *etcd)
     return services->watch_hub == NULL || services->lessor == NULL ? DECREE_NOMEM : error;
 }
 
-/* A call with another method's row would need that method's right. */
+/* Checks that method_table has the server's order. A call that got another method's row would be
+ * checked against that method's right. */
 static bool has_rows_in_order(const struct grpc_server *grpc)
 {
     const struct grpc_method_counters *method;

@@ -49,10 +49,11 @@ struct etcd_options {
     uint32_t turn_steps_max;      /* see tasks_init() */
     size_t watch_fragment_bytes;  /* 0: 2 MiB, as etcd */
     size_t stream_unsent_bytes_max; /* 0: 1 MiB */
-    /* The flags that a new member needs to be like this one, each after a space. NULL: none.
-     * If the text ends with a slash, the name of the new member completes that path. */
+    /* The flags that a new member needs to match this one, each after a space. May be NULL. If the
+     * text ends with a slash, the name of the new member completes that path. */
     const char *shared_flags;
-    const char *root_hash; /* the member gives root this password once it can; NULL: it does not */
+    /* If set, the member gives root this password as soon as it can. */
+    const char *root_hash;
     struct auto_compaction_options compaction;
 };
 
@@ -75,7 +76,7 @@ void etcd_follow(struct etcd *etcd);
 /* Calls etcd_follow(), and then runs tasks until the budget of a turn is used. */
 void etcd_turn(struct etcd *etcd);
 
-/* When the next turn has to come, by the ports' clock; 0: at once. */
+/* Returns the time at which the next turn is due, by the ports' clock, or 0 for at once. */
 uint64_t etcd_next_ms(const struct etcd *etcd);
 
 /* Ends all streams, so that their clients move, and begins no work of its own any more. Other calls go on. */

@@ -86,7 +86,8 @@ enum etcd_error etcd_error_of_kv(enum kv_error error)
         return ETCD_OUT_OF_TURN;
     case KV_DAMAGED:
         return ETCD_DAMAGED;
-    case KV_MALFORMED: /* the server has made the command, so this is a member that is not ours */
+    /* A server has encoded the command, so it came from a member that is not decree's. */
+    case KV_MALFORMED:
         return ETCD_STOPPED;
     }
     assert(false);

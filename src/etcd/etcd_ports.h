@@ -28,8 +28,8 @@ struct sha256;
  */
 struct password_work {
     char password[PASSWORD_BYTES_MAX + 1];
-    char known[PASSWORD_HASH_BYTES + 1]; /* gives salt and cost; empty: a new salt is drawn */
-    uint32_t cost;                       /* with a new salt */
+    char known[PASSWORD_HASH_BYTES + 1]; /* supplies salt and cost; if empty, a new salt is drawn */
+    uint32_t cost;                       /* is used only with a new salt */
     char hash[PASSWORD_HASH_BYTES + 1];  /* the result; empty after a failure */
 };
 
@@ -42,7 +42,8 @@ struct etcd_crypto {
     /* HMAC with SHA-256. Returns false if out of memory. */
     bool (*mac)(const uint8_t key[SHA256_BYTES], const void *data, size_t size,
                 uint8_t ret_mac[SHA256_BYTES]);
-    void (*hash_password)(void *work); /* a struct password_work; any thread may call it */
+    /* Hashes a struct password_work. Any thread may call it. */
+    void (*hash_password)(void *work);
 };
 
 struct jwt_keys;
@@ -55,7 +56,7 @@ struct jwt_claims {
 };
 
 struct etcd_jwt {
-    const struct jwt_keys *keys; /* NULL: the member has simple tokens, and needs none of these */
+    const struct jwt_keys *keys; /* NULL if the member uses simple tokens */
     bool can_sign;
     uint64_t life_seconds;
     /* Returns the token, which the caller wipes and frees; NULL if out of memory. Any thread may call it. */
@@ -85,7 +86,8 @@ struct auth_job {
     void *data;    /* run() may get a copy, which is copied back */
     size_t size;
     void (*run)(void *data);
-    /* run() touches nothing but the copy, and may go on while the process ends: closing does not wait. */
+    /* Set this if run() touches only the copy. Closing then does not wait for the job, which may
+     * still run while the process ends. */
     bool may_be_abandoned;
     bool (*is_wanted)(struct auth_job *job); /* asked right before the job runs */
     /* Called once, on the services' thread, maybe before add_job() returns. It adds no job. */
@@ -116,7 +118,7 @@ struct etcd_ports {
     void *context;
     /* Returns the time since 1970, which may jump. Only tokens depend on it. */
     uint64_t (*wall_ms)(void *context);
-    /* Fills bytes that nobody can guess. Returns false if there are none. */
+    /* Fills the buffer with unpredictable bytes. Returns false if none are available. */
     bool (*random)(void *context, void *bytes, size_t size);
     /* Jobs that are left after etcd_has_stopped() have to end before etcd_free(). */
     void (*add_job)(void *context, enum auth_job_kind kind, struct auth_job *job);
@@ -135,8 +137,8 @@ static inline uint64_t etcd_wall_ms(const struct etcd_ports *ports)
     return ports->wall_ms(ports->context);
 }
 
-/* For ids of leases, and for hash tables whose keys clients choose: a client that knows the hash could
- * choose keys that collide, and keep the member busy with them. */
+/* Returns a random number for the id of a lease, or for a hash table whose keys clients choose. A
+ * client that knows the hash could choose keys that collide, and keep the member busy with them. */
 static inline uint64_t etcd_random(const struct etcd_ports *ports)
 {
     uint64_t number;

@@ -7,8 +7,9 @@
 #include "services.h"
 
 #define QUORUM_MS_DEFAULT 5000u
-/* A burst may fill the registers' queue for a moment. A call that finds it full for longer is part of a flood. Large
- * requests may wait longer, because flow control bounds their number. */
+/* A call waits this long for room in the registers' queue. A burst may fill the queue briefly, but
+ * a call that finds it full for longer is part of a flood. Large requests may wait longer, because
+ * flow control bounds their number. */
 #define FULL_WAIT_MS 1000u
 #define LARGE_BYTES 65536u
 
@@ -119,7 +120,8 @@ uint64_t kept_call_register_ms(const struct grpc_call *call)
                              : QUORUM_MS_DEFAULT - QUORUM_MS_DEFAULT / 8;
 }
 
-/* A call that the registers take keeps at least half of its client's time. */
+/* A call waits for at most half of its timeout, so that the registers have the other half to answer
+ * it. */
 bool kept_call_may_wait(const struct grpc_call *call)
 {
     uint64_t age_ms = grpc_age_ms(call);
@@ -135,7 +137,7 @@ void kept_call_refuse_flood(struct grpc_call *call)
               "too many requests; nothing was done, so try again later");
 }
 
-/* ---- calls that go on in steps ---- */
+/* ---- calls that run in several steps ---- */
 
 static void deferred_call_drop(struct task *task)
 {

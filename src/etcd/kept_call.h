@@ -23,15 +23,16 @@ enum kept_call_state {
     KEPT_CALL_REFUSED, /* it refused the operation: the handler answers with the error */
 };
 
-/* error: what the backend returned. Unless the call waits, it is not kept any more. */
+/* Settles a kept call according to `error`, which the backend has returned. Unless the call waits,
+ * it is not kept any more. */
 enum kept_call_state kept_call_settle(struct grpc_call *call, int error);
 
 /* As kept_call_settle(), for handlers that answer with etcd's errors: if the operation was refused, the call is
  * answered here. Returns what the handler has to return: 0, or FULL. */
 int kept_call_offered(struct grpc_call *call, int error);
 
-/* The same for a change of members, which does not wait for room: changes are made one at a time, so the wait would
- * end in a time-out. */
+/* Does the same for a change of members, which does not wait for room. Changes are made one at a
+ * time, so the wait would end in a time-out. */
 int kept_call_offered_change(struct grpc_call *call, int error);
 
 /* Keeps the call until the store shows all that was decided before. The function `then` answers it. It
@@ -40,31 +41,31 @@ int kept_call_offered_change(struct grpc_call *call, int error);
 typedef void kept_call_then(struct grpc_call *call);
 int kept_call_read(struct grpc_call *call, kept_call_then *then);
 
-/* For done(). Returns true if the call is to be answered now; false if its client has gone, or it
- * was answered with the error. */
+/* Call this from done(). Returns true if the call is to be answered now. Returns false if its
+ * client has gone, or it was answered with the error. */
 bool kept_call_resume(struct grpc_call *call, int error);
 
-/* For a resumed call that has changed nothing. Returns true if the store has got another master meanwhile: the call then passes
- * admit() again, which sends it to the side that serves. */
+/* Use this for a resumed call that has changed nothing. Returns true if the store has got another
+ * master meanwhile. The call then passes admit() again, which sends it to the side that serves. */
 bool kept_call_follows_store(struct grpc_call *call);
 
 #define KEPT_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"
 
-/* How long a call of a register may still wait for a quorum. The time ends a little before the
- * client's deadline, so that the client gets the text above. */
+/* Returns how long a call of a register may still wait for a quorum. The time ends a little before
+ * the client's deadline, so that the client gets the text above. */
 uint64_t kept_call_quorum_ms(const struct grpc_call *call);
 
-/* The same for a call that is given to the registers now. Without a deadline of the client's, the time for which
- * flow control has held the request back does not count. */
+/* Returns the same for a call that is given to the registers now. If the client has set no
+ * deadline, the time for which flow control has held the request back does not count. */
 uint64_t kept_call_register_ms(const struct grpc_call *call);
 
-/* Whether a call of a register that finds no room may wait for it. */
+/* Returns true if a call of a register that finds no room may wait for it. */
 bool kept_call_may_wait(const struct grpc_call *call);
 
 /* Answers a call of a register that has waited too long, and logs that. */
 void kept_call_refuse_flood(struct grpc_call *call);
 
-/* etcd's error for an error of the backend. */
+/* Returns etcd's error for an error of the backend. */
 enum etcd_error etcd_error_of_backend(int error);
 
 /* ---- calls that go on in steps, as tasks ---- */
@@ -78,15 +79,15 @@ enum deferred_state {
 /* Embedded in a struct that the owner has allocated, and frees in the last step. */
 struct deferred_call {
     struct task task;
-    struct grpc_call *call; /* kept */
+    struct grpc_call *call; /* the call, which is kept */
     /* Does a bounded piece of work. stop means that nobody waits for the answer, or that the server
      * closes. The step is then the last one, and must return DEFERRED_DONE. */
     enum deferred_state (*step)(struct deferred_call *deferred, bool stop);
     bool is_bulk; /* see tasks_note_bulk() */
 };
 
-/* call and step are set; the first step comes later. After tasks_stop(), the only step comes at once,
- * with stop. */
+/* The caller sets `call` and `step`. The first step runs later. After tasks_stop(), the only step
+ * comes at once, with stop. */
 void deferred_call_add(struct deferred_call *deferred);
 
 /* The last step calls this. Returns true if the step has to answer the call now. If `late` is set,

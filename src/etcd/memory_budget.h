@@ -21,7 +21,7 @@ struct memory_supply {
     uint64_t limit_bytes;
     uint64_t
         address_bytes; /* limit of the address space, which mapped files take too; UINT64_MAX: none */
-    uint64_t stack_bytes;   /* of threads, if the limit counts their unused parts */
+    uint64_t stack_bytes;   /* the threads' stacks, if the limit counts their unused parts */
     uint64_t message_bytes; /* the largest request of a client */
 };
 
@@ -45,7 +45,7 @@ struct memory_budget {
     uint64_t answers, connection_answers; /* unsent answers: in all, and of one connection */
     uint64_t stream_answers;              /* unsent answers of one stream */
     uint64_t whole_answer;                /* A larger answer is sent while it is being read. */
-    uint64_t whole_event;                 /* the same for a response of a watch */
+    uint64_t whole_event;                 /* like whole_answer, for a response of a watch */
     uint32_t streams;                     /* the number of open calls */
     /* This is for answers that wait, and ranges being sorted. Beyond it they use files. */
     uint64_t spools;
@@ -53,7 +53,7 @@ struct memory_budget {
 
 struct memory_budget memory_budget_divide(struct memory_supply supply);
 
-/* The most that the parts take together, with the program itself and the stacks. */
+/* Returns the most memory that the parts take together, with the program itself and the stacks. */
 uint64_t memory_budget_sum(const struct memory_budget *budget, struct memory_supply supply);
 
 struct logger;

@@ -29,21 +29,28 @@ struct ProtobufCServiceDescriptor;
 enum rights_need {
     RIGHTS_NOBODY = 1,
     RIGHTS_USER,
-    RIGHTS_LISTING, /* a user, unless the list of members is public */
-    RIGHTS_KEYS,    /* a user whose JWT is not outdated; the handler judges the keys */
+    RIGHTS_LISTING, /* needs a user, unless the list of members is public */
+    /* Needs a user whose JWT is not outdated. The handler checks the keys. */
+    RIGHTS_KEYS,
     RIGHTS_ROOT,
-    RIGHTS_BY_HANDLER, /* the handler judges the proof too, because it refuses in its own way */
+    /* The handler checks the token too, because it refuses in its own way. */
+    RIGHTS_BY_HANDLER,
 };
 
-/* What ends a wait for the cluster's users and roles, apart from a read: see rights_barrier.h. */
+/* Says what ends a call's wait for the cluster's users and roles, besides a completed read; see
+ * rights_barrier.h. */
 enum rights_wait {
     RIGHTS_WAIT_NEVER = 0,
-    RIGHTS_WAIT_BRIEFLY,  /* goes on after a second, and at once if no leader is known */
-    RIGHTS_WAIT_READ,     /* fails when the request times out */
-    RIGHTS_WAIT_HEALTHY,  /* fails after a second if this member hears no quorum */
-    RIGHTS_WAIT_QUORUM,   /* goes on if this member has applied all that a quorum has reported */
-    RIGHTS_WAIT_VOTE,     /* likewise, or if it has never had users and shows no sign of lagging */
-    RIGHTS_WAIT_OR_ALONE, /* goes on after a second, unless there are signs that this member lags */
+    RIGHTS_WAIT_BRIEFLY, /* continues after a second, or at once without a leader */
+    RIGHTS_WAIT_READ,    /* fails when the request times out */
+    RIGHTS_WAIT_HEALTHY, /* fails after a second if this member hears no quorum */
+    /* Continues if this member has applied all that a quorum has reported. */
+    RIGHTS_WAIT_QUORUM,
+    /* Like RIGHTS_WAIT_QUORUM, but also continues if the member has never had users and shows no
+     * sign of lagging. */
+    RIGHTS_WAIT_VOTE,
+    /* Continues after a second, unless there are signs that this member lags. */
+    RIGHTS_WAIT_OR_ALONE,
 };
 
 /* The wording of a refusal, in which etcd's services differ. */
@@ -57,18 +64,20 @@ enum rights_wording {
 /* Each method has its own grpc_server_* metrics. Some also count in etcd's sums. */
 enum method_metric { METHOD_IN_NO_SUM = 0, METHOD_WRITES, METHOD_READS, METHOD_RENEWALS };
 
-/* Where a request has the keys under which its load is counted. The key is its first field, and the end of a range its
- * second. */
+/* Says where a request has the keys for which its load is counted. The key is its first field, and
+ * the end of a range its second. */
 enum method_keys { METHOD_HAS_NO_KEYS = 0, METHOD_HAS_KEY, METHOD_HAS_RANGE, METHOD_HAS_TXN };
 
-/* Whether the method takes the token of a login that a member has checked without a quorum. */
+/* Says whether the method accepts the token of a login that a member has checked without a
+ * quorum. */
 enum method_alone { ALONE_NEVER = 0, ALONE_IF_STALE_LOGINS, ALONE_ALWAYS };
 
 /* What an answer can show of the stored keys. A member that has lost a slab file refuses all but SHOWS_NO_KEYS, and a
  * damaged value ends the calls with SHOWS_VALUES. */
 enum method_shows { SHOWS_VALUES = 0, SHOWS_KEYS, SHOWS_NO_KEYS };
 
-/* Whether the method checks a password and issues a token. Without a leader, LOGIN_ALSO_ALONE skips the read and the log. */
+/* Says whether the method checks a password and issues a token. Without a leader, LOGIN_ALSO_ALONE
+ * skips the read and the log. */
 enum method_login { METHOD_IS_NO_LOGIN = 0, LOGIN_WITH_QUORUM, LOGIN_ALSO_ALONE };
 
 /* A few methods have a histogram of their own among etcd's metrics. */
@@ -89,7 +98,8 @@ struct method {
     int (*handle)(struct grpc_call *call, const uint8_t *message, size_t size);
     const struct grpc_stream_handler *stream;
     enum rights_need need;
-    enum rights_wait wait; /* before the handler runs, also while authentication seems off */
+    /* The wait before the handler runs. It also applies while authentication seems to be off. */
+    enum rights_wait wait;
     enum rights_wording wording;
     bool on_learner;  /* a learner serves it; as in etcd, such a method needs no other member */
     bool reads_first; /* the handler checks the proof after a linearizable read of its own */
@@ -102,8 +112,9 @@ struct method {
     enum method_moves moves;
     enum method_login login;
     enum method_timed timed;
-    bool is_repeatable; /* it moves with the store, and a second call of it does no harm */
-    bool copies_store;  /* it answers with all of this member's store */
+    /* It moves with the store, and repeating the call does no harm. */
+    bool is_repeatable;
+    bool copies_store; /* it answers with all of this member's store */
     /* Tools call this method to observe the load, so its calls count as load only in a flood. */
     bool observes;
     const char *audit;        /* its event in the audit log; NULL: it has none */
@@ -351,11 +362,12 @@ METHODS_DECLARE(MEMBERS_METHODS)
 METHODS_DECLARE(REGISTER_METHODS)
 METHODS_DECLARE(ABOUT_METHODS)
 
-extern const struct method method_table[];                               /* ends with a NULL path */
-extern const struct grpc_route *const method_routes;                     /* likewise */
+extern const struct method method_table[];           /* ends with a NULL path */
+extern const struct grpc_route *const method_routes; /* ends with a NULL path too */
 extern const struct ProtobufCServiceDescriptor *const method_services[]; /* ends with NULL */
 
-/* Whether a path is one of keys, watches, leases or locks. It may be that of a service: "/package.Service/". */
+/* Returns true if the path belongs to keys, watches, leases or locks. It may be the path of a whole
+ * service, "/package.Service/". */
 static inline bool method_path_has_data(const char *path)
 {
     size_t size = strlen(path);

@@ -2,7 +2,7 @@
 /* service_feature.h -- the hooks of the services: how a feature takes part in a member's calls and turns.
  *
  * src/features/feature_list.h names the features. Each is opened with the services, and then sets the hooks that it needs. Its
- * methods are rows in the form of method_table.h. It hears of applied commands through struct backend.
+ * methods are rows in the form of method_table.h. It learns of applied commands through struct backend.
  */
 #ifndef DECREE_ETCD_SERVICE_FEATURE_H
 #define DECREE_ETCD_SERVICE_FEATURE_H
@@ -19,24 +19,25 @@ struct services;
 
 enum admit_verdict {
     ADMISSION_GOES_ON = 1, /* The feature has no interest in the call. */
-    ADMISSION_TAKEN,       /* The feature handles the call, and judges its rights too. */
+    ADMISSION_TAKEN,       /* The feature handles the call, and also checks its rights. */
     ADMISSION_REFUSED      /* The feature has answered the call. */
 };
 
 /* Each hook may be NULL, and belongs to one feature at most. The feature may change it at any time. */
 struct service_hooks {
-    /* Sees each call before its caller is identified. */
+    /* Is called for each call before the caller is identified. */
     enum admit_verdict (*admit)(struct grpc_call *call);
-    /* Comes after each turn of the backend, before watches and leases see the store. */
+    /* Is called after each turn of the backend, before watches and leases see the store. */
     void (*follow)(void *follower);
     void *follower;
-    /* Hears of each deletion that a client's call has caused, before its answer. */
+    /* Is called for each deletion that a client's call has caused, before the call is answered. */
     void (*on_deletion)(const struct grpc_call *call, int64_t revision, uint64_t keys);
-    /* Returns why calls fail although the cluster is sound, as a static clause that anybody may read; otherwise NULL. */
+    /* Returns why calls fail although the cluster is healthy, or NULL. The text is static, and may
+     * be shown to any client. */
     const char *(*outage)(const struct services *services);
     /* Likewise, but for a danger to the data that needs the operator although calls succeed. */
     const char *(*danger)(const struct services *services);
-    /* These two give numbers to the metrics. */
+    /* These two supply values for the metrics. */
     uint64_t (*slow_requests)(const struct services *services);
     uint64_t (*link_breaks)(const struct services *services, uint64_t member_id);
 };
@@ -47,7 +48,7 @@ struct service_parts {
     struct service_hooks *hooks;
     struct grpc_server *calls;
     const struct logger *logger;
-    const void *port; /* what the driver gives to this feature; NULL: nothing */
+    const void *port; /* what the server or simulator passes to this feature, or NULL */
 };
 
 struct service_feature {
@@ -55,13 +56,14 @@ struct service_feature {
     int (*open)(const struct service_parts *parts, void **ret_state);
     /* Ends the feature's calls, before the tasks stop. May be NULL. */
     void (*stop)(void *state);
-    /* Comes after the tasks have stopped, and the calls are freed. */
+    /* Is called after the tasks have stopped and the calls are freed. */
     void (*free)(void *state);
 };
 
 extern const struct service_feature *const service_features[]; /* ends with NULL */
 
-/* Returns the place of a feature in that list. Its port (etcd.h) and its state (services.h) have the same place. */
+/* Returns the index of a feature in that list. Its port (etcd.h) and its state (services.h) have
+ * the same index. */
 size_t service_feature_place(const struct service_feature *feature);
 
 #endif

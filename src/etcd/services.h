@@ -34,8 +34,9 @@ struct services {
     struct large_answers *large_answers;
     struct members_observers *members_observers;
     struct service_hooks hooks;
-    void *features[SERVICE_FEATURES_MAX]; /* their states: see service_feature.h */
-    const char *shared_flags;             /* see etcd.h */
+    /* The state of each feature; see service_feature.h. */
+    void *features[SERVICE_FEATURES_MAX];
+    const char *shared_flags; /* see etcd.h */
     int64_t lease_seconds_min;
     struct register_load *register_load;
     uint32_t request_timeout_ms;

@@ -3,9 +3,10 @@
  *
  *     X(field, kind, default, fields of struct flag_row that differ from zero)
  *
- * A row makes the field of struct settings. `decree serve` makes the rest from it: flags, variable, key of the
- * configuration file, checks, --help, and from that the manual page and the completions. flag_rows.h in
- * src/cmd/serve/ explains the fields of a row, and CONTRIBUTING.md shows how to add one.
+ * A row makes the field of struct settings. `decree serve` derives the rest from the row: the flags, the
+ * environment variable, the key in the configuration file, the checks and --help. The manual page and the
+ * completions are made from --help. flag_rows.h in src/cmd/serve/ explains the fields of a row, and
+ * CONTRIBUTING.md shows how to add one.
  *
  * The table is here because the services read it too, as call_settings(call), also in the simulator.
  *
@@ -18,7 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The kinds. A path is a text that is not empty, and a time is kept in milliseconds. */
+/* The C type of each kind of setting. A path is a text that is not empty, and a time is kept in
+ * milliseconds. */
 #define SETTING_TYPE_TEXT const char *
 #define SETTING_TYPE_PATH const char *
 #define SETTING_TYPE_SWITCH bool
@@ -26,7 +28,7 @@
 #define SETTING_TYPE_LONG int64_t
 #define SETTING_TYPE_TIME uint64_t
 
-/* A flag of etcd that protects a port. A new member needs it too. */
+/* Marks a flag of etcd that protects a port. A new member needs the same flag. */
 #define SETTING_GUARDS .group = GROUP_SECURITY, .sharing = SHARED_AS_GIVEN
 
 /* clang-format off */
@@ -306,7 +308,7 @@ struct settings {
     SETTING_TABLE(SETTING_FIELD)
 };
 
-/* struct settings settings = {SETTINGS_DEFAULTS}; */
+/* Use it as an initializer: struct settings settings = {SETTINGS_DEFAULTS}; */
 #define SETTINGS_DEFAULTS SETTING_TABLE(SETTING_DEFAULT)
 
 #endif

@@ -8,8 +8,8 @@
 
 #include "utf8.h"
 
-/* Returns the size of the first character, or 0 if a terminal would obey it: controls, and the marks for lines and
- * for the direction of writing. */
+/* Returns the size of the first character, or 0 if a terminal would interpret it. Those are control
+ * characters, line separators and the marks for the direction of writing. */
 static size_t printable_size(const uint8_t *text, size_t size)
 {
     size_t bytes = utf8_character(text, size);
@@ -54,7 +54,7 @@ struct shown shown_text(const char *text)
     return shown_bytes(text, strlen(text));
 }
 
-/* One decimal below ten. */
+/* Formats the number in the given unit. Values below ten get one decimal. */
 static struct shown shown_in(uint64_t number, uint64_t unit, const char *name)
 {
     uint64_t tenths = unit < 10 ? UINT64_MAX

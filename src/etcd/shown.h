@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* shown.h -- users' bytes, sizes and times as short texts that are safe in a log, a terminal and a sentence. */
+/* shown.h -- formats users' bytes, sizes and times as short texts that are safe to put in a log, a terminal or
+ * a sentence.
+ */
 #ifndef DECREE_ETCD_SHOWN_H
 #define DECREE_ETCD_SHOWN_H
 
@@ -20,7 +22,7 @@ struct shown shown_text(const char *text);
 struct shown shown_size(uint64_t bytes); /* "1.2 MiB", as in the flags and the console */
 struct shown shown_time(uint64_t us);    /* "0.4 ms", "12 s", "3 min" */
 
-/* "30 times a second", "12 times a minute", "once a minute"; ms is not 0. */
+/* Formats a rate, such as "30 times a second" or "once a minute". ms must not be 0. */
 struct shown shown_rate(uint64_t count, uint64_t ms);
 
 /* Copies a sentence as far as it fits, with "?" for what is not printable. */

@@ -22,7 +22,7 @@ struct spool_block {
 struct spool { /* the owner sets heap, and zeros the rest */
     const struct allocator *heap;
     struct spool_block *first, *last;
-    size_t size; /* of all that was appended */
+    size_t size; /* the total of all appended bytes */
     size_t sent;
     bool failed;
 };

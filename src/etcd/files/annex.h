@@ -27,7 +27,8 @@
 #define ANNEX_LOG_BUCKET "decreeLog"
 #define ANNEX_REGISTERS_BUCKET "decreeRegisters"
 
-enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS }; /* indexes */
+/* These are used as indexes. */
+enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS };
 
 /* ---- for the writer: a member's log and registers ---- */
 
@@ -54,7 +55,7 @@ struct annex_reader {
     /* Gets the next bytes of a stream. An error ends the reading. */
     int (*take)(void *context, enum annex_stream stream, struct kv_bytes bytes);
 
-    /* Results: */
+    /* These fields are the results. */
     bool has_run_in_etcd;
     uint64_t alarm_count;
     const char *reason; /* the reason for CORRUPT, unless take() has returned that error */

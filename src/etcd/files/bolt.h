@@ -44,7 +44,8 @@ struct bolt_file {
 /* Bytes are borrowed for the call. An error ends the walk. */
 struct bolt_visitor {
     void *context;
-    bool (*enters)(void *context, struct kv_bytes bucket); /* false: its entries are skipped */
+    /* If it returns false, the bucket is skipped. */
+    bool (*enters)(void *context, struct kv_bytes bucket);
     int (*entry)(void *context, struct kv_bytes key, struct kv_bytes value);
 };
 
@@ -55,7 +56,8 @@ struct bolt {
     uint64_t at;         /* the offset of the page that was read last */
     const uint8_t *page; /* while an entry is visited: its copy of the file from that byte on */
     const char *reason;  /* the reason for CORRUPT or VERSION */
-    /* The walk will soon read at this byte, far from the page before. Gets the file's context. NULL after bolt_open(). */
+    /* Announces that the walk will soon read at this offset, far from the previous page. It gets
+     * the file's context. bolt_open() sets it to NULL. */
     void (*expect)(void *context, uint64_t at);
 };
 

@@ -35,8 +35,8 @@ struct level { /* children that have no branch yet */
 
 struct open_leaf {
     uint32_t count;
-    size_t bytes;  /* of the page, without its unused end */
-    size_t filled; /* of data */
+    size_t bytes;  /* the used bytes of the page */
+    size_t filled; /* the used bytes of `data` */
     uint16_t key_sizes[ENTRIES_MAX];
     uint32_t value_sizes[ENTRIES_MAX];
     uint8_t data[BOLT_LEAF_BYTES];
@@ -48,7 +48,7 @@ struct written_bucket {
 };
 
 struct bolt_writer {
-    bool is_writing; /* the second pass */
+    bool is_writing; /* this is the second pass */
     uint64_t next_page;
     struct written_bucket buckets[BOLT_WRITTEN_BUCKETS_MAX];
     uint32_t bucket_count, level_count;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* bolt_writer.h -- writes a file of bbolt (bolt.h) as a stream, with the same 400 KiB of memory for any size.
+/* bolt_writer.h -- writes a file of bbolt (bolt.h) as a stream, with 400 KiB of memory however large the file is.
  *
  * The file begins with its size and the number of its last page. So the caller passes all entries twice. The first pass only
  * measures them.
@@ -23,7 +23,7 @@
 
 #define BOLT_PAGE_BYTES 4096u
 #define BOLT_LEAF_BYTES (16u * BOLT_PAGE_BYTES) /* a larger leaf has only one entry */
-#define BOLT_HEAD_BYTES 16u                     /* of a page, and of an element */
+#define BOLT_HEAD_BYTES 16u /* the size of a page's header, and of an element's */
 #define BOLT_WRITTEN_KEY_BYTES_MAX 256u
 #define BOLT_WRITTEN_BUCKETS_MAX 16u
 
@@ -32,11 +32,11 @@ struct bolt_writer;
 struct bolt_writer *bolt_writer_new(void);         /* NULL: no memory */
 void bolt_writer_free(struct bolt_writer *writer); /* NULL is fine */
 
-/* Begins the next bucket. They may come in any order. The name is borrowed until the end. */
+/* Begins the next bucket. Buckets may come in any order. The name is borrowed until the end. */
 void bolt_writer_bucket(struct bolt_writer *writer, const char *name);
 
-/* Adds an entry, whose key is above the bucket's earlier ones. In the second pass, the value follows in parts of
- * BOLT_LEAF_BYTES at most. */
+/* Adds an entry, whose key must be greater than all earlier keys of the bucket. In the second pass,
+ * the value follows in parts of BOLT_LEAF_BYTES at most. */
 void bolt_writer_add(struct bolt_writer *writer, struct kv_bytes key, size_t value_bytes);
 void bolt_writer_value(struct bolt_writer *writer, struct kv_bytes part);
 

@@ -8,8 +8,8 @@
 #include <stdint.h>
 
 struct crc32c {
-    uint32_t sum;            /* of the bytes so far */
-    bool has_instruction;    /* the processor computes it */
+    uint32_t sum;            /* the checksum of the bytes so far */
+    bool has_instruction;    /* the processor has a CRC instruction */
     uint32_t tables[8][256]; /* [n][byte]: the remainder of the byte with n zeros behind it */
 };
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* etcd_database.c -- see etcd_database.h.
  *
- * A first walk reads the buckets auth and meta, because users need the revision of the first, and changes the compacted
- * revision of the second. The second walk reads everything.
+ * A first walk reads the buckets `auth` and `meta`. Loading the users needs the revision in `auth`, and loading the
+ * changes needs the compacted revision in `meta`. The second walk reads everything.
  */
 #include "etcd_database.h"
 
@@ -26,7 +26,8 @@
 
 /* Counts the keys that exist, by their hashes. */
 struct key_set {
-    uint64_t *places; /* 0: free; the lowest bit says that the key exists */
+    /* A hash table. 0 is a free place, and the lowest bit is set if the key exists. */
+    uint64_t *places;
     size_t place_count, used;
     uint64_t existing;
     const struct etcd_database_options *options;
@@ -37,8 +38,8 @@ struct reading {
     const struct etcd_database_options *options;
     struct etcd_database *database;
     struct kv *kv; /* NULL: the file is only checked */
-    int (*take)(struct reading *reading, struct kv_bytes key,
-                struct kv_bytes value); /* of this bucket; may be NULL */
+    /* Handles an entry of the current bucket. May be NULL. */
+    int (*take)(struct reading *reading, struct kv_bytes key, struct kv_bytes value);
     bool has_keys, has_meta, is_auth_enabled;
     uint64_t auth_revision;
     bool has_index;       /* Until then, the store gets the changes in bulk. */
@@ -256,7 +257,8 @@ static int take_alarm(struct reading *reading, struct kv_bytes key, struct kv_by
 
 /* ---- users and roles ---- */
 
-/* etcd refuses tokens from before its last change of users, so all users count as made then. */
+/* etcd refuses tokens from before its last change of users, so all users count as created at that
+ * revision. */
 static int change_auth(struct reading *reading, struct command_auth change)
 {
     struct kv_bytes name = change.user.size > 0 ? change.user : change.role;

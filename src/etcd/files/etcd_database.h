@@ -31,19 +31,19 @@
 #define ETCD_DATABASE_REASON_BYTES 256u
 
 struct etcd_database {
-    /* What `etcdutl snapshot status` prints, in the version that has written the file. Only etcd_database_check() gives
-     * hash and key_count. */
+    /* These fields are what `etcdutl snapshot status` prints, in the version that has written the
+     * file. Only etcd_database_check() gives hash and key_count. */
     uint32_t hash;
     int64_t last_revision; /* the revision of the file's last change, or 0 */
     uint64_t key_count;    /* entries of all buckets; since 3.6, the keys that exist */
     uint64_t bytes;
     char version[ETCD_DATABASE_VERSION_BYTES]; /* empty before 3.6 */
 
-    int64_t revision, compacted; /* of the store */
+    int64_t revision, compacted; /* the revisions of the store */
     uint64_t lease_count, alarm_count;
     uint64_t missing_leases; /* only etcd_database_load() counts them */
 
-    /* After an error: */
+    /* These are set after an error. */
     char reason[ETCD_DATABASE_REASON_BYTES];
     uint64_t reason_at; /* the byte where the page begins */
 };
@@ -52,26 +52,29 @@ struct etcd_database {
  * file, and with a reason CORRUPT, VERSION and TOO_LARGE (users or roles exceed a limit of decree). */
 int etcd_database_check(struct bolt_file file, struct etcd_database *database);
 
-/* The same, and fills a new store. After an error the store can only be freed. */
+/* Checks the file in the same way, and fills a new store. After an error the store can only be
+ * freed. */
 int etcd_database_load(struct bolt_file file, struct etcd_database *database, struct kv *kv);
 
 #define ETCD_PLACE_BYTES 12u
 
 struct etcd_database_options { /* all may be zero */
-    /* For a store whose values nobody reads. Each value of ETCD_PLACE_BYTES or more stays in the database, and the
-     * store gets its place instead: 8 bytes where it begins, and 4 bytes of its size, both little-endian. */
+    /* Set this for a store whose values nobody reads. Each value of ETCD_PLACE_BYTES or more stays
+     * in the database, and the store gets its place instead: 8 bytes where it begins, and 4 bytes
+     * of its size, both little-endian. */
     bool leaves_values;
     void (*expect)(void *context, uint64_t at); /* see struct bolt */
     /* Acts as realloc(), or as free() if size is 0; for the table that counts the keys of a check. */
     void *(*resize)(void *heap, void *block, size_t size);
     void *heap;
-    /* The store then gets all but the changes of keys. These are skipped, or handed out in their order; an error ends that. */
+    /* If skips_changes or take is set, the store gets everything but the changes of keys. These are
+     * skipped, or passed to take() in their order until it returns an error. */
     bool skips_changes;
     int (*take)(void *taker, const struct kv_change *change);
     void *taker;
 };
 
-/* etcd_database_load(), or etcd_database_check() if kv is NULL. */
+/* Works like etcd_database_load(), or like etcd_database_check() if kv is NULL. */
 int etcd_database_read(struct bolt_file file, const struct etcd_database_options *options,
                        struct etcd_database *database, struct kv *kv);
 

@@ -7,6 +7,7 @@
 #include "crc32c.h"
 #include "etcd_history.h"
 
+/* One step hashes at most this many entries and bytes, so that it does not hold up the loop. */
 #define ENTRIES_PER_STEP 512u
 #define BYTES_PER_STEP ((size_t)512 << 10)
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_hash.h -- the number that etcd's HashKV gives for the same history and the same compacted revision.
+/* etcd_hash.h -- computes the hash that etcd's HashKV returns for the same history and the same compacted revision.
  *
  * It is one CRC-32C over the word "key" and the entries of etcd_history.h up to the revision. Of the entries up to the
  * compacted revision, only those count that a read at the hash's revision returns. But if no key exists at that revision, all
- * puts count that the compaction has kept. etcd gives that number once its compaction has ended; decree's never depends on how
- * far a compaction is.
+ * puts count that the compaction has kept. etcd gives that number once its compaction has ended; decree's hash never depends
+ * on the progress of a compaction.
  */
 #ifndef DECREE_ETCD_ETCD_HASH_H
 #define DECREE_ETCD_ETCD_HASH_H
@@ -13,7 +13,7 @@
 
 struct etcd_hasher;
 
-/* These four work as kv_hasher_new() and its functions. */
+/* These four work like kv_hasher_new() and its functions. */
 enum kv_error etcd_hasher_new(const struct kv *kv, int64_t revision,
                               struct etcd_hasher **ret_hasher);
 bool etcd_hasher_step(struct etcd_hasher *hasher);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_history.c -- see etcd_history.h. Keys and values are not copied: an entry's parts lead into the store. */
+/* etcd_history.c -- see etcd_history.h. Keys and values are not copied: an entry's parts point into the store. */
 #include "etcd_history.h"
 
 #include "protobuf_wire.h"

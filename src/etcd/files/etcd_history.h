@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_history.h -- the history of a store as the entries of etcd's bucket `key` (etcd_database.h), for hashes and snapshots.
+/* etcd_history.h -- presents the history of a store as the entries of etcd's bucket `key` (etcd_database.h), for hashes and
+ * snapshots.
  *
  * The bytes are exactly those that etcd writes: fields in the order of their numbers, and none that is zero or empty. The
  * caller pins the store.
@@ -10,31 +11,34 @@
 #include "bytes.h"
 #include "kv_walk.h"
 
-#define ETCD_REVISION_BYTES 17u /* a deletion has one more */
+#define ETCD_REVISION_BYTES 17u /* the key of a deletion has one more byte */
 #define ETCD_ENTRY_PARTS 5u
 
-struct etcd_history { /* may be copied, as a walk */
+struct etcd_history { /* may be copied, like a struct kv_walk */
     struct kv_walk walk;
     bool is_at_keyless, has_passed_keyless;
 };
 
-/* The entry's key, which is the revision, and directly after it the message. It points into itself, and is valid as the bytes of a walk are. */
+/* One entry: its key, which is the revision, directly followed by the message. The struct points
+ * into itself, and stays valid as long as the bytes of a walk do. */
 struct etcd_entry {
-    struct kv_change change; /* without a key for the change of kv_keyless() */
+    /* It has no key if it is the change of kv_keyless(). */
+    struct kv_change change;
     size_t key_bytes, bytes;
     struct kv_bytes parts[ETCD_ENTRY_PARTS];
     uint8_t own[ETCD_REVISION_BYTES + 1 + 6 * (1 + VARINT_BYTES_MAX)];
 };
 
-/* Makes the entry of a change from elsewhere. */
+/* Makes the entry for a change that does not come from this walk. */
 void etcd_entry_init(struct etcd_entry *entry, const struct kv_change *change);
 
-/* As kv_walk_next_head(), kv_walk_add_value() and kv_walk_again(). */
+/* These work like kv_walk_next_head(), kv_walk_add_value() and kv_walk_again(). */
 bool etcd_history_next(struct etcd_history *history, struct etcd_entry *ret_entry);
 void etcd_history_add_value(const struct etcd_history *history, struct etcd_entry *entry);
 void etcd_history_again(const struct etcd_history *history, struct etcd_entry *ret_entry);
 
-/* Returns the entry's bytes from `at` on, as far as they lie together in memory, and size_max at most. */
+/* Returns the entry's bytes from `at` on, as far as they are contiguous in memory, and at most
+ * size_max of them. */
 struct kv_bytes etcd_entry_part(const struct etcd_entry *entry, size_t at, size_t size_max);
 
 void etcd_revision_write(uint8_t data[ETCD_REVISION_BYTES], int64_t main, int64_t sub);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_position.h -- reads how far a database of etcd has followed the log of its member (etcd_wal.h).
+/* etcd_position.h -- reads up to which index an etcd database has applied its member's Raft log
+ * (etcd_wal.h).
  *
  *     meta      "consistent_index" -> 8 bytes, big-endian; "term", since 3.5; "storageVersion", since 3.6
  *     cluster   "clusterVersion" -> text
@@ -11,8 +12,9 @@
 
 struct etcd_position {
     uint64_t index; /* the database has the effects of all entries up to this one */
-    /* It has no effect of a later entry. etcd 3.4 notes the index only with changes of keys and users, so its database may also
-     * have later leases, compactions and alarms. */
+    /* True if the database has no effect of any later entry. etcd 3.4 records the index only with
+     * changes of keys and users, so its database may also have later leases, compactions and
+     * alarms. */
     bool is_exact;
     bool knows_members; /* before 3.6, the bucket "members" may be wrong */
     bool is_blank;      /* no etcd has ever served from it */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_small.h -- the entries of the buckets that have a fixed limit, copied at one moment for etcd_writer.h. */
+/* etcd_small.h -- copies the entries of the buckets whose size is limited, all at one moment, for etcd_writer.h. */
 #ifndef DECREE_ETCD_ETCD_SMALL_H
 #define DECREE_ETCD_ETCD_SMALL_H
 
@@ -8,12 +8,14 @@
 #include "kv.h"
 
 struct small_entry {
-    const char *bucket; /* not NULL: this bucket begins here, and the rest is empty */
+    /* If not NULL, this bucket begins here, and the other fields are empty. */
+    const char *bucket;
     size_t key_bytes;
     struct kv_bytes bytes; /* the key, then the value */
 };
 
-/* Appends all buckets but `key`, `lease`, and the three of annex.h that can be large. The buffer may fail. */
+/* Appends all buckets but `key`, `lease`, and the three of annex.h that can be large. The caller
+ * checks whether the buffer has run out of memory. */
 void etcd_small_copy(const struct kv *kv, struct byte_buffer *copy);
 
 /* Reads the next entry from the copy. Returns false at the end. */

@@ -30,7 +30,7 @@ enum request_field {
 enum op_field { OP_RANGE = 1, OP_PUT, OP_DELETE, OP_TXN };
 enum txn_field { TXN_COMPARE = 1, TXN_SUCCESS, TXN_FAILURE };
 
-/* The effect of a request on the store. Of the parts of a txn, the highest counts. */
+/* The effect of a request on the store. A txn has the highest outcome of its parts. */
 enum outcome { OUTCOME_NOTHING = 1, OUTCOME_CHANGE, OUTCOME_UNKNOWN, OUTCOME_FAILURE };
 
 struct lease_event {
@@ -42,15 +42,18 @@ struct lease_event {
 struct trial {
     const struct etcd_tail_options *options;
     const struct kv *kv;
-    uint64_t index;   /* of the request */
-    uint64_t started; /* the last committed entry by which this member has announced a start */
+    uint64_t index; /* the index of the request that is being tried */
+    /* The last committed entry in which this member has announced its start. */
+    uint64_t started;
     bool has_alarms;
-    /* The grants and revocations that the database may have or not; by id, then by index. */
+    /* The grants and revocations that the database may or may not contain, sorted by id and then by
+     * index. */
     struct lease_event *events;
     size_t event_count, event_room;
 };
 
-/* The one field of a request that is not its header; field 0 for a request that never writes. */
+/* Returns the one field of a request that is not its header. For a request that never writes, the
+ * field number is 0. */
 static struct wire_item request_body(struct kv_bytes payload)
 {
     static const uint32_t harmless[] = {1,    2,    3,    11,   REQUEST_HEADER, 1012, 1013, 1102,
@@ -82,7 +85,8 @@ static int compare_events(const void *left, const void *right)
     return (one->index > other->index) - (one->index < other->index);
 }
 
-/* The nearest event of a lease before or behind the request; NULL: there is none. */
+/* Returns the lease's nearest event before the request, or after it if is_behind is set. Returns
+ * NULL if there is no such event. */
 static const struct lease_event *find_event(const struct trial *trial, int64_t id, bool is_behind)
 {
     const struct lease_event wanted = {id, trial->index + is_behind, false};
@@ -112,7 +116,7 @@ static enum outcome try_attaching(const struct trial *trial, int64_t id)
         return kv_auth_is_enabled(trial->kv) ? OUTCOME_UNKNOWN : OUTCOME_FAILURE;
     if (!kv_lease(trial->kv, id, &lease))
         return OUTCOME_FAILURE;
-    /* The longest time is that of a lease that only its keys name. */
+    /* A lease with the longest time is one that is known only from its keys. */
     return (behind != NULL && behind->is_grant) || lease.granted == KV_LEASE_SECONDS_MAX
                ? OUTCOME_UNKNOWN
                : OUTCOME_CHANGE;
@@ -184,7 +188,8 @@ static enum outcome try_delete(const struct trial *trial, struct kv_bytes range)
                : OUTCOME_NOTHING;
 }
 
-/* The compaction may have come later than the read. */
+/* A read below the compacted revision may have succeeded, because the compaction may have come
+ * later. */
 static enum outcome try_range(const struct trial *trial, struct kv_bytes range)
 {
     int64_t revision = (int64_t)etcd_field_number(range, 4);
@@ -264,7 +269,7 @@ static enum outcome try_op(const struct trial *trial, uint32_t field, struct kv_
     }
 }
 
-/* Finds the next op in a branch of a txn; 0 stands for both branches. */
+/* Finds the next op in a branch of a txn; branch 0 means both branches. */
 static bool next_op(struct reader *txn, uint32_t branch, struct wire_item *ret_op)
 {
     struct wire_item item;
@@ -374,7 +379,8 @@ static struct command_caller caller_of(struct kv_bytes payload)
                                    etcd_field_number(header, 3)};
 }
 
-/* The versions of etcd demand different rights for txns and for keys with leases, so only the plain cases are sure. */
+/* The versions of etcd demand different rights for txns and for keys with leases, so only the
+ * simple cases are certain. */
 static bool is_surely_permitted(const struct trial *trial, struct kv_bytes payload,
                                 struct wire_item body)
 {
@@ -412,7 +418,7 @@ static bool op_is_refused(const struct trial *trial, const struct command_caller
     return verdict == KV_PERMISSION_DENIED;
 }
 
-/* etcd refuses a txn for an op of either branch. */
+/* etcd refuses a txn if an op in either branch is not permitted. */
 static bool is_surely_refused(const struct trial *trial, struct kv_bytes payload,
                               struct wire_item body)
 {

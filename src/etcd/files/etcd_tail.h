@@ -29,7 +29,7 @@ struct etcd_tail_options {
 struct etcd_tail {
     uint64_t first, last; /* indexes of the writes; 0: there is none */
     uint64_t count;
-    uint64_t committed; /* of these, how many the member knew to be decided */
+    uint64_t committed; /* how many of them the member knew to be decided */
 };
 
 /* Errors: NOMEM, and those of the payloads. */

@@ -74,7 +74,7 @@ static int points_add(struct etcd_wal_points *points, struct etcd_wal_point poin
     return 0;
 }
 
-/* The log ends at this point from now on. */
+/* Makes this point the end of the log, and drops the entries from its index on. */
 static int move_end(struct etcd_wal *wal, struct etcd_wal_point point)
 {
     while (wal->entry_count > 0 && wal->entries[wal->entry_count - 1].index >= point.index)

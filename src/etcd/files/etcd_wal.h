@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_wal.h -- reads the Raft log of a member of etcd, the files member/wal/SEQUENCE-INDEX.wal. The bytes may be anything.
+/* etcd_wal.h -- reads the Raft log of a member of etcd, the files member/wal/SEQUENCE-INDEX.wal. The input is untrusted.
  *
  * A file is a run of frames. Braces are messages of Protocol Buffers.
  *
@@ -27,7 +27,7 @@
 #include "crc32c.h"
 
 enum etcd_entry_kind {
-    ETCD_ENTRY_REQUEST = 1, /* of the v3 API */
+    ETCD_ENTRY_REQUEST = 1, /* a request of the v3 API */
     ETCD_ENTRY_MEMBERS, /* {2 type, 3 member, 4 JSON}; types from 0: add, remove, update, add a learner */
     ETCD_ENTRY_NAME_V2, /* {3 "/0/members/ID/attributes", 4 JSON} */
     ETCD_ENTRY_NAME     /* {1301 {1 member, 2 {1 name}}} */
@@ -35,7 +35,7 @@ enum etcd_entry_kind {
 
 struct etcd_wal_entry {
     uint64_t index;
-    uint64_t at; /* of the payload */
+    uint64_t at; /* the offset of the payload in its file */
     uint32_t size;
     uint32_t file; /* in the order of etcd_wal_add(), from 0 */
     enum etcd_entry_kind kind;
@@ -45,7 +45,7 @@ struct etcd_wal_point {
     uint64_t index, term;
 };
 
-struct etcd_wal_points { /* by index */
+struct etcd_wal_points { /* sorted by index */
     struct etcd_wal_point *items;
     size_t count, room;
 };
@@ -53,20 +53,20 @@ struct etcd_wal_points { /* by index */
 struct etcd_wal {
     uint64_t member_id, cluster_id;
     uint64_t commit;
-    uint64_t first_index; /* of the first entry; 0: the log has none */
+    uint64_t first_index; /* the index of the first entry, or 0 in an empty log */
     struct etcd_wal_point last;
-    struct etcd_wal_points snapshots; /* those above commit do not count */
-    struct etcd_wal_points terms;     /* the first entry of each */
+    struct etcd_wal_points snapshots; /* snapshots above `commit` are ignored */
+    struct etcd_wal_points terms;     /* the first entry of each term */
     bool has_v2_keys;
 
-    /* By index. Requests up to applied are left out. */
+    /* The entries are sorted by index. Requests up to `applied` are left out. */
     uint64_t applied;
     struct etcd_wal_entry *entries;
     size_t entry_count, entry_room;
 
     uint32_t file_count;
     uint64_t at;        /* where the last file ends; after CORRUPT, where the bad frame begins */
-    const char *reason; /* of CORRUPT */
+    const char *reason; /* explains the error CORRUPT */
     struct crc32c crc;
     uint8_t *record;
     size_t record_room;
@@ -78,19 +78,21 @@ void etcd_wal_release(struct etcd_wal *wal);
 /* Reads the next file. Errors: CORRUPT, NOMEM, and those of the file. */
 int etcd_wal_add(struct etcd_wal *wal, struct bolt_file file, bool is_last);
 
-/* The highest index of a snapshot that counts; 0: there is none. */
+/* Returns the highest index of a committed snapshot, or 0 if there is no such snapshot. */
 uint64_t etcd_wal_snapshot(const struct etcd_wal *wal);
 
 /* Returns 0 for an index before the log. */
 uint64_t etcd_wal_term(const struct etcd_wal *wal, uint64_t index);
 
-/* The owner of the files reads a payload again. Its bytes are valid until the next call. Returns 0 or an error. */
+/* Through this port, the owner of the files reads a payload again. The bytes are valid until the
+ * next call. Returns 0 or an error. */
 struct etcd_payloads {
     void *context;
     int (*read)(void *context, const struct etcd_wal_entry *entry, struct kv_bytes *ret_payload);
 };
 
-/* The last field with this number in a message: its bytes, or its number. Both are empty if the message lacks it. */
+/* These return the bytes or the value of the last field with this number in a message. If the
+ * message lacks the field, the result is empty or 0. */
 struct kv_bytes etcd_field_bytes(struct kv_bytes message, uint32_t field);
 uint64_t etcd_field_number(struct kv_bytes message, uint32_t field);
 

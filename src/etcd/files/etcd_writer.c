@@ -38,9 +38,9 @@ struct etcd_writer {
     struct byte_buffer small;
     struct copied_lease *leases;
     size_t lease_count;
-    size_t unheaped, unsorted; /* of the leases, in a heapsort */
+    size_t unheaped, unsorted; /* the progress of the heapsort of the leases */
     const struct annex_source *annex;
-    void *opened; /* by the annex; NULL: there is none */
+    void *opened; /* what the annex's open() has returned, or NULL */
     bool is_measured;
     uint64_t left;
 
@@ -51,7 +51,7 @@ struct etcd_writer {
     struct etcd_history history;
     size_t lease_place;
     struct etcd_entry entry; /* in any stage */
-    size_t entry_left;       /* of its value */
+    size_t entry_left;       /* the remaining bytes of its value */
     size_t chunk_filled;
     uint8_t chunk[NUMBER_BYTES + CHUNK_BYTES]; /* a key, and its value */
 };

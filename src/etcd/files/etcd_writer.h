@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_writer.h -- writes a store as a database of etcd (etcd_database.h, annex.h), in slices while the store goes on.
+/* etcd_writer.h -- writes a store as a database of etcd (etcd_database.h, annex.h), in slices while the store keeps changing.
  *
  *     new -> measure ... measure -> read ... read -> free
  *
@@ -21,10 +21,11 @@ void etcd_writer_free(struct etcd_writer *writer); /* NULL is fine */
 /* Does a slice of the work. Returns ANNEX_MORE, ANNEX_WAITS, or 0 when the size is known. Errors: those of the annex. */
 int etcd_writer_measure(struct etcd_writer *writer);
 
-/* The bytes that are not read yet, once they are measured. */
+/* Returns the number of bytes that remain to be read. It is valid once measuring has finished. */
 uint64_t etcd_writer_left(const struct etcd_writer *writer);
 
-/* Gives the next bytes, up to size. A call does a slice of work, so it may give none. Errors: those of the annex. */
+/* Copies the next bytes to data, at most `size` of them. A call does only one slice of work, so it
+ * may return no bytes. Errors: those of the annex. */
 int etcd_writer_read(struct etcd_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
 
 #endif

@@ -20,6 +20,7 @@
 
 #define LENGTH_BYTES 5u
 #define LARGE_ANSWERS_MAX 4u /* At most this many large answers are written at a time. */
+/* When large answers have held up a compaction for this long, new ones wait for the compaction. */
 #define COMPACTION_WAITS_MS 5000u
 #define UNREAD_MS 60000u /* A client that does not read may delay a compaction for this long. */
 /* An answer whose client has not read for this long lets other answers pass. */
@@ -29,10 +30,10 @@
 enum { FIELD_PAIRS = 2, FIELD_MORE, FIELD_COUNT, FIELD_DELETED = 3 };
 
 struct answer_part {
-    size_t at, size; /* place in out, and bytes */
+    size_t at, size; /* the part's offset in `out`, and its size */
     struct range_reader reader;
     struct range_request request;
-    uint8_t *bytes; /* of the request */
+    uint8_t *bytes; /* a copy of the request's keys */
     bool is_deleted;
     struct spool pairs; /* if it has bytes, these are the part, and there is no reader */
     const struct spool_block *next_block;
@@ -87,7 +88,7 @@ static bool write_part(struct answer_part *part, bool only_counts, struct byte_b
 
 /* ---- making ---- */
 
-/* NULL: the member has no budget, and nothing waits in spools. */
+/* Returns the heap for spools, or NULL if the member has no budget. Nothing is spooled then. */
 static const struct allocator *spools_of(const struct grpc_call *call)
 {
     const struct member_memory *memory = call_backend(call)->memory;
@@ -100,7 +101,8 @@ void answer_begin(struct answer *answer, struct grpc_call *call, int64_t revisio
     *answer = (struct answer){.call = call, .out = kv_reply_begin(call, revision)};
 }
 
-/* The bytes of a request are those of the client's message, which may go before the part does. */
+/* Copies the request, because it points into the client's message, which may be freed before the
+ * part. */
 static bool copy_request(struct answer_part *part, const struct range_request *request)
 {
     size_t key_size = request->key.size, end_size = request->range_end.size;
@@ -123,7 +125,7 @@ static void place_readers(struct answer *answer)
         range_reader_move(&answer->parts[i].reader, &answer->parts[i].request);
 }
 
-/* Returns the new part, which is empty; NULL: the answer has failed. */
+/* Returns the new part, which is empty, or NULL if the answer has failed. */
 static struct answer_part *add_part(struct answer *answer)
 {
     struct answer_part *parts = realloc(answer->parts, (answer->part_count + 1) * sizeof(*parts));
@@ -304,7 +306,7 @@ void answer_fail(struct answer *answer, enum kv_error error)
 struct large_answer {
     struct deferred_call deferred;
     struct answer answer;
-    struct byte_buffer frame; /* answer.out: all but the parts */
+    struct byte_buffer frame; /* answer.out, which has everything but the parts */
     struct byte_buffer whole;
     size_t part, copied; /* the parts that are complete, and the copied bytes of the frame */
     const struct kv *kv;
@@ -547,7 +549,8 @@ static enum deferred_state large_answer_step(struct deferred_call *deferred, boo
     return DEFERRED_DONE;
 }
 
-/* The frame may be kept for long, and has had room for a slice. */
+/* Returns a tight copy of the frame. It may be kept for long, and the buffer has grown to hold a
+ * whole slice. */
 static struct byte_buffer take_frame(struct byte_buffer *out)
 {
     struct byte_buffer frame = {0};
@@ -598,7 +601,8 @@ struct late_answer {
     bool has_parts;
 };
 
-/* Clients that ask for large ranges one after the other would hold up compaction for ever. */
+/* Returns true if new large answers must wait for the compaction. Otherwise clients that ask for
+ * large ranges one after the other would hold it up for ever. */
 static bool compaction_is_first(struct large_answers *answers, const struct kv *kv, uint64_t now_ms)
 {
     if (kv_is_tidy(kv) ||

@@ -20,7 +20,7 @@
 
 struct answer_part;
 
-struct large_answers {       /* of a member; all zero at first */
+struct large_answers {       /* one for each member; all zero at first */
     unsigned count;          /* the large answers that are being written now */
     uint64_t spooled_bytes;  /* the spooled bytes of answers that clients are reading */
     uint32_t pins;           /* how often answers pin the store */
@@ -52,14 +52,14 @@ void answer_begin(struct answer *answer, struct grpc_call *call, int64_t revisio
 enum kv_error answer_range(struct answer *answer, const struct range_request *request,
                            uint64_t moment);
 
-/* As pair_write(). */
+/* Works like pair_write(). */
 void answer_pair(struct answer *answer, uint32_t field, const struct kv_pair *pair, bool keys_only);
 
 /* Appends the pairs that a delete_range has deleted, which were too many for its result. */
 void answer_deleted(struct answer *answer, struct kv_bytes key, struct kv_bytes range_end,
                     uint64_t moment);
 
-/* As message_end(), for messages that may have parts in them. */
+/* Works like message_end(), for messages that may contain parts. */
 void answer_message_end(struct answer *answer, size_t begun);
 
 /* Sends the answer now, or when all parts are written. again, if not NULL, answers the call from the

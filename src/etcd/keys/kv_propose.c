@@ -13,7 +13,7 @@
 /* A put of at most this size may pass all limits; see lets_compaction_go_on(). */
 #define SMALL_PUT_BYTES 256u
 
-/* Value and bytes in one piece of memory. */
+/* Encodes the command into a new value, whose struct and bytes are one allocation. */
 struct decree_value *command_value(const struct command *command)
 {
     size_t size = command_size(command);
@@ -35,7 +35,8 @@ static bool any_takes_room(const struct command *commands, size_t count)
     return false;
 }
 
-/* As deep as txns are nested, which is COMMAND_DEPTH_MAX at most. */
+/* Returns true if the command may add data. The recursion is as deep as txns are nested, which is
+ * COMMAND_DEPTH_MAX at most. */
 static bool takes_room(const struct command *command)
 {
     const struct command_txn *txn = &command->u.txn;
@@ -46,8 +47,9 @@ static bool takes_room(const struct command *command)
                                           any_takes_room(txn->failure, txn->failure_count));
 }
 
-/* A compaction keeps the deletions of its own revision, and only one at a later revision frees them. So a fully compacted
- * store takes one small put, even if its memory, its quota or its disk is full. */
+/* A compaction keeps the deletions of its own revision, and only a compaction at a later revision
+ * frees them. So a fully compacted store accepts one small put, even if its memory, its quota or
+ * its disk is full. */
 static bool lets_compaction_go_on(struct backend *backend, const struct command *command,
                                   size_t size)
 {
@@ -55,8 +57,10 @@ static bool lets_compaction_go_on(struct backend *backend, const struct command 
            kv_compacted(backend->ops->kv(backend)) == kv_revision(backend->ops->kv(backend));
 }
 
-/* In the journal, such a command would stop all members that have this damage, also after each new start. A test for equality
- * stops none, but its answer would be lost. Only a single member spends a second read of the value on that. */
+/* Returns true if the command would read a damaged value. Once in the journal, such a command would
+ * stop all members that have this damage, also after each restart. A test for equality stops no
+ * member, but its answer would be lost. Only a sole member reads the value a second time to prevent
+ * that. */
 static bool would_meet_damage(struct backend *backend, const struct command *command)
 {
     const struct roster *roster;
@@ -105,7 +109,7 @@ struct decree_value *command_value_of_call(const struct grpc_call *call,
     return command_value(&named);
 }
 
-/* The mark comes first, because a backend may answer at once. */
+/* has_proposed is set before the offer, because a backend may answer at once. */
 static int offer_for_call(struct grpc_call *call, const struct command *command,
                           struct decree_value *value, decree_done *done)
 {

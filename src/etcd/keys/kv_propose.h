@@ -11,7 +11,7 @@
 /* Returns the encoded command, with one reference; NULL when out of memory. */
 struct decree_value *command_value(const struct command *command);
 
-/* The same, with the call's user as the caller. */
+/* Does the same, with the call's user as the caller. */
 struct decree_value *command_value_of_call(const struct grpc_call *call,
                                            const struct command *command);
 
@@ -31,17 +31,18 @@ int kv_ask(struct grpc_call *call, const struct command *command, decree_done *d
 typedef void kv_applied(struct grpc_call *call, const struct kv_result *outcome);
 int kv_propose(struct grpc_call *call, const struct command *command, kv_applied *then);
 
-/* The same for a command that deletes keys, which it reports with kv_report_deletion(). */
+/* Does the same for a command that deletes keys, which it reports with kv_report_deletion(). */
 int kv_propose_deletion(struct grpc_call *call, const struct command *command, kv_applied *then);
 
-/* For the done() of kv_ask(), before kv_proposed(): passes the deletions of the result on to the hook on_deletion. */
+/* Call this from the done() of kv_ask(), before kv_proposed(). It passes the deletions of the
+ * result on to the hook on_deletion. */
 void kv_report_deletion(const struct grpc_call *call, int error, const struct kv_result *result);
 
-/* For the done() of kv_ask(). Returns the outcome if the call is to be answered with it now; NULL if its
- * client has gone, or it was answered with the error. */
+/* Call this from the done() of kv_ask(). Returns the outcome if the call is to be answered with it
+ * now. Returns NULL if its client has gone, or it was answered with the error. */
 const struct kv_result *kv_proposed(struct grpc_call *call, int error, void *result);
 
-/* The header of a response that shows the store at a revision, in two forms. */
+/* These return the header of a response that shows the store at a revision, in two forms. */
 struct response_header kv_header(const struct grpc_call *call, int64_t revision);
 Etcdserverpb__ResponseHeader kv_header_message(const struct grpc_call *call, int64_t revision);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_service.c -- etcdserverpb.KV: requests to commands and reads, outcomes to responses.
+/* kv_service.c -- etcdserverpb.KV: turns requests into commands and reads, and their outcomes into
+ * responses.
  *
  *     Put, DeleteRange   check -> command -> backend.propose -> kv_result -> response
  *     Range              check -> [backend.read ->] kv_range -> response
@@ -57,7 +58,8 @@ int kv_put_call(struct grpc_call *call, const uint8_t *message, size_t size)
     return kv_propose(call, &command, put_done);
 }
 
-/* In the state of the call; its bytes are borrowed until it is answered. */
+/* Returns the request, which is kept in the call's state. Its bytes are borrowed until the call is
+ * answered. */
 static struct delete_range_request *deletion_of(struct grpc_call *call)
 {
     return (struct delete_range_request *)(void *)call->state;
@@ -105,8 +107,8 @@ static struct range_request *range_of(struct grpc_call *call)
     return (struct range_request *)(void *)call->state;
 }
 
-/* The rights are judged at the state that the answer shows; later slices read that same state. Returns false if the
- * call is refused, or waits. */
+/* Checks the rights against the state that the answer will show. Later slices read that same state.
+ * Returns false if the call is refused, or waits. */
 static bool range_is_permitted(struct grpc_call *call)
 {
     const struct range_request *request = range_of(call);

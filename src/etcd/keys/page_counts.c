@@ -7,6 +7,8 @@
 
 #include "index_leaf.h"
 
+/* An earlier page's count is not used if counting the keys since that page takes this many
+ * slices. */
 #define GAP_SLICES_MAX 64u
 
 static struct kv_bytes page_key(const struct page_count *page)
@@ -14,7 +16,8 @@ static struct kv_bytes page_key(const struct page_count *page)
     return (struct kv_bytes){page->bytes, page->key_size};
 }
 
-/* The page of the same list that begins last, but not after this one; NULL: none. */
+/* Returns the page of the same listing that begins last, but not after the requested one. Returns
+ * NULL if no such page is known. */
 static struct page_count *page_before(struct page_counts *counts, uint64_t store,
                                       const struct kv_range_request *request)
 {
@@ -49,8 +52,9 @@ void page_counts_note(struct page_counts *counts, uint64_t store,
     memcpy(page->bytes + key_size, request->range_end.data, end_size);
 }
 
-/* As the end of a range, a key of one zero byte means "all further keys", and an empty key means "only the first". But
- * such a key is after no other, so the two pages begin alike. */
+/* As the end of a range, a key of one zero byte means "all further keys", and an empty key means
+ * "only the first". But no key sorts before those two, so in that case both pages begin at the same
+ * key, and the gap is not read. */
 bool page_counts_find(struct page_counts *counts, uint64_t store, const struct kv *kv,
                       const struct kv_range_request *request, uint64_t *ret_count)
 {
@@ -73,7 +77,7 @@ bool page_counts_find(struct page_counts *counts, uint64_t store, const struct k
         if (slices == GAP_SLICES_MAX)
             return false;
     between = kv_reader_result(&reader).count;
-    if (between >= page->count) /* this page may begin behind the end of the range */
+    if (between >= page->count) /* the requested page may begin after the end of the range */
         return false;
     *ret_count = page->count - between;
     return true;

@@ -5,6 +5,7 @@
 
 #include "arithmetic.h"
 
+/* One step visits at most this many sorted pairs, so that it does not hold up the loop. */
 #define VISITS_PER_STEP 1024u
 /* A step is kept this small because a write waits for one at each of its passes through the
  * loop. */
@@ -135,7 +136,8 @@ bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *conte
     return !reader->sort.failed && visit_some(reader, visit, context);
 }
 
-/* A step that has ended for its keys has taken long enough. The pairs so far stand for the rest. */
+/* A step that has reached its limit of keys has taken long enough. The size of the remaining pairs
+ * is estimated from those so far. */
 bool range_reader_may_be_short(const struct range_reader *reader, size_t step_bytes, size_t bytes)
 {
     const struct kv_reader *inner = &reader->reader;

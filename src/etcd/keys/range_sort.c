@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #define RUN_PAIRS 1024u
+/* One step merges at most this many pairs, so that it does not hold up the loop. */
 #define MERGED_PER_STEP 4096u
 
 static bool has_bounds(const struct range_request *request)
@@ -102,8 +103,8 @@ uint64_t range_fetch_limit(const struct range_request *request)
 
     if (!range_is_sorted(request))
         return limit;
-    /* etcd has it so: without an order the limit is that of the keys, which are then ordered among
-     * themselves. */
+    /* This follows etcd: without a sort order, the limit applies in key order, and only those keys
+     * are then sorted. */
     return request->sort_order == SORT_NONE && !has_bounds(request) && limit > 0 ? limit + 1 : 0;
 }
 
@@ -208,7 +209,7 @@ static bool merge_some(struct range_sort *sort)
     return !begin_pass(sort);
 }
 
-/* The same, while the first runs are sorted. */
+/* Sorts one of the initial runs. Returns true if there is more to do. */
 static bool sort_next_run(struct range_sort *sort)
 {
     size_t count = smaller(RUN_PAIRS, sort->count - sort->at);

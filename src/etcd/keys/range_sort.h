@@ -45,7 +45,7 @@ struct range_sort {
 /* Returns true if the request needs a range_sort, because kv_range() alone cannot answer it. */
 bool range_is_sorted(const struct range_request *request);
 
-/* How many pairs the store is to be asked for, by key; 0: all of the range. */
+/* Returns how many pairs to read from the store, in key order. 0 means the whole range. */
 uint64_t range_fetch_limit(const struct range_request *request);
 
 /* request is borrowed. */

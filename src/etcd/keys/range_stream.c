@@ -218,7 +218,7 @@ static void range_stream_answer_whole(struct grpc_call *call, const struct range
     answer_end(&answer, again);
 }
 
-/* NULL: there is no memory. */
+/* Returns NULL when out of memory. */
 static struct range_stream *range_stream_new(struct grpc_call *call,
                                              const struct range_request *request)
 {

@@ -13,10 +13,11 @@
 #include "grpc.h"
 #include "kv_messages.h"
 
-/* Returns etcd's text for a request that has no stream, or NULL. */
+/* Returns etcd's error text if the request cannot be streamed, or NULL. */
 const char *range_stream_refusal(const struct range_request *request);
 
-/* Answers a call whose rights are checked, from the store as it is now. again: as for answer_end(). */
+/* Answers a call whose rights are checked, from the store as it is now. answer_end() explains
+ * `again`. */
 void range_stream_begin(struct grpc_call *call, const struct range_request *request,
                         void (*again)(struct grpc_call *call));
 

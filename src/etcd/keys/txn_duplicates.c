@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* txn_duplicates.c -- looks for keys that a txn puts twice, or puts and deletes, on some way
+/* txn_duplicates.c -- looks for keys that a txn puts twice, or puts and deletes, on some path
  * through its branches.
  *
  * As in etcd, the ops of a branch are read in this order, and each put is compared with all that
@@ -26,7 +26,7 @@
 
 #define WORD_BITS 64u
 
-struct key_set {          /* numbers of keys, as bits */
+struct key_set {          /* a bit set of the numbers of keys */
     struct key_set *next; /* in search.free_sets */
     uint64_t words[];
 };
@@ -38,7 +38,7 @@ struct effects {
 
 struct search {
     struct arena *arena;
-    struct kv_bytes *keys; /* all that are put, sorted, each once */
+    struct kv_bytes *keys; /* all keys that are put, sorted and without duplicates */
     size_t key_count;
     struct key_set *free_sets;
     bool found;
@@ -92,7 +92,7 @@ static void sort_keys(struct search *search)
     search->key_count = kept;
 }
 
-/* The number of the first key that is not before this one. */
+/* Returns the number of the first key that does not sort before `key`. */
 static size_t key_number(const struct search *search, struct kv_bytes key)
 {
     size_t low = 0, high = search->key_count;
@@ -178,7 +178,7 @@ static void effects_merge(const struct search *search, struct effects *effects,
     }
 }
 
-/* Whether a key that the later ops put is put or deleted by the earlier ones. */
+/* Returns true if a key that the later ops put is put or deleted by the earlier ones. */
 static bool has_duplicate(const struct search *search, const struct effects *earlier,
                           const struct effects *later)
 {

@@ -6,9 +6,9 @@
 #include "arena.h"
 #include "command.h"
 
-/* Returns true if some way through the txn puts a key twice, or puts a key that it also deletes.
- * Deletions may overlap, and so may the two branches of a txn, since only one is taken. If this
- * exhausts the arena it returns false, which then means nothing. */
+/* Returns true if some path through the txn puts a key twice, or puts a key that it also deletes.
+ * Deletions may overlap, and so may the two branches of a txn, since only one is taken. If the
+ * arena runs out, the result is false and meaningless. */
 bool txn_has_duplicates(struct arena *arena, const struct command_txn *txn);
 
 #endif

@@ -25,9 +25,9 @@ enum op_field { OP_RANGE = 1, OP_PUT, OP_DELETE_RANGE, OP_TXN };
 
 struct writing {
     struct answer *answer;
-    struct byte_buffer *out; /* the answer's */
+    struct byte_buffer *out; /* the buffer of the answer */
     const struct kv_result *result;
-    size_t at; /* the next outcome */
+    size_t at; /* the index of the next outcome */
 };
 
 static void write_revision(struct byte_buffer *out, int64_t revision)
@@ -189,7 +189,7 @@ static void txn_pending_free(struct pending *pending)
     *pending = (struct pending){0};
 }
 
-/* again: as for answer_end(). */
+/* answer_end() explains `again`. */
 static void txn_reply(struct grpc_call *call, const struct txn_request *txn,
                       const struct kv_result *result, void (*again)(struct grpc_call *call))
 {

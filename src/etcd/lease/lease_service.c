@@ -138,8 +138,8 @@ static void on_told(struct lease_question *question, int error, int64_t seconds)
     free(asked);
 }
 
-/* The store shows all that was decided when the call came. How much time is left only the leader
- * knows, so the lessor is asked. */
+/* The store shows all that was decided when the call came. Only the leader knows how much time is
+ * left, so the lessor is asked. */
 static void time_to_live_done(struct grpc_call *call)
 {
     struct asked *asked;
@@ -319,7 +319,7 @@ struct keep_alive {
     struct list_link link;  /* in the stream's under_way or answers */
     struct grpc_call *call; /* NULL: the call has ended */
     int64_t revision;       /* the revision of the store before the renewal */
-    int64_t seconds;        /* granted; 0: there is no such lease */
+    int64_t seconds;        /* the granted time; 0 if there is no such lease */
 };
 
 /* The call keeps this in its state. */
@@ -327,7 +327,8 @@ struct lease_stream {
     struct list_link under_way, answers;
     uint32_t count;
     bool request_waits, half_closed;
-    /* The last lease that was permitted, and the state of the store then: a lease may have many keys. */
+    /* The last permitted lease, and the state of the store at that time. The result is cached,
+     * because a lease may have many keys to check. */
     int64_t permitted_id, permitted_revision;
     uint64_t permitted_version;
 };

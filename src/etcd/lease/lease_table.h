@@ -19,8 +19,8 @@ struct lease_entry {
     struct deadline deadline;
     int64_t id;
     uint64_t ends_ms;
-    uint64_t
-        last_event; /* the number of the latest event of the log about it, see lessor.event_count */
+    /* The number of the log's latest event about this lease; see lessor.event_count. */
+    uint64_t last_event;
     bool has_question; /* a call of this member waits for the next event */
     bool has_ended;    /* its time is up */
     bool is_revoked;   /* The command that revokes the ended lease was proposed. */
@@ -29,7 +29,7 @@ struct lease_entry {
 struct lease_table { /* empty if all but the seed is zero */
     uint64_t seed;   /* of the hash, see random_seed.h; set before the first entry */
     struct lease_entry **buckets;
-    size_t bucket_count, count; /* a power of two, or 0 */
+    size_t bucket_count, count; /* bucket_count is a power of two, or 0 */
 };
 
 /* Returns NULL if there is no entry. */
@@ -38,7 +38,7 @@ struct lease_entry *lease_table_find(const struct lease_table *table, int64_t id
 /* Adds an entry for an id that has none. Returns NULL when out of memory. */
 struct lease_entry *lease_table_add(struct lease_table *table, int64_t id);
 
-/* The entry's deadline is not armed. */
+/* The entry's deadline must not be armed. */
 void lease_table_remove(struct lease_table *table, struct lease_entry *entry);
 
 /* Frees all entries, also those with armed deadlines. */

@@ -34,8 +34,8 @@ static bool is_leader(const struct lessor *lessor, uint64_t *ret_term)
     return status.leader_id == lessor->backend->member_id && status.applied >= status.decided;
 }
 
-/* Whether another member has begun to lead after this one did. Then it leads, though this member
- * may not have heard of it yet. */
+/* Returns true if another member has begun to lead after this one did. Then it leads, though this
+ * member may not have heard of it yet. */
 static bool lessor_is_overtaken(const struct lessor *lessor)
 {
     return lessor_has_begun(lessor) && kv_leases_begun(lessor_kv(lessor)) != lessor->stamp;
@@ -62,8 +62,8 @@ static bool add_missing_entries(struct lessor *lessor)
     return true;
 }
 
-/* The command may belong to an earlier beginning of this member. That makes no difference: what
- * counts is that the store shows all that was in the log before it. */
+/* The command may belong to an earlier time that this member began to lead. That makes no
+ * difference, because what counts is that the store shows all that was in the log before it. */
 static void on_begun(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;
@@ -99,9 +99,9 @@ static void begin_to_lead(struct lessor *lessor, uint64_t term)
 
 /* ---- ARMS to LEADS ---- */
 
-/* An earlier leader may have renewed leases by a proof that it had got before this member began. So
- * they get as much more time as such a proof may be old. The first checks are spread, so that no
- * tick has more checkpoints to write than it may. */
+/* An earlier leader may have renewed leases with a proof of leadership from before this member
+ * began. So each lease gets LESSOR_PROOF_MS_MAX of extra time. The first checks are spread, so that
+ * no tick has more checkpoints to write than it may. */
 static void arm_lease(struct lessor *lessor, struct lease_entry *entry)
 {
     struct kv_lease lease;
@@ -212,7 +212,7 @@ static void check_lease(void *context, struct deadline *deadline)
 
 /* ---- expiries ---- */
 
-/* If the store refuses the command, the lessor knows something that is not so, and begins again. */
+/* If the store refuses the command, the lessor's view is wrong, so it begins to lead again. */
 static void on_expired(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;
@@ -320,6 +320,7 @@ static void lessor_lead(struct lessor *lessor)
     ask_for_proof(lessor);
 }
 
+/* A closing leader waits at most this long for the checkpoints of its leases. */
 #define CLOSE_MS_MAX 500u
 
 /* ---- events of the log ---- */

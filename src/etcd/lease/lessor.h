@@ -59,7 +59,8 @@ struct lease_renewal {
     /* This is called once, later, with the error 0, NOMEM, TOO_LARGE or LOST. seconds is the
      * granted time, or 0 if the lease does not exist. */
     void (*done)(struct lease_renewal *renewal, int error, int64_t seconds);
-    /* Called at most once, when it takes longer than a request may; done is still called later. */
+    /* Called at most once, when the renewal exceeds the request timeout. done() is still called
+     * later. */
     void (*late)(struct lease_renewal *renewal);
 };
 
@@ -73,7 +74,7 @@ struct lease_question {
     int64_t id;
     uint64_t since_ms;
     uint64_t asked_ms;    /* when it was last put into the log; 0: never */
-    uint64_t event_count; /* the lessor's, at that time */
+    uint64_t event_count; /* the lessor's event_count at that time */
     /* This is called once, later, with the error 0, LESSOR_LATE or LOST. seconds is -1 if the lease
      * does not exist. */
     void (*done)(struct lease_question *question, int error, int64_t seconds);
@@ -98,14 +99,15 @@ void lessor_ask(struct lessor *lessor, struct lease_question *question);
  * this member leads. */
 void lessor_checkpoint_all(struct lessor *lessor);
 
-/* The same for a snapshot. Leases whose record is only a second too high are left out, so that snapshots in quick succession
- * are equal. */
+/* Does the same for a snapshot. Leases whose record is only a second too high are left out, so that
+ * snapshots in quick succession are equal. */
 void lessor_checkpoint_stale(struct lessor *lessor);
 
-/* Whether all these checkpoints are in the log. */
+/* Returns true if all these checkpoints are in the log. */
 bool lessor_has_checkpointed_all(const struct lessor *lessor);
 
-/* When the lease ends, by a clock that is this member's own: good only to compare leases. */
+/* Returns when the lease ends, by this member's own clock. The result is only good for comparing
+ * leases. */
 uint64_t lessor_ends_ms(const struct lessor *lessor, int64_t id);
 
 /* Renewals end with LOST; those that the backend works on end when it completes them. If it may wait, a

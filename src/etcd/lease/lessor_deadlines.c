@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lessor_deadlines.c -- the clock of leases, and when each lease is checked: at its end, or earlier
- * if it may need a checkpoint.
+/* lessor_deadlines.c -- keeps the clock of leases, and schedules the check of each lease. A lease
+ * is checked at its end, or earlier if it may need a checkpoint.
  *
  *     |---------- check ---------- check ---- check -|  end
  *     granted                                           or a renewal, which begins anew
@@ -16,8 +16,9 @@
 #define CLOCK_STEP_MS_MAX 500u
 #define FIRST_CHECK_MS 2000u
 
-/* Called in each turn that has work, as each tick has, and when a lease begins: the time since the last turn
- * does not belong to the lease. */
+/* Advances the clock of leases, by CLOCK_STEP_MS_MAX at most. It is called in each turn that has
+ * work, such as a tick. It is also called when a lease begins, so that the time since the last turn
+ * is not charged to that lease. */
 void lessor_advance_clock(struct lessor *lessor)
 {
     uint64_t clock_ms = lessor_clock_ms(lessor);
@@ -97,8 +98,8 @@ int64_t lessor_seconds_left(const struct lessor *lessor, const struct kv_lease *
 
 /* ---- checkpoints ----
  *
- * Writes the remaining time of leases into the log: of each when half of it
- * has passed, of those that other members ask for, and of all before another member leads.
+ * Writes the remaining time of leases into the log. A lease gets a checkpoint when half of its time
+ * has passed, and when another member asks for one. All leases get one before another member leads.
  *
  *     checkpoint_ids --> lease_checkpoint, one command for many leases
  */
@@ -137,8 +138,8 @@ static bool propose_checkpoint(struct lessor *lessor, const struct command_lease
     return true;
 }
 
-/* ret_left: the lease's remaining time in whole seconds, rounded up, so that the lease never ends
- * early. Returns false if the lease is about to end. */
+/* ret_left gets the lease's remaining time in whole seconds, rounded up, so that the lease never
+ * ends early. Returns false if the lease is about to end. */
 static bool read_remaining(const struct lessor *lessor, const struct lease_entry *entry,
                            struct kv_lease *ret_lease, struct command_lease_grant *ret_left)
 {
@@ -181,7 +182,7 @@ bool lessor_want_checkpoint(struct lessor *lessor, int64_t id)
 
 /* ---- all leases ---- */
 
-/* Whether the next leader would give the lease more time than it has left. */
+/* Returns true if the next leader would give the lease more time than it has left. */
 static bool needs_checkpoint(const struct lessor *lessor, const struct lease_entry *entry)
 {
     struct command_lease_grant left;
@@ -192,7 +193,7 @@ static bool needs_checkpoint(const struct lessor *lessor, const struct lease_ent
                (lease.remaining > 0 ? lease.remaining : lease.granted);
 }
 
-/* Goes on where the last turn ended. A bucket that does not fit is visited again, so its first
+/* Continues where the last turn ended. A bucket that does not fit is visited again, so its first
  * leases may be added twice. */
 static void add_some_of_all(struct lessor *lessor)
 {

@@ -19,8 +19,8 @@
 /* When all leases are visited, one turn covers this many buckets of the table. */
 #define LESSOR_BUCKETS_PER_TURN 16384u
 
-/* How old a proof that this member leads may be when it renews a lease without the log. A new
- * leader gives leases as much time beyond their own. */
+/* A leader renews a lease without the log only if its proof of leadership is at most this old. A
+ * new leader gives all leases this much extra time. */
 #define LESSOR_PROOF_MS_MAX 250u
 
 /* One command has the checkpoints of at most this many leases. */
@@ -38,7 +38,7 @@ enum lessor_proof { LESSOR_PROOF_NONE, LESSOR_PROOF_ASKED, LESSOR_PROOF_ARRIVED 
 
 struct lessor {
     struct tasks *tasks;
-    struct task turn, tick; /* the first is queued while the next turn has work */
+    struct task turn, tick; /* `turn` is queued while the next turn has work */
     struct task room;       /* queued after the backend had no room for an expiry */
     struct backend *backend;
     bool has_work;     /* The lessor has work other than new renewals. */
@@ -74,9 +74,9 @@ struct lessor {
     /* ---- renewals; each is in one of the first three lists, or in a batch ---- */
     struct list_link new_renewals;
     struct list_link unproven_renewals; /* wait for the proof under way */
-    struct list_link log_renewals;      /* for the next batch */
+    struct list_link log_renewals;      /* these wait for the next batch */
     bool has_batch;                     /* A batch is under way. */
-    struct list_link renewals_by_age;   /* all that are not late, the oldest first */
+    struct list_link renewals_by_age;   /* all renewals that are not late, oldest first */
 
     /* ---- checkpoints ---- */
     int64_t checkpoint_ids[LESSOR_CHECKPOINTS_MAX]; /* leases for the next command */
@@ -108,13 +108,13 @@ static inline uint64_t lessor_clock_ms(const struct lessor *lessor)
     return tasks_now_ns(lessor->tasks) / 1000000;
 }
 
-/* Whether the deadlines of leases count on this member. */
+/* Returns true if the deadlines of leases count on this member. */
 static inline bool lessor_has_begun(const struct lessor *lessor)
 {
     return lessor->state == LESSOR_ARMS || lessor->state == LESSOR_LEADS;
 }
 
-/* Has the next turn do its work, and come at once. */
+/* Requests a turn with work, which comes at once. */
 static inline void lessor_wake(struct lessor *lessor)
 {
     lessor->has_work = true;
@@ -138,24 +138,24 @@ void lessor_renew_by_log(struct lessor *lessor, struct list_link *renewals);
 void lessor_propose_renewals(struct lessor *lessor);
 
 void lessor_report_late_renewals(struct lessor *lessor);
-void lessor_drop_renewals(struct lessor *lessor); /* with LOST */
+void lessor_drop_renewals(struct lessor *lessor); /* they end with LOST */
 
 /* Answers the questions that it can, and puts others into the log. */
 void lessor_answer_questions(struct lessor *lessor);
-void lessor_drop_questions(struct lessor *lessor); /* with LOST */
+void lessor_drop_questions(struct lessor *lessor); /* they end with LOST */
 
 /* ---- lessor_deadlines.c ---- */
 
 /* Adds the lease to the next command. Returns false if that is full. */
 bool lessor_add_checkpoint(struct lessor *lessor, int64_t id);
 
-/* The same, but proposes the command if it is full. Not for completions. */
+/* Does the same, but proposes the command if it is full. Do not call it from a completion. */
 bool lessor_want_checkpoint(struct lessor *lessor, int64_t id);
 
 /* Proposes the checkpoints that were added, and goes on with those of all leases. */
 void lessor_propose_checkpoints(struct lessor *lessor);
 
-/* How long it takes until so many checkpoints are proposed. */
+/* Returns how long it takes until this many checkpoints are proposed. */
 static inline uint64_t lessor_checkpoint_delay_ms(size_t count)
 {
     return count / (LESSOR_CHECKPOINTS_PER_TICK * LESSOR_CHECKPOINTS_MAX) * LESSOR_TICK_MS;
@@ -170,22 +170,22 @@ void lessor_advance_clock(struct lessor *lessor);
 void lessor_set_deadline(struct lessor *lessor, struct lease_entry *entry,
                          const struct kv_lease *lease, uint64_t extra_ms, uint64_t check_ms);
 
-/* The same for a lease that was renewed just now. */
+/* Does the same for a lease that was renewed just now. */
 void lessor_restart_deadline(struct lessor *lessor, struct lease_entry *entry,
                              const struct kv_lease *lease);
 
 /* The lease is not checked any more. */
 void lessor_clear_deadline(struct lessor *lessor, struct lease_entry *entry);
 
-/* When to check a lease that ends at ends_ms: after check_ms, but no later than at half of its
- * time; or at its end, if that is near. */
+/* Returns when to check a lease that ends at ends_ms. That is after check_ms, but no later than at
+ * half of its time. If the end is near, the check is at the end. */
 uint64_t lessor_next_check_ms(const struct lessor *lessor, uint64_t ends_ms, uint64_t check_ms);
 
-/* The check_ms for leases that nobody has renewed since this member leads. */
+/* Returns the check_ms for leases that nobody has renewed since this member leads. */
 uint64_t lessor_first_check_ms(const struct lessor *lessor);
 
-/* The whole seconds that the lease has left, as the leader knows it. The time that it gave the
- * lease beyond its own does not count. */
+/* Returns the whole seconds that the lease has left, as the leader knows it. The extra time that a
+ * new leader has given it does not count. */
 int64_t lessor_seconds_left(const struct lessor *lessor, const struct kv_lease *lease);
 
 #endif

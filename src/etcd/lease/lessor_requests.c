@@ -240,7 +240,7 @@ void lessor_drop_questions(struct lessor *lessor)
 
 /* ---- answers ---- */
 
-/* Whether the log has had an event about the lease since the question was put into it. */
+/* Returns true if the log has had an event about the lease since the question was put into it. */
 static bool has_news(const struct lessor *lessor, const struct lease_question *question)
 {
     const struct lease_entry *entry = lease_table_find(&lessor->table, question->id);

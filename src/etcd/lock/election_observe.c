@@ -31,7 +31,7 @@ struct observer {
     enum observer_state state;
     bool was_permitted;
     bool is_reading;        /* The backend has a read of this observer. */
-    bool is_watching;       /* stream is open */
+    bool is_watching;       /* the watch stream is open */
     bool ignores_watch;     /* the next step comes from its task */
     int64_t sent_revision;  /* of the value that was sent last */
     struct byte_buffer key; /* the leader's key, while FOLLOWING */

@@ -39,8 +39,8 @@ struct lock_contender {
     const struct lock_contender_events *events; /* NULL: the caller has left */
     void *context;
     enum contender_state state;
-    bool under_way; /* the backend works on an operation of it */
-    bool granted;   /* the lease was granted for it */
+    bool under_way; /* the backend is working on its operation */
+    bool granted;   /* its lease was granted for this call */
     bool entered;   /* it has a key */
     bool joined;    /* another call had made the key before */
     bool sets_value;
@@ -120,8 +120,8 @@ enum etcd_error lock_contender_judge(const struct lock_contender *contender)
 
 /* ---- winning, losing, giving up ---- */
 
-/* Whether another call waits with the same key. Reads all contenders, so it is for tasks only,
- * whose time is bounded. */
+/* Returns true if another call waits with the same key. It reads all contenders, so only tasks may
+ * call it, because their time is bounded. */
 static bool is_shared(const struct lock_contender *contender)
 {
     const struct list_link *head = &contender->services->contenders->all;
@@ -169,7 +169,8 @@ static bool asks_for_login(enum etcd_error error)
     return error == ETCD_USER_EMPTY || error == ETCD_OLD_AUTH_REVISION;
 }
 
-/* A client repeats its call after a new login, so it is asked for one only if nothing was changed. */
+/* A client repeats its call after a new login, so the error asks for a login only if nothing was
+ * changed. */
 static void contender_lose(struct lock_contender *contender, enum etcd_error error)
 {
     if (asks_for_login(error) && (contender->granted || contender->entered))

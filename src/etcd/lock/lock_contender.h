@@ -11,7 +11,8 @@
  * linearizable read shows whether its key still exists.
  *
  * A completion of the backend, or a sink of the watch hub, must not ask either of them for anything new. So
- * each step is a task. A step that finds the backend full waits for a round that has another reason.
+ * each step is a task. A step that finds the backend full retries in the next round of tasks, but causes no
+ * round itself.
  *
  * A contender that gives up deletes what it made: the lease that it was granted, or its key. The
  * key stays if another call of this member waits with the same lease, and so with the same key.
@@ -29,16 +30,16 @@
 
 struct lock_contender;
 
-struct lock_contenders { /* of a member */
+struct lock_contenders { /* all contenders of one member */
     struct list_link all;
-    uint32_t joined_count; /* those that share the key of another one */
+    uint32_t joined_count; /* contenders that share the key of another one */
 };
 
-/* One of them is called once, later, unless lock_contender_leave() was called before. The contender
- * is freed after it. */
+/* Exactly one of these is called, in a later turn, unless lock_contender_leave() comes first. The
+ * contender is freed afterwards. */
 struct lock_contender_events {
-    /* revision: that of the store when the contender was seen to have won. Returns false if no
-     * client got the answer; then the contender gives up the lock. */
+    /* `revision` is the store's revision at which the contender was seen to have won. Returns false
+     * if no client got the answer; then the contender gives up the lock. */
     bool (*won)(void *context, const struct lock_contender *contender, int64_t revision);
     void (*lost)(void *context, enum etcd_error error);
 };
@@ -56,17 +57,18 @@ struct lock_contender *lock_contender_new(const struct services *services,
                                           const struct lock_contender_events *events,
                                           void *context);
 
-/* Judges the user's rights on the prefix, on its own key and, before it enters, on its lease. */
+/* Checks the user's rights on the prefix, on its own key and, before it enters, on its lease. */
 enum etcd_error lock_contender_judge(const struct lock_contender *contender);
 
-/* The caller needs the lock no more: won and lost are not called. */
+/* Withdraws the contender. Neither won() nor lost() is called afterwards. */
 void lock_contender_leave(struct lock_contender *contender);
 
-/* For won(). */
+/* won() may use these accessors. */
 struct kv_bytes lock_contender_name(const struct lock_contender *contender);
 struct kv_bytes lock_contender_key(const struct lock_contender *contender);
 int64_t lock_contender_lease(const struct lock_contender *contender);
-/* The revision at which the key was made, and the store's revision when the contender entered. */
+/* These return the revision at which the key was created, and the store's revision when the
+ * contender entered. */
 int64_t lock_contender_made(const struct lock_contender *contender);
 int64_t lock_contender_entered(const struct lock_contender *contender);
 

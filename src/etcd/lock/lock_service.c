@@ -68,7 +68,8 @@ static int lock_call_begin(struct grpc_call *call, size_t size, const struct loc
     return rights_pass(call, verdict) ? 0 : DECREE_FULL;
 }
 
-/* For won(). Returns false if the call has ended, or there is no memory for the response. */
+/* Answers the call from won(). Returns false if the call has ended, or there is no memory for the
+ * response. */
 static bool lock_call_answer(struct grpc_call *call, const ProtobufCMessage *response)
 {
     int error;
@@ -84,7 +85,7 @@ static bool lock_call_answer(struct grpc_call *call, const ProtobufCMessage *res
     return error == 0;
 }
 
-/* For lost(). */
+/* Serves as the lost() event of both Lock and Campaign. */
 static void lock_call_lost(void *call, enum etcd_error error)
 {
     assert(lock_call_of(call)->contender != NULL);
@@ -145,7 +146,7 @@ int lock_unlock_call(struct grpc_call *call, const uint8_t *message, size_t size
 
 /* ---- Election ----
  *
- * All methods but Observe, which election_observe.c has.
+ * Observe is in election_observe.c, and all other methods are here.
  *
  * An election is a lock whose keys have values (lock_keys.h). Campaign waits as Lock does. Proclaim
  * and Resign carry the leader's key, and change nothing if another key leads.

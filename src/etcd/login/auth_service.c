@@ -31,8 +31,8 @@ typedef enum deferred_state auth_step(struct auth_task *task);
 
 struct auth_method {
     auth_step *begin;                                  /* called when the store is current */
-    enum auth_action action;                           /* 0: the method only reads */
-    struct wire_field fields[AUTH_REQUEST_FIELDS_MAX]; /* of struct auth_request */
+    enum auth_action action;                           /* 0 for a method that only reads */
+    struct wire_field fields[AUTH_REQUEST_FIELDS_MAX]; /* the fields of struct auth_request */
 };
 
 struct auth_request {
@@ -46,7 +46,7 @@ struct auth_request {
 struct jwt_work {
     const struct etcd_jwt *jwt;
     struct jwt_claims claims;
-    char *token; /* the result */
+    char *token; /* the resulting token */
 };
 
 struct auth_task {
@@ -54,14 +54,15 @@ struct auth_task {
     struct auth_job job;
     struct auth_state *auth;
     const struct auth_method *method;
-    const char *event; /* in the audit log */
+    const char *event; /* the event's name in the audit log */
     auth_step *next;
     struct auth_request request; /* borrows from message */
     char client[CHANNEL_ADDRESS_BYTES];
     uint64_t began_ms;
     struct password_work password;
     struct {
-        uint64_t since; /* of the user whose password is checked; 0: no password can be right */
+        /* `since` of the user whose password is checked. If it is 0, no password can be right. */
+        uint64_t since;
         bool is_correct;
         bool is_alone; /* the member has no leader, and judges by the users that it knows */
         struct login_print print;
@@ -130,7 +131,7 @@ static enum deferred_state auth_task_fail(struct auth_task *task, enum etcd_erro
                              etcd_error_status(error), etcd_error_text(error));
 }
 
-/* For a job that has given no result. */
+/* Fails the task because its job has given no result. */
 static void auth_task_fail_job(struct auth_task *task, enum auth_job_outcome outcome)
 {
     bool is_over = outcome == AUTH_JOB_SKIPPED || outcome == AUTH_JOB_STOPPED;
@@ -182,7 +183,7 @@ static enum deferred_state auth_task_step(struct deferred_call *deferred, bool s
     return task->next(task);
 }
 
-/* For completions: the step comes in the next turn, unless the client has gone. */
+/* A completion calls this. The next step runs in the next turn, unless the client has gone. */
 static void auth_task_continue(struct auth_task *task, auth_step *next)
 {
     grpc_restore_own_deadline(task->deferred.call);
@@ -190,7 +191,7 @@ static void auth_task_continue(struct auth_task *task, auth_step *next)
     deferred_call_add(&task->deferred);
 }
 
-/* For steps. error: of the backend, for an operation that the step has offered. */
+/* A step calls this with the backend's result for an operation that it has offered. */
 static enum deferred_state auth_task_offered(struct auth_task *task, int error)
 {
     if (error == DECREE_FULL)
@@ -263,7 +264,7 @@ static struct auth_task *auth_task_of_job(struct auth_job *job)
     return list_owner(job, struct auth_task, job);
 }
 
-/* A seeded hash of the client's address without its port. */
+/* Returns a seeded hash of the client's address without its port. */
 static uint64_t auth_task_host(const struct auth_task *task)
 {
     const char *port = strrchr(task->client, ':');
@@ -277,7 +278,8 @@ static bool auth_task_is_awaited(struct auth_job *job)
     return grpc_is_awaited(auth_task_of_job(job)->deferred.call);
 }
 
-/* Has task->password hashed. The caller has set lane, is_wanted and done of the job. */
+/* Queues a job that hashes task->password. The caller has set lane, is_wanted and done of the
+ * job. */
 static enum deferred_state auth_task_hash(struct auth_task *task)
 {
     task->job.data = &task->password;
@@ -785,7 +787,8 @@ static bool auth_request_read(struct auth_request *request, const struct auth_me
     return true;
 }
 
-/* A member that rebuilds its store passes through passwords that it knows to be old. */
+/* Returns true if this member may check the login without a quorum. A member that is rebuilding its
+ * store must not, because it passes through passwords that are known to be old. */
 static bool login_is_alone(const struct grpc_call *call)
 {
     struct backend *backend = call_backend(call);

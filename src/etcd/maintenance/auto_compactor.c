@@ -15,6 +15,8 @@
 
 #define HOUR_MS (UINT64_C(3600) * 1000)
 #define REVISION_INTERVAL_MS (UINT64_C(5) * 60 * 1000)
+/* Periodic compaction records the revision this often in each period, or in each hour of a longer
+ * one. */
 #define NOTES_PER_PERIOD 10u
 
 static uint64_t an_hour_at_most(uint64_t ms)
@@ -31,7 +33,8 @@ uint64_t auto_compaction_interval_ms(const struct auto_compaction *compaction)
     return ms > 0 ? ms : 1;
 }
 
-/* With one interval after each note, the oldest was taken a period ago at the least. */
+/* Records the current revision. One interval passes after each note, so the oldest note of a full
+ * ring is at least one period old. */
 static void take_note(struct auto_compaction *compaction, int64_t revision)
 {
     size_t at = compaction->note_first + compaction->note_count;

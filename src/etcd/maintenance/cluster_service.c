@@ -35,7 +35,7 @@ enum peer_urls_verdict {
     PEER_URLS_UNSUPPORTED /* a unix socket */
 };
 
-struct peer_urls { /* points into itself */
+struct peer_urls { /* the struct points into itself */
     size_t count;
     char *list[PEER_URLS_MAX];
     char text[ROSTER_URLS_BYTES];
@@ -183,7 +183,8 @@ static void cluster_listing_init(struct cluster_listing *listing, struct backend
 
 /* The response waits for a leader for at most this many steps of 10 ms. */
 #define LEADER_STEPS_MAX 30u
-#define ANSWER_MARGIN_MS 100u /* a change ends so long before its call, for the reason to arrive */
+/* A change times out this long before its call, so that the reason still reaches the client. */
+#define ANSWER_MARGIN_MS 100u
 #define MS_NS UINT64_C(1000000)
 
 /* The responses to remove, update and promote have the same fields as this one. */

@@ -100,7 +100,7 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
 
 struct pending { /* in the state of a call */
     uint64_t member;
-    uint32_t type; /* GET: 0 is any */
+    uint32_t type; /* for GET; 0 means any type */
 };
 
 static struct pending *pending_of(struct grpc_call *call)
@@ -254,7 +254,7 @@ static enum deferred_state hash_step(struct deferred_call *deferred, bool stop)
     return DEFERRED_DONE;
 }
 
-/* Revision 0: the newest. */
+/* Revision 0 means the newest. */
 static void hash_begin(struct grpc_call *call, int64_t revision, bool all, bool is_native)
 {
     const struct kv *kv = call_kv(call);
@@ -317,7 +317,8 @@ struct move { /* in the state of the call */
     struct lessor *lessor;
     uint64_t target;
     bool has_checkpoints; /* All leases have their checkpoints. */
-    unsigned steps;       /* until has_checkpoints, and then since that */
+    /* Counts the steps until has_checkpoints is set, and then the steps since. */
+    unsigned steps;
 };
 
 static uint64_t leader_of(struct backend *backend)
@@ -408,7 +409,7 @@ int maintenance_move_leader_call(struct grpc_call *call, const uint8_t *message,
  * can go back to it, and no downgrade is ever under way. The checks come in etcd's order.
  */
 
-/* A number and what follows it; NULL: there is none. */
+/* Returns the text after a number, or NULL if the text does not begin with one. */
 static const char *skip_number(const char *text)
 {
     size_t digits = strspn(text, "0123456789");
@@ -416,7 +417,7 @@ static const char *skip_number(const char *text)
     return digits == 0 || (digits > 1 && text[0] == '0') ? NULL : text + digits;
 }
 
-/* "3.5" or "3.5.2", perhaps with what may follow: "-rc.1", "+build". */
+/* Accepts "3.5" and "3.5.2". The second form may have a suffix such as "-rc.1" or "+build". */
 static bool is_version(const char *text)
 {
     const char *at = skip_number(text);

@@ -238,12 +238,13 @@ static Decree__V1__MembersReport *members_report_new(const struct services *serv
     return message;
 }
 
+/* Observers get a report at this interval while the roster's epoch stays the same. */
 #define REPORT_INTERVAL_NS UINT64_C(200000000)
 /* A change times out after this time, so that its refusal arrives before a client's default
  * deadline. */
 #define CHANGE_TIMEOUT_NS UINT64_C(4500000000)
 
-/* NULL: the call is answered. */
+/* Returns the roster, or answers the call with an error and returns NULL. */
 static const struct roster *members_roster(struct grpc_call *call)
 {
     struct backend *backend = call_backend(call);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* members_service.h -- the clients that observe a change of members.
  *
- * Reports are pushed, because a change can end all members that a client knows between two of its questions.
+ * Reports are pushed, because a change can remove all members that a client knows between two of its polls.
  */
 #ifndef DECREE_ETCD_MEMBERS_SERVICE_H
 #define DECREE_ETCD_MEMBERS_SERVICE_H
@@ -13,7 +13,7 @@
 struct members_observers { /* all zero: none */
     struct grpc_call *calls[MEMBERS_OBSERVERS_MAX];
     size_t count;
-    uint64_t epoch, sent_ns; /* of the last report */
+    uint64_t epoch, sent_ns; /* the epoch and the time of the last report */
 };
 
 /* Sends a report if one is due. To be called after each turn of the node. */

@@ -68,8 +68,8 @@ static void on_published(void *argument, int error, decree_slot slot, void *resu
         schedule_check(publisher, 0);
 }
 
-/* Scripts, and etcd's own tests, wait for these words of etcd's log: "published", and of the second
- * line either half. */
+/* Scripts, and etcd's own tests, wait for these words of etcd's log: "published", and either half
+ * of the second line. */
 static void log_serving(struct publisher *publisher)
 {
     publisher->is_serving = true;

@@ -31,8 +31,8 @@ struct publisher {
     bool is_serving; /* The line that the member serves requests was logged. */
 };
 
-/* urls: url_count strings, one behind the other. All is borrowed until it is closed and the backend
- * has completed all that it was asked. */
+/* `urls` has url_count consecutive strings. All arguments are borrowed until the publisher is
+ * closed and the backend has completed all that it was asked. */
 void publisher_open(struct publisher *publisher, struct tasks *tasks, struct backend *backend,
                     const char *name, const char *urls, size_t url_count,
                     const struct logger *logger);
@@ -40,7 +40,7 @@ void publisher_open(struct publisher *publisher, struct tasks *tasks, struct bac
 /* Does nothing if it is not open. */
 void publisher_close(struct publisher *publisher);
 
-/* What the member has published; NULL: nothing so far. */
+/* Returns what the member has published, or NULL. */
 const struct kv_member *publisher_find(const struct kv *kv, uint64_t member_id);
 
 #endif

@@ -237,9 +237,9 @@ static uint64_t pump_record_bytes(const struct snapshot_pump *pump)
     return stats.record_bytes;
 }
 
-/* Bytes of records that were added since snapshots hold back compaction. Counted only while a
- * compaction waits, though some of them may be needed after it. Another store may have taken the
- * place of the one that they read, and have less. */
+/* Returns the bytes of records that were added since snapshots began to hold back compaction. They
+ * count only while a compaction waits, though some of them may be needed after it. Another store
+ * may have taken the place of the one that they read, and have less. */
 static uint64_t pump_growth(const struct snapshot_pump *pump)
 {
     uint64_t bytes = pump_record_bytes(pump);
@@ -361,7 +361,7 @@ static void pump_check_limits(struct task *task)
 
 /* ---- beginning ---- */
 
-/* Why no other stream may begin now; NULL: it may. */
+/* Returns why no other stream may begin now, or NULL. */
 static const char *stream_refusal(const struct snapshot_pump *pump)
 {
     if (pump->count == STREAMS_MAX)

@@ -28,7 +28,8 @@ struct snapshot_pump {
     struct task work, poll, check;
     const struct etcd_crypto *crypto;
     struct backend *backend;
-    struct list_link working, waiting; /* streams; a waiting one's client does not read */
+    /* Lists of streams. A stream waits while its client does not read. */
+    struct list_link working, waiting;
     struct list_link pausing; /* streams that wait for other members, for some seconds at most */
     uint32_t count;
     uint64_t timeout_ms;

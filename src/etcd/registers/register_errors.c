@@ -33,7 +33,7 @@ static const struct register_error {
     {0, GRPC_UNKNOWN, "unexpected error"},
 };
 
-/* The other errors are decisions of the registers. */
+/* All other errors are definite answers of the registers. */
 static bool leaves_outcome_unknown(int error)
 {
     return error == DECREE_LOST || error == DECREE_CLOSED || error == DECREE_NOMEM ||

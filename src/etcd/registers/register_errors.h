@@ -5,18 +5,19 @@
 
 #include "services.h"
 
-/* Answers the call; error is not 0. may_be_done: the request changes something, and may have done
- * so; then its code is one that no client repeats. */
+/* Fails the call with `error`, which is not 0. may_be_done says that the request is a write which
+ * may have taken effect. The status code is then one that clients do not retry. */
 void register_fail(struct grpc_call *call, int error, bool may_be_done);
 
-/* For requests that add about size bytes to the registers. Returns false, and answers the call, if the quota has no
- * room for them or the alarm NOSPACE is raised. */
+/* Checks a request that adds about `size` bytes to the registers. Returns false, and answers the
+ * call, if the quota has no room for them or the alarm NOSPACE is raised. */
 bool register_has_space(struct grpc_call *call, size_t size);
 
 /* Returns true if a write of this size must wait, because the disk may have no room for it beside those that are under way. */
 bool register_waits_for_disk(struct grpc_call *call, uint32_t size);
 
-/* Has such a call offered again, or refuses it if it has waited for too long. Returns as a handler does. */
+/* Schedules a retry of a call that waits for the disk, or refuses it if it has waited too long.
+ * Returns what the handler has to return. */
 int register_await_disk(struct grpc_call *call);
 
 /* Does what kept_call_offered() does, with these errors. A call waits only briefly for room. */

@@ -10,6 +10,7 @@
  * KiB. */
 #define ROUND_PARTS 256u
 #define PART_BYTES 1024u
+/* No further request is admitted for a bucket of keys that has this many rounds of work waiting. */
 #define KEY_ROUNDS_MAX 32u
 #define LOAD_BYTES_MAX (UINT64_C(32) << 20)
 

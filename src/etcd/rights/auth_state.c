@@ -4,6 +4,7 @@
 #include "member_event.h"
 
 #define SWEEP_MS 5000u
+/* The upkeep runs at this shorter interval while a new password for root waits to be proposed. */
 #define ROOT_RESET_MS 50u
 
 static const struct kv_bytes ROOT = {(const uint8_t *)"root", 4};

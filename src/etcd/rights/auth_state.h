@@ -18,14 +18,14 @@ struct auth_state {
     const struct etcd_ports *ports;
     const struct settings *settings;
     const struct logger *logger;
-    const char *root_hash; /* NULL: root gets no new password, or that is proposed already */
+    const char *root_hash; /* NULL unless a new password for root waits to be proposed */
     struct task upkeep;
     uint64_t logins, logins_refused, logins_hashed, requests_over_limit;
     struct auth_tokens tokens;
     struct login_cache login_cache;
 };
 
-/* It is to be released after an error too, and after the tasks have stopped. Errors: NOMEM. */
+/* Release the state after an error too, and only after the tasks have stopped. Errors: NOMEM. */
 int auth_state_init(struct auth_state *auth);
 void auth_state_release(struct auth_state *auth);
 

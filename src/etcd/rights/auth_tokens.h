@@ -23,7 +23,7 @@ struct auth_tokens {
     uint64_t wasted_ns, wasted_second; /* time spent on invalid JWTs in this second of the uptime */
 };
 
-/* seconds: the life of a simple token. The tables are to be released after an error too.
+/* `seconds` is the lifetime of a simple token. The tables must be released after an error too.
  * Errors: NOMEM. */
 int auth_tokens_init(struct auth_tokens *tokens, struct backend *backend,
                      const struct etcd_ports *ports, uint32_t seconds);
@@ -37,7 +37,8 @@ static inline bool auth_tokens_are_jwts(const struct auth_tokens *tokens)
 enum etcd_error auth_tokens_verify(struct auth_tokens *tokens, struct kv_bytes text,
                                    struct caller *ret_caller);
 
-/* For a login that this member has checked by itself. The command is as for the log. */
+/* Records a login that this member has checked by itself. The command has the same form as for the
+ * log. */
 void auth_tokens_note_alone(struct auth_tokens *tokens, const struct command *login);
 
 /* Returns true if the token is of such a login, and no user or role has changed since. */
@@ -51,7 +52,7 @@ bool auth_tokens_may_learn(const struct auth_tokens *tokens, struct kv_bytes tex
 struct known_token *auth_tokens_note_jwt(struct auth_tokens *tokens, struct kv_bytes text,
                                          const struct jwt_claims *claims);
 
-/* For backend.on_auth_command; context is the tokens. */
+/* Serves as backend.on_auth_command, with the tokens as its context. */
 void auth_tokens_on_command(void *context, const struct command *command);
 
 void auth_tokens_sweep(struct auth_tokens *tokens);

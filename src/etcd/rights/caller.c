@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* caller.c -- see caller.h.
  *
- * A token may come from a login that this member has not applied yet. So a call whose token gives no user
+ * A token may come from a login that this member has not applied yet. So a call whose token is unknown
  * waits for one linearizable read, and is then judged.
  */
 #include "caller.h"
@@ -12,9 +12,10 @@
 #include "kept_call.h"
 #include "services.h"
 
-/* In grpc_call.admission. A call without a token has none while authentication is off. */
+/* This is stored in grpc_call.admission. While authentication is off, a call without a token does
+ * not initialize it. */
 struct admission {
-    struct user_account *account; /* that counts this call; may be NULL */
+    struct user_account *account; /* the account that this call counts against; may be NULL */
     enum etcd_error proof_error;
     bool has_waited;
     struct caller caller;
@@ -139,7 +140,8 @@ static enum etcd_error call_prove(const struct grpc_call *call, struct caller *r
     return caller_identify(auth, &proof, ret_caller);
 }
 
-/* The proof has left with a client that has gone, so its caller stays. */
+/* If the client has gone, its token and certificate are gone too, so the caller from the last check
+ * stays. */
 enum etcd_error call_check_proof(struct grpc_call *call)
 {
     struct admission *admission = call_admission(call);

@@ -24,19 +24,20 @@ static inline struct command_caller caller_for_command(const struct caller *call
                                    .user = {caller->name, caller->name_size}};
 }
 
-/* The caller of a call that was admitted; borrowed as long as the call. Its kind is CALLER_NOBODY while
- * authentication is off, and CALLER_SERVER for the server's own calls while it is on. */
+/* Returns the caller of an admitted call, which is borrowed as long as the call. Its kind is
+ * CALLER_NOBODY while authentication is off, and CALLER_SERVER for the server's own calls while it
+ * is on. */
 const struct caller *call_caller(const struct grpc_call *call);
 
-/* Why the call's token was not accepted, usually INVALID_AUTH_TOKEN. A call without any proof has
- * ETCD_OK. In both cases the call is admitted as CALLER_NOBODY, and rights.h decides. */
+/* Returns why the call's token was not accepted, usually INVALID_AUTH_TOKEN. A call without any
+ * proof has ETCD_OK. In both cases the call is admitted as CALLER_NOBODY, and rights.h decides. */
 enum etcd_error call_proof_error(const struct grpc_call *call);
 
 /* Checks the proof of a call again, also if the call came while authentication was off. This counts as
  * a use of its token. Returns the new call_proof_error(); call_caller() changes only with ETCD_OK. */
 enum etcd_error call_check_proof(struct grpc_call *call);
 
-/* For the front's admit. Returns false if the call was answered, or waits. */
+/* admit() calls this. Returns false if the call was answered, or waits. */
 bool call_identify(struct grpc_call *call);
 void call_dismiss(struct grpc_call *call);
 
@@ -53,8 +54,8 @@ struct caller_proof {
 enum etcd_error caller_identify(struct auth_state *auth, const struct caller_proof *proof,
                                 struct caller *ret_caller);
 
-/* For a token that has given no user: whether the reason may be that this member lags. If so, the
- * verdict after one linearizable read is final. */
+/* Returns true if an unknown token may be unknown only because this member lags. If so, the verdict
+ * after one linearizable read is final. */
 bool caller_token_may_be_new(struct auth_state *auth, struct kv_bytes token);
 
 #endif

@@ -18,7 +18,7 @@ struct login_print {
     uint8_t mac[SHA256_BYTES];
 };
 
-struct login_cache { /* all zero is empty */
+struct login_cache { /* an all-zero struct is an empty cache */
     bool has_key;
     uint8_t key[SHA256_BYTES];
     struct login_cache_entry {
@@ -27,7 +27,8 @@ struct login_cache { /* all zero is empty */
     } entries[LOGIN_CACHE_ENTRIES];
 };
 
-/* host: a seeded hash of the client's address. Errors: NOMEM. */
+/* Computes the fingerprint of a login. `host` is a seeded hash of the client's address. Errors:
+ * NOMEM. */
 int login_cache_print(struct login_cache *cache, const struct etcd_ports *ports,
                       struct kv_bytes user, uint64_t host, const struct password_work *work,
                       struct login_print *ret_print);

@@ -8,17 +8,17 @@
 #define PASSWORD_COST_MIN 4u
 #define PASSWORD_COST_MAX 31u
 
-/* Whether bcrypt takes all of the password into account. */
+/* Returns true if bcrypt takes the whole password into account. */
 bool password_is_usable(struct kv_bytes password);
 
-/* Returns 0 if this is no bcrypt hash. */
+/* Returns 0 if this is not a bcrypt hash. */
 uint32_t password_hash_cost(struct kv_bytes hash);
 
-/* The password is usable. A known hash that is malformed counts as none. */
+/* The password must be usable. A malformed `known` hash is treated as if there were none. */
 void password_work_init(struct password_work *work, struct kv_bytes password, struct kv_bytes known,
                         uint32_t cost);
 
-/* Takes the same time wherever the bytes differ. */
+/* Compares in constant time, wherever the bytes differ. */
 bool secrets_are_equal(const void *one, const void *other, size_t size);
 
 bool password_work_matches(const struct password_work *work);

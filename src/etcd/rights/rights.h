@@ -43,8 +43,9 @@ enum etcd_error rights_on_proof(struct grpc_call *call);
 
 /* ---- acting on a verdict ---- */
 
-/* For handlers, before they have changed anything. Returns true if the verdict is a refusal that may
- * come from lagging. The request is then offered again; the handler of a stream returns FULL. */
+/* Handlers call this before they have changed anything. Returns true if the verdict is a refusal
+ * that may come from lagging. The request is then offered again; the handler of a stream returns
+ * FULL. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict);
 
 /* Returns true for ETCD_OK, and otherwise answers the call as etcd refuses its method. */
@@ -53,7 +54,8 @@ bool rights_enforce(struct grpc_call *call, enum etcd_error verdict);
 /* Combines rights_postpone() and rights_enforce(). Returns true if the handler may continue. */
 bool rights_pass(struct grpc_call *call, enum etcd_error verdict);
 
-/* After a linearizable read: judges the method again. Returns false if the call was refused. */
+/* Checks the right for the method again, after a linearizable read. Returns false if the call was
+ * refused. */
 bool rights_remain(struct grpc_call *call);
 
 /* Ends a stream that has lost a right, with Unavailable. Its client then opens another one, and gets
@@ -62,10 +64,10 @@ void rights_end_stream(struct grpc_call *call);
 
 /* ---- for work that outlives a call, or has none ---- */
 
-/* The caller of a command that the server makes for itself. */
+/* Returns the caller for a command that the server makes for itself. */
 struct command_caller rights_server_caller(const struct kv *kv);
 
-/* A number that changes whenever a verdict on a user or on keys may change. */
+/* Returns a number that changes whenever a verdict on a user or on keys may change. */
 uint64_t rights_version(const struct kv *kv);
 
 #endif

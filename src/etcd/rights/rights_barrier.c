@@ -9,6 +9,7 @@
 #include "kv_auth.h"
 #include "services.h"
 
+/* This is the length of the short waits in enum rights_wait. */
 #define BRIEF_MS 1000u
 /* The registers take no more requests than this, so further waiters are a flood. */
 #define REGISTER_WAITERS_MAX 4096u
@@ -19,7 +20,7 @@
 
 struct rights_waiter {
     struct list_link link;
-    struct grpc_call *call; /* kept */
+    struct grpc_call *call; /* the call, which is kept */
     enum rights_wait wait;
     uint64_t read; /* the number of the first read that begins after the request came */
     uint64_t since_ms;
@@ -29,7 +30,9 @@ struct rights_waiter {
 
 struct barrier_view {
     bool hears_quorum;
-    bool is_level; /* a quorum of voters is heard, and none of these has reported more slots */
+    /* A quorum of voters is heard, and none of them has reported more slots than this member
+     * has. */
+    bool is_level;
     bool may_lag;
 };
 
@@ -79,7 +82,8 @@ static struct barrier_view barrier_survey(struct backend *backend)
     return (struct barrier_view){heard >= quorum, level >= quorum, may_lag};
 }
 
-/* Each call of a register asks, so a good result is kept for the present millisecond. */
+/* Every call of a register needs this check, so a good result is cached for the current
+ * millisecond. */
 static bool barrier_is_level(struct rights_barrier *barrier)
 {
     uint64_t now_ms = tasks_now_ms(barrier->tasks);

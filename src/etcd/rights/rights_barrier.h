@@ -13,12 +13,13 @@
 
 struct rights_barrier {
     struct tasks *tasks;
-    struct task turn, check; /* the second polls while calls wait */
+    struct task turn, check; /* `check` polls while calls wait */
     struct backend *backend;
     struct list_link waiters; /* oldest first */
     uint64_t reads_begun, read_done;
     bool is_reading;
-    uint64_t level_ms; /* when this member was last seen level with a quorum */
+    /* When this member was last seen to be up to date with a quorum. */
+    uint64_t level_ms;
 };
 
 /* The barrier's memory must stay until the backend has completed all operations. */
@@ -30,13 +31,14 @@ void rights_barrier_init(struct rights_barrier *barrier, struct tasks *tasks,
 bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call,
                           enum rights_wait wait);
 
-/* Whether this member is being repaired, or has not caught up since it joined. */
+/* Returns true if this member is being repaired, or has not caught up since it joined. */
 bool rights_barrier_is_rebuilding(struct backend *backend);
 
-/* Whether the call waits now. A stream that resumes for another reason takes no request meanwhile. */
+/* Returns true if the call is waiting at the barrier. A stream that resumes for another reason
+ * takes no request meanwhile. */
 bool rights_barrier_has(const struct grpc_call *call);
 
-/* For a stream that has taken a request: the next one has not waited yet. */
+/* Call this when a stream has taken a request, so that its next request can wait again. */
 void rights_barrier_reset(struct grpc_call *call);
 
 /* To be called when all calls have ended. */

@@ -76,7 +76,8 @@ bool simple_token_has_form(struct kv_bytes text)
     return simple_token_key(text, &key);
 }
 
-/* The digits of an own token have the same digest, but are no token. */
+/* The random digits of one of decree's own tokens would have that token's digest, but must not pass
+ * as a token. */
 static bool may_be_adopted(struct kv_bytes text)
 {
     return text.size > 0 && text.size != RANDOM_DIGITS;

@@ -27,15 +27,17 @@ int simple_token_make(const struct etcd_ports *ports, struct simple_token *ret_t
 
 bool simple_token_has_form(struct kv_bytes text);
 
-/* For an AUTH_LOGIN that was applied. Does nothing if the token is older than its life or this process. */
+/* Adds the token of an applied AUTH_LOGIN to the table. Does nothing if the token has expired, or
+ * was issued before this process started. */
 void simple_token_note(struct token_table *table, const struct command *login, uint64_t wall_ms,
                        uint64_t uptime_ms, uint64_t life_ms);
 
-/* Returns NULL if the token is unknown or has expired. Otherwise its life begins anew. */
+/* Returns NULL if the token is unknown or has expired. Otherwise its lifetime starts again. */
 struct known_token *simple_token_use(struct token_table *table, const struct etcd_crypto *crypto,
                                      struct kv_bytes text, uint64_t uptime_ms, uint64_t life_ms);
 
-/* The same two for a token that another master of the store has issued. Its digest is that of its whole text. */
+/* These two make the record of a token that another master of the store has issued, and look up
+ * such a token. Its digest covers its whole text. */
 bool simple_token_adopt(const struct etcd_ports *ports, struct kv_bytes text,
                         uint8_t ret_record[SIMPLE_TOKEN_RECORD_BYTES]);
 struct known_token *simple_token_use_adopted(struct token_table *table,

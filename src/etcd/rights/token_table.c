@@ -78,7 +78,8 @@ static void token_table_note_size(struct token_table *table, struct user_account
         table->largest = account;
 }
 
-/* An account that has shrunk to the average may not be the largest one any more. */
+/* Drops the oldest token of the largest account. If that account has shrunk to the average, another
+ * one may be larger, so all are searched again. */
 static void token_table_make_room(struct token_table *table, struct user_account *account)
 {
     if (table->largest->token_count <= table->count / table->account_count) {

@@ -36,7 +36,7 @@ struct known_token {
 struct token_table {
     struct known_token **tokens;
     struct user_account **accounts;
-    struct user_account *largest; /* had the most tokens lately; may be NULL */
+    struct user_account *largest; /* the account that lately had the most tokens; may be NULL */
     uint64_t seed;
     uint32_t count, count_max, account_count;
 };

@@ -4,11 +4,17 @@
 
 #include "arithmetic.h"
 
+/* A pause is five times as long as the slice before it, which gives a compaction a sixth of the
+ * time. No pause is longer than REST_NS_MAX. */
 #define REST_FACTOR 5u
 #define REST_NS_MAX UINT64_C(50000000)
-#define QUIET_NS UINT64_C(20000000) /* without a write; then nobody is held up */
-#define NS_PER_BYTE 12u             /* so there is hardly a rest at 400 MB a second */
-#define OVERTAKINGS_MAX 3u          /* they leave no rest */
+/* After this time without a write, a compaction delays no client and does not pause. */
+#define QUIET_NS UINT64_C(20000000)
+/* Each written byte shortens the pause by this time, so there is hardly a pause at 400 MB a
+ * second. */
+#define NS_PER_BYTE 12u
+/* After this many compactions have overtaken an unfinished one, there are no more pauses. */
+#define OVERTAKINGS_MAX 3u
 
 uint64_t compaction_pace_rest_ns(struct compaction_pace *pace, int64_t revision,
                                  uint64_t written_bytes, uint64_t now_ns)

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* compaction_pace.h -- decides how long a compaction rests between its slices; without a clock of its own.
+/* compaction_pace.h -- decides how long a compaction pauses between its slices. The caller supplies the time.
  *
  * A loop that compacts in every turn never sleeps. It then loses its core to other processes for milliseconds, and all members
- * compact at the same time. So while clients write, a compaction takes a sixth of the time. It must not fall behind them:
- * written bytes shorten the rests, and each compaction that comes before the last one is done halves them.
+ * compact at the same time. So while clients write, a compaction takes a sixth of the time. But it must not fall behind the
+ * writes. So written bytes shorten the pauses, and each compaction that is requested before the previous one has finished
+ * halves them.
  */
 #ifndef DECREE_ETCD_COMPACTION_PACE_H
 #define DECREE_ETCD_COMPACTION_PACE_H
@@ -17,7 +18,8 @@ struct compaction_pace { /* all zero while there is nothing to compact */
     uint64_t rests_until_ns;
 };
 
-/* Returns the time until the next slice; 0: now. The compaction goes to this revision, and written_bytes never falls. */
+/* Returns the time until the next slice, or 0 if it may run now. `revision` is the target of the
+ * compaction. written_bytes is the total that clients have written, so it never decreases. */
 uint64_t compaction_pace_rest_ns(struct compaction_pace *pace, int64_t revision,
                                  uint64_t written_bytes, uint64_t now_ns);
 

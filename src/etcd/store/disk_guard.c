@@ -9,33 +9,38 @@
 /* This much is reserved for the small files, and for the records of deletions and a compaction. */
 #define SPARE_BYTES (3 * MIB)
 
-/* A low disk takes writes again with so much headroom, so that it does not change its mind with each write. */
+/* A low disk accepts writes again only with this much headroom, so that the guard does not switch
+ * back and forth with each write. */
 #define RELIEF_BYTES MIB
 
 /* The reserve covers the rewrite of a file up to this size. Only a peer's image or a long lack of space makes larger files, and
  * their rewrite may wait until more of them is dead. */
 #define REWRITE_BYTES_MAX (128 * MIB)
 
-/* With less headroom than so many segments, checkpoints come early. */
+/* With less headroom than this many segments, checkpoints come early. */
 #define TIGHT_SEGMENTS 4u
 
-/* With less than so many, the journal is trimmed too, and the commands of peers pause for each checkpoint. */
+/* With less headroom than this many segments, the journal is trimmed too, and the commands of peers
+ * pause for each checkpoint. */
 #define SCARCE_SEGMENTS 2u
 
-/* Undecided writes may have only this part of the headroom. Each goes to the journal and to a file, each new leader and each
- * checkpoint write it again until it is decided, and other members admit writes too. */
+/* Undecided writes may use only 1/16 of the headroom. Each goes to the journal and to a file, each
+ * new leader and each checkpoint write it again until it is decided, and other members admit writes
+ * too. */
 #define UNDECIDED_PART 16u
 
-/* The next measurement may take long. Until it comes, writes may take this part of the headroom, in the journal and in a file. */
+/* The next measurement may take long. Until it comes, writes may use a quarter of the headroom, in
+ * the journal and in a file. */
 #define UNSEEN_PART 4u
 
 /* A peer's command is written to the journal and to a file. Until it is applied, each checkpoint also writes it again. */
 #define COPIES 2u
 
-/* A state takes up to this part more in files than in a stream. */
+/* A state takes up to 1/16 more space in files than in a stream. */
 #define FILED_PART 16u
 
-/* A segment or a slab file takes at most this part of the disk, but need not be smaller than the largest frame. */
+/* A segment or a slab file takes at most 1/16 of the disk, but need not be smaller than the largest
+ * frame. */
 #define FILE_PART 16u
 #define FILE_BYTES_MIN (4 * MIB)
 
@@ -63,9 +68,11 @@ static bool guard_pause(struct disk_guard *guard, bool needs_pause, uint64_t now
     return needs_pause && now_ns - guard->pause_since_ns < DISK_GUARD_PAUSE_NS;
 }
 
-/* The journal grows by a segment in normal use too. That alone is not worth the risk of losing the spare room. A program that
- * is filling the disk would take that room at once, so it stays until the disk is low. A new file leaves the reserve alone,
- * and also the headroom of the writes that are under way. */
+/* Decides whether the member should hold its spare file. The member releases the file only when the
+ * disk is low, because a program that is filling the disk would take that space at once. The
+ * checkpoint must also be worth that risk: a journal that has grown by only one segment is normal.
+ * A new spare file is made only if it leaves the reserve alone, and also the headroom for the
+ * writes that are under way. */
 static bool wants_spare_file(const struct disk_guard *guard, const struct disk_facts *facts,
                              uint64_t room, uint64_t checkpoint, uint64_t headroom)
 {
@@ -83,7 +90,9 @@ static uint64_t stream_bytes_for(uint64_t room)
     return room - room / FILED_PART;
 }
 
-/* The slabs in memory go with the state, so they need no room. The files free nothing on a separate disk of the journal. */
+/* Returns the size of a peer's state that fits if the member deletes its own. The slabs in memory
+ * are deleted too, so they need no room. If the journal has a separate disk, deleting the slab
+ * files frees nothing there. */
 static uint64_t instead_bytes(const struct disk_facts *facts, uint64_t room, uint64_t journal_room,
                               uint64_t journal_reserve)
 {
@@ -93,7 +102,8 @@ static uint64_t instead_bytes(const struct disk_facts *facts, uint64_t room, uin
                                    journal_reserve + facts->tombstones));
 }
 
-/* While the slabs are written to a file, they count twice. So the disk is tight early enough for that too. */
+/* While the slabs are being written to a file, they count twice. The disk therefore counts as tight
+ * early enough to leave room for that too. */
 struct disk_orders disk_guard_judge(struct disk_guard *guard, const struct disk_facts *facts,
                                     uint64_t now_ns)
 {

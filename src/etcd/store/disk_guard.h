@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_guard.h -- keeps the room on a member's disk that it needs to free room. It is pure: its owner measures and acts.
+/* disk_guard.h -- reserves the disk space that a member needs in order to free space. The guard is pure: its owner measures the
+ * disk, and carries out the orders.
  *
- * To free the space of deleted keys takes space first. The deletion and the compaction need the journal's next segment. Only a
+ * Freeing the space of deleted keys takes space first. The deletion and the compaction need the journal's next segment. Only a
  * checkpoint frees anything, and it writes the slabs that are in memory to files. Small values are freed only by a rewrite of
  * their file. Each deleted key is written once more, as a tombstone, before its old records are freed. The sum of these is the
  * reserve, and what the disk has beyond it is the headroom. As that shrinks:
@@ -9,7 +10,7 @@
  *     tight    Checkpoints come early, and files with a little waste are rewritten.
  *              Then the journal gives up what it keeps only for peers and for reuse.
  *     none     Writes that add data wait, because the steps above may still make room.
- *     low      They have not, so such writes are refused until there is headroom again.
+ *     low      Those steps made no room, so such writes are refused until there is headroom again.
  *
  * A write takes its space only when it is decided. So the undecided ones must fit into the headroom too.
  *
@@ -26,7 +27,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Without headroom, writes wait so long before they are refused. */
+/* Without headroom, writes wait this long before they are refused. */
 #define DISK_GUARD_WAIT_NS UINT64_C(2000000000)
 
 /* The longest time for which the peers' commands wait for a checkpoint. Without a limit, a failing checkpoint would stop the member. */
@@ -35,22 +36,23 @@
 /* The spare file is smaller than any segment, so the journal cannot take its room from the checkpoint. */
 #define DISK_GUARD_SPARE_FILE_BYTES (UINT64_C(3) << 20)
 
-struct disk_facts {        /* in bytes */
+/* All sizes are in bytes. */
+struct disk_facts {
     uint64_t room;         /* free on the disk of the data folder */
     uint64_t journal_room; /* free on the disk of the journal, which may be the same */
     bool is_journal_apart; /* The two disks are not known to be the same. */
-    uint64_t unwritten;    /* The journal has still to write so much. */
+    uint64_t unwritten;    /* the bytes that the journal has yet to write */
     uint64_t segment;      /* the size of the journal's next file */
-    uint64_t grown;        /* A checkpoint would shorten the journal by so much. */
-    uint64_t unfiled;      /* It would write so much to the data folder. */
-    uint64_t repeated;     /* It would append at most so much to the journal again. */
-    uint64_t largest_file; /* The rewrite of one slab file would write at most so much. */
-    uint64_t tombstones;   /* The deletion of all keys would write so much to the data folder. */
-    uint64_t freeable;     /* A checkpoint would free so much in slab files. */
+    uint64_t grown;        /* A checkpoint would shorten the journal by this much. */
+    uint64_t unfiled;      /* A checkpoint would write this much to the data folder. */
+    uint64_t repeated;     /* A checkpoint would append at most this much to the journal again. */
+    uint64_t largest_file; /* The rewrite of one slab file would write at most this much. */
+    uint64_t tombstones;   /* The deletion of all keys would write this much to the data folder. */
+    uint64_t freeable;     /* A checkpoint would free this much in slab files. */
     uint64_t voted;        /* Commands of this size are in the journal, and not applied yet. */
-    uint64_t filed;        /* The member would free so much by giving up its state. */
-    uint64_t
-        missing; /* It lacks slab files of this size, and needs room to get their records again. */
+    uint64_t filed;        /* The member would free this much by giving up its state. */
+    /* The member lacks slab files of this size, and needs room to fetch their records again. */
+    uint64_t missing;
     bool has_spare_file;
 };
 
@@ -61,14 +63,17 @@ struct disk_guard { /* begins as all zero */
     uint64_t pause_since_ns;
 };
 
-/* Writes that add data wait while one of the first two bounds is reached. */
+/* The guard's instructions to its owner. Writes that add data wait while one of the first two
+ * limits is reached. */
 struct disk_orders {
-    uint64_t undecided_bytes; /* of writes that are proposed and not yet applied */
-    uint64_t unseen_bytes;    /* of writes that are applied after this measurement */
+    uint64_t undecided_bytes; /* the limit for writes that are proposed but not yet applied */
+    uint64_t unseen_bytes;    /* the limit for writes that are applied after this measurement */
     uint64_t rewrite_bytes;   /* The disk has room for a rewrite of this size. */
-    uint64_t peer_bytes;      /* of commands that peers may send after this measurement */
-    uint64_t beside_bytes;    /* of a peer's stream that fits beside the member's state */
-    uint64_t instead_bytes;   /* of a peer's whole state that fits in the place of it */
+    uint64_t peer_bytes;      /* the limit for commands that peers send after this measurement */
+    /* A state transfer of this size fits on the disk beside the member's state. */
+    uint64_t beside_bytes;
+    /* A peer's whole state of this size fits if the member first deletes its own. */
+    uint64_t instead_bytes;
     bool is_tight, wants_checkpoint, trims_journal, refuses_peers, wants_spare_file;
 };
 

@@ -9,16 +9,21 @@
 #include "bytes.h"
 
 #define SIZE_BYTES 4u
-#define PORTION_BYTES (128u << 10) /* the least room that save_next gets */
+#define PORTION_BYTES (128u << 10) /* save_next gets at least this much room */
 
 enum joint_hint { JOINT_STATE = 0, JOINT_PART = 1 };
 
 struct joint_stream {
-    void *store, *other; /* of the two machines; other is NULL in a part, and when it is saved */
-    uint8_t *bytes;      /* of the sender: a portion with its size, and perhaps the end */
-    size_t at, size;     /* in bytes; or, at the receiver, in head and in the portion */
+    /* The two machines' own handles for this stream. `other` is NULL in a stream for a part, and
+     * once the other machine is saved. */
+    void *store, *other;
+    /* The sender's buffer. It holds a portion with its size, and perhaps the end mark. */
+    uint8_t *bytes;
+    /* At the sender, `at` is the position in `bytes`, and `size` is their number. At the receiver,
+     * `at` counts the bytes of `head`, and `size` those that the portion still lacks. */
+    size_t at, size;
     uint8_t head[SIZE_BYTES];
-    bool has_other; /* the receiver has all of it */
+    bool has_other; /* the receiver has the other machine's whole state */
 };
 
 static void *joint_local_begin(void *context)

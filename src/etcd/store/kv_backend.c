@@ -23,7 +23,9 @@
 #include "slab_folder.h"
 #include "snapshot.h"
 
+/* While jobs work on the slab files, they are polled at this interval. */
 #define JOBS_CHECK_MS 2u
+/* Slab files that could not be written or read are tried again at this interval. */
 #define RETRY_FILES_MS 2000u
 #define MS_NS UINT64_C(1000000)
 
@@ -39,8 +41,8 @@ static struct engine *backend_engine(struct backend *backend)
     return node->context == NULL ? NULL : node->engine(node->context);
 }
 
-/* After FULL the caller asks again when the loop makes its next turn; none is made for that
- * alone. */
+/* Reports to the node that a full engine has refused a request. The caller retries in the loop's
+ * next turn, but no turn is scheduled just for that. */
 static int note_full(struct backend *backend, int error)
 {
     const struct kv_node_port *node = &kv_backend_of(backend)->node;
@@ -123,7 +125,8 @@ static uint64_t public_id(struct backend *backend, decree_node_id id)
     return member == NULL ? 0 : member->public_id;
 }
 
-/* To ask for the engine costs an iteration of the loop, so that ends when no command waits any more. */
+/* Lowers status->applied while commands wait for a repair. Asking for the engine costs an iteration
+ * of the loop, so this check stops once no command waits. */
 static void note_held(struct kv_backend *backend, struct backend_status *status)
 {
     const struct engine *engine = backend_engine(&backend->base);
@@ -218,7 +221,7 @@ static bool room(struct backend *backend, size_t size)
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
 }
 
-/* A write that is larger than the bound may go alone, unless the bound is 0. */
+/* A single write may exceed the limit if no other write is undecided, unless the limit is 0. */
 static bool has_disk_room(struct backend *base, uint32_t size, uint64_t other_bytes)
 {
     const struct kv_backend *backend = kv_backend_of(base);
@@ -270,7 +273,8 @@ static const struct backend_ops ops = {.propose = propose,
                                        .has_disk_room = has_disk_room,
                                        .hand_over = hand_over};
 
-/* If other members know the command, the comparison of the stores shows its effect. */
+/* Logs the first skipped command. If other members do know the command, the comparison of the
+ * stores will reveal the difference. */
 static void note_skipped(struct kv_backend *backend, decree_slot slot)
 {
     if (!backend->has_skipped)
@@ -281,7 +285,8 @@ static void note_skipped(struct kv_backend *backend, decree_slot slot)
     backend->has_skipped = true;
 }
 
-/* A replica that skips a command is no replica, so the member ends if it cannot have the new store. */
+/* Replaces the store by a new one. A member must never skip a command, so it aborts if there is no
+ * memory for that. */
 static void renew_store(struct kv_backend *backend)
 {
     if (kv_stores_renew(&backend->stores) != 0) {
@@ -294,7 +299,8 @@ static void renew_store(struct kv_backend *backend)
     backend->base.store_changes++;
 }
 
-/* A replica that skips a command is no replica. */
+/* Stops the member at a command that needs damaged records, because a member must never skip a
+ * command. */
 static void stop_at_damage(const struct kv_backend *backend)
 {
     struct kv_damage damage = {.slab = 0};
@@ -310,7 +316,9 @@ static void stop_at_damage(const struct kv_backend *backend)
                                                                    damage.file_bytes});
 }
 
-/* The roster is known only after the journal is replayed. Commands are held until then. */
+/* Returns true if this is the sole member and its store is complete, so that only a value can be
+ * damaged. The roster is known only after the journal is replayed, so commands are held until
+ * then. */
 static bool lacks_value_alone(struct kv_backend *backend)
 {
     const struct roster *roster = get_roster(&backend->base);
@@ -329,7 +337,8 @@ void kv_backend_stop_at_value(const struct kv_backend *backend)
                                              .key = folder->spoiled.key});
 }
 
-/* No new command gets here (kv_files_spoil()). */
+/* Handles a command that needs a damaged value on a sole member. No new command gets here, because
+ * kv_files_spoil() refuses it before it is proposed. */
 static void apply_alone(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     if (backend->losses.stores == NULL || backend->stores.port.folder->spoiled.read_error != 0)
@@ -410,7 +419,8 @@ static uint64_t tend_folder(struct kv_backend *backend)
     return 0;
 }
 
-/* Beside earlier releases no peer can help. The checkpoints are whole then, so a restart makes the files anew. */
+/* Returns true if peers can repair the store. Peers of earlier releases cannot help. But in such a
+ * cluster the checkpoints hold the whole store, so a restart writes the slab files again. */
 static bool can_be_mended(struct kv_backend *backend)
 {
     const struct roster *roster = get_roster(&backend->base);
@@ -420,9 +430,8 @@ static bool can_be_mended(struct kv_backend *backend)
     return backend->stores.port.folder->has_lists || !kv_is_complete(backend->stores.kv);
 }
 
-/* Watches come first, while the store still has all that a compaction of this turn covers. The quota is judged when
- * all that can be freed is. */
-/* Returns true if there is more to do at once. *ret_rest_ms is TASKS_NEVER unless a compaction rests. */
+/* Returns true if there is more to do at once. *ret_rest_ms is TASKS_NEVER unless a compaction
+ * pauses. */
 static bool tidy_at_pace(struct kv_backend *backend, uint64_t *ret_rest_ms)
 {
     const struct tasks *tasks = etcd_tasks(backend->etcd);
@@ -448,6 +457,8 @@ static bool tidy_at_pace(struct kv_backend *backend, uint64_t *ret_rest_ms)
     return has_more;
 }
 
+/* Watches come first, while the store still has the history that a compaction of this turn removes.
+ * The quota is checked last, once everything that can be freed has been freed. */
 static void tidy_between_turns(struct task *task)
 {
     struct kv_backend *backend = list_owner(task, struct kv_backend, tidying);
@@ -487,7 +498,7 @@ void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *no
                         max_u64(node->status->accepted, node->status->decided)))
         backend->base.store_changes++;
     task_init(&backend->tidying, tidy_between_turns, NULL);
-    backend->tidying.outlasts_stop = true; /* the node of a removed member goes on */
+    backend->tidying.outlasts_stop = true; /* the node of a removed member keeps running */
     kv_backend_follow_roster(backend);
 }
 
@@ -596,7 +607,7 @@ static int load_next(void *context, void *load, const uint8_t *data, size_t size
     return kv_stores_load_next(&backend->stores, load, data, size);
 }
 
-/* The result of the last command borrows from the store that it was applied to. */
+/* The result of the last command points into the old store, so it is cleared here. */
 static int load_end(void *context, void *load, bool accept)
 {
     struct kv_backend *backend = context;
@@ -613,11 +624,13 @@ static int load_end(void *context, void *load, bool accept)
     return error;
 }
 
-#define INDEX_BYTES 16u /* of a change, about */
+#define INDEX_BYTES 16u /* the approximate size of a change's index entry */
 #define LEASE_BYTES 64u
-#define BYTES_PER_LISTED 16384u /* of records, for each byte of a list; about */
+/* A list of slab files has about one byte for this many bytes of records. */
+#define BYTES_PER_LISTED 16384u
 
-/* What compaction has given up counts until it is removed, so the size is known when all is. */
+/* Estimates the size of the saved state. Compacted records still count until they are removed, so
+ * this returns 0, for unknown, until the store is tidy. */
 static uint64_t save_size(void *context)
 {
     const struct kv_backend *backend = context;

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_backend.h -- the backend on an engine and a store, in the server and in the simulator.
+/* kv_backend.h -- implements backend.h with an engine and a store, for the server and the
+ * simulator.
  *
  *     services --> backend.h --> the engine --> kv_backend_machine() --> the store
  *
- * All that needs a loop or files is behind two ports: kv_node_port and kv_store_port.
+ * Everything that needs a loop or files is behind two ports: kv_node_port and kv_store_port.
  */
 #ifndef DECREE_ETCD_KV_BACKEND_H
 #define DECREE_ETCD_KV_BACKEND_H
@@ -19,7 +20,7 @@
 #define KV_BACKEND_URLS_BYTES 4096u
 
 struct kv_backend_rules {
-    bool accepts_damage; /* if the member is the only one; see kv_losses.h */
+    bool accepts_damage; /* applies only to a sole member; see kv_losses.h */
     /* For changes of members: */
     bool strict;
     uint32_t learners_max;
@@ -27,47 +28,58 @@ struct kv_backend_rules {
 };
 
 struct kv_node_port {
-    void *context; /* NULL: there is no node yet, or no more */
+    void *context; /* NULL before the node has started, and after it has ended */
     decree_node_id self;
     const struct decree_status *status; /* as of the last turn */
-    /* Returns the engine, with its time set, and makes sure that a turn follows. NULL: it has ended. */
+    /* Returns the engine, with its time set, and schedules a turn. Returns NULL if the engine has
+     * ended. */
     struct engine *(*engine)(void *context);
     const struct roster *(*roster)(void *context);
     struct engine_progress (*progress)(void *context, decree_node_id member);
-    /* The others may be NULL. The engine was full, so it needs no turn for that request. */
+    /* The remaining functions may be NULL. This one reports that the engine was full and has
+     * refused a request, so no turn is needed for it. */
     void (*not_taken)(void *context);
-    /* As engine_proposal_bytes(), but without a turn. */
+    /* Works like engine_proposal_bytes(), but schedules no turn. */
     uint64_t (*proposal_bytes)(void *context);
-    /* Adds the bytes on disk, and the texts for people. */
+    /* Adds the disk usage and the human-readable texts to the status. */
     void (*describe)(void *context, struct backend_status *status);
 };
 
 struct kv_backend {
     struct backend base;
     struct kv_node_port node;
-    struct etcd *etcd;   /* the services; NULL before there is a node */
-    struct task tidying; /* in their queue while the store has work left */
+    struct etcd *etcd; /* the services; NULL before there is a node */
+    /* This task is in the services' queue while the store has work left. */
+    struct task tidying;
     struct compaction_pace pace;
     struct write_pace write_pace;
     uint64_t undecided_bytes_max; /* set by the owner; see disk_guard.h */
-    uint64_t register_set_bytes;  /* of all values that this member has given to the registers */
-    /* Two hooks of the owner, which may be NULL. The first applies a command in place of kv_apply(). The second is
-     * called after each slice of tidying, and returns the milliseconds until it needs the next, or TASKS_NEVER. */
+    /* The total size of the values that this member has written to registers. */
+    uint64_t register_set_bytes;
+    /* Two hooks of the owner, which may be NULL. The first applies a command in place of
+     * kv_apply(). The second is called after each slice of tidying, and returns the milliseconds
+     * until it wants to be called again, or TASKS_NEVER. */
     void (*apply)(struct kv_backend *backend, const uint8_t *data, uint32_t size);
     uint64_t (*upkeep)(struct kv_backend *backend);
-    uint64_t retried_ms; /* when files that could not be written last got another try */
-    bool has_skipped;    /* a command that this release does not know */
+    /* The time of the last retry of files that could not be written. */
+    uint64_t retried_ms;
+    /* A command that this release does not know has been skipped. */
+    bool has_skipped;
     struct kv_stores stores;
     struct kv_mending mending;
     struct kv_losses losses;
-    bool can_hold;           /* the engine has kv_exchange.h, so commands can wait for a repair */
-    bool has_held;           /* commands wait for a repair, or did lately */
-    struct kv_result result; /* of the last command applied */
+    /* The engine uses kv_exchange.h, so commands can wait for a repair. */
+    bool can_hold;
+    /* Commands are waiting for a repair, or were at the last check. */
+    bool has_held;
+    struct kv_result result; /* the result of the last applied command */
     struct kv_quota quota;
     struct kv_backend_rules rules;
-    uint64_t era;               /* of the roster, as of the last turn */
-    uint64_t electing_until_ms; /* so long the voters of this era may need for a leader */
-    char client_urls[KV_BACKEND_URLS_BYTES]; /* of this member, separated by zeros */
+    uint64_t era; /* the roster's era, as of the last turn */
+    /* Until this time, the voters of this era may still be electing a leader. */
+    uint64_t electing_until_ms;
+    /* This member's URLs, separated by zero bytes. */
+    char client_urls[KV_BACKEND_URLS_BYTES];
     size_t client_url_count;
 };
 
@@ -75,28 +87,32 @@ struct kv_backend {
 int kv_backend_init(struct kv_backend *backend, const struct kv_store_port *stores,
                     struct member_memory *memory);
 
-/* How much the store may hold; 0: the default; negative: unlimited. */
+/* Sets how many bytes the store may hold. 0 selects the default, and a negative number means no
+ * limit. */
 void kv_backend_set_quota(struct kv_backend *backend, int64_t bytes);
 
-/* The state machine to open the engine with. */
+/* Returns the state machine to open the engine with. */
 struct decree_machine kv_backend_machine(struct kv_backend *backend);
 
-/* Its functions for local checkpoints; see machine_exchange.h. The context is the backend. */
+/* The state machine's functions for local checkpoints; see machine_exchange.h. The context is the
+ * backend. */
 void *kv_backend_local_begin(void *context);
 void kv_backend_on_checkpoint(void *context);
 bool kv_backend_wants_checkpoint(void *context);
 
-/* The engine has started: the backend takes its ids, and uses it until kv_backend_detach(). node is copied. */
+/* Call this when the engine has started. The backend takes its ids from the node, and uses the node
+ * until kv_backend_detach(). `node` is copied. */
 void kv_backend_attach(struct kv_backend *backend, const struct kv_node_port *node,
                        struct etcd *etcd, struct kv_backend_rules rules);
 
-/* Before the engine closes, because its last completions must not ask it for anything. */
+/* Call this before the engine closes, because its last completions must not call into it. */
 static inline void kv_backend_detach(struct kv_backend *backend)
 {
     backend->node.context = NULL;
 }
 
-/* Returns true while a start that accepts damage has not repeated its journal, or has not saved the result. */
+/* Returns true while a start that accepts damage has not yet replayed its journal, or has not saved
+ * the result. */
 bool kv_backend_is_accepting_damage(struct kv_backend *backend);
 
 /* To be called for each new roster: updates this member's role. */
@@ -114,7 +130,8 @@ int kv_backend_set_client_urls(struct kv_backend *backend, const char *urls);
 
 void kv_backend_release(struct kv_backend *backend);
 
-/* Ends the only member, because the last command has returned KV_DAMAGED for a value of its complete store. */
+/* Stops the sole member of a cluster. Call this if the last command has returned KV_DAMAGED for a
+ * value, and the store is otherwise complete. */
 void kv_backend_stop_at_value(const struct kv_backend *backend);
 
 #endif

@@ -9,23 +9,26 @@
 #include "delta.h"
 #include "image.h"
 
-#define RECORDS_BYTES (256u << 10) /* for a damaged slab, in one slice */
+/* One slice sends this many bytes of records for a damaged slab. */
+#define RECORDS_BYTES (256u << 10)
 
 enum hint_kind { HINT_BASE = 1, HINT_RANGE, HINT_ACCEPTS_DAMAGE };
 enum stream_form { FORM_IMAGE = 1, FORM_DELTA };
 
-struct kv_giving { /* it has one of the writers, or else a range */
+/* The sender's state. It has one of the two writers, or else a range. */
+struct kv_giving {
     struct image_writer *image;
     struct delta_writer *delta;
-    struct revision_range range; /* what is left of it */
+    struct revision_range range; /* the part of the range that is still to be read */
     struct byte_buffer records;
-    size_t given; /* of these bytes */
+    size_t given; /* the bytes of `records` that are sent */
     bool has_ended;
     uint64_t bytes;
     bool has_begun;
 };
 
-struct kv_taking { /* it has neither before the first byte */
+/* The receiver's state. `image` and `delta` are both NULL before the first byte. */
+struct kv_taking {
     struct kv_loading *image;
     struct delta_taker *delta;
     bool has_base;
@@ -87,7 +90,8 @@ static bool has_damage_after(const struct kv *kv, int64_t revision)
     return false;
 }
 
-/* A delta or an ordinary image fails at a damaged value. The image is not even begun, because it might fail after a long time. */
+/* A delta or an ordinary image fails at a damaged value. So a damaged store does not even begin
+ * such an image, which might fail only after a long time. */
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     const struct kv *kv = ((struct kv_backend *)context)->stores.kv;
@@ -227,7 +231,7 @@ static bool lacks_state(void *context)
     return ((struct kv_backend *)context)->mending.state_asks > 0;
 }
 
-/* A whole checkpoint may have replaced the store, and with it the mender. */
+/* The mender may be gone, because a whole checkpoint may have replaced the store meanwhile. */
 static int take_records(struct kv_mending *mending, const uint8_t *data, size_t size,
                         size_t *ret_taken)
 {
@@ -298,7 +302,8 @@ static int take_finish(void *context, void *take)
     return EXCHANGE_DONE;
 }
 
-/* The services treat a store that has taken a delta as another one: they have not seen its commands. */
+/* After a delta, the services treat the store as a new one, because they have not seen the commands
+ * that changed it. */
 static int take_switch(void *context, void *take, decree_slot slot)
 {
     struct kv_backend *backend = context;

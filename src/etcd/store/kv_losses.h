@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_losses.h -- the start of the only member with --accept-damaged-values. It gives up the damaged records of its slab files,
- * repeats its journal without them, and logs each write that is lost or may be.
+/* kv_losses.h -- starts the sole member of a cluster with --accept-damaged-values. The member discards the damaged records of
+ * its slab files, replays its journal without them, and logs each write that is or may be lost.
  *
  * A checkpoint follows each loss, so the next start does not meet the damage again.
  */
@@ -12,24 +12,27 @@
 
 struct kv_losses { /* all zero: the member accepts no damage */
     struct kv_stores *stores;
-    decree_slot last_slot; /* of the earlier runs; clients see the true results of later ones */
+    /* The last slot from before this start. Clients see the true results of later slots. */
+    decree_slot last_slot;
     struct kv_doubts doubts;
 };
 
-/* The store has loaded its checkpoint, and commands that need damaged records still wait. stores is borrowed. Returns true if it
- * has given up records. If a read error leaves the store incomplete, no damage is accepted. */
+/* Call this when the store has loaded its checkpoint, while commands that need damaged records
+ * still wait. stores is borrowed. Returns true if records were discarded. If a read error leaves
+ * the store incomplete, no damage is accepted. */
 bool kv_losses_begin(struct kv_losses *losses, struct kv_stores *stores, decree_slot last_slot);
 
-/* For the trial of a recovery, in place of kv_losses_begin(): the journal lacks commands before the next one. */
+/* The trial run of a recovery calls this instead of kv_losses_begin(), when commands are missing
+ * from the journal before the next one. */
 void kv_losses_begin_at_gap(struct kv_losses *losses, struct kv_stores *stores);
 
-/* Returns true if the command of this slot belongs to kv_losses_apply(). */
+/* Returns true if the command of this slot must be applied with kv_losses_apply(). */
 static inline bool kv_losses_cover(const struct kv_losses *losses, decree_slot slot)
 {
     return slot <= losses->last_slot;
 }
 
-/* As kv_apply(). */
+/* Works like kv_apply(), and logs the writes that are or may be lost. */
 void kv_losses_apply(struct kv_losses *losses, const uint8_t *data, uint32_t size,
                      struct kv_result *ret_result);
 

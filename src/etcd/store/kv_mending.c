@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#define DOUBLINGS_MAX 7u /* of the rest */
+#define DOUBLINGS_MAX 7u /* the backoff doubles at most this often */
 
 static void mending_drop(struct kv_mending *mending)
 {

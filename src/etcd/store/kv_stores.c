@@ -17,7 +17,7 @@ struct kv_old_store {
 
 struct kv_loading {
     struct image_loader *loader;
-    struct kv_old_store *old; /* allocated before the store may need it */
+    struct kv_old_store *old; /* allocated early, so that retiring a store cannot fail */
 };
 
 static struct kv *new_store(const struct kv_stores *stores)
@@ -50,7 +50,7 @@ void kv_stores_release(struct kv_stores *stores)
 
 /* ---- old stores ---- */
 
-/* Takes the memory for the list from `old`. kv may be NULL. */
+/* Adds kv, which may be NULL, to the old stores. `old` is the memory for its list entry. */
 static void retire(struct kv_stores *stores, struct kv_old_store *old, struct kv *kv)
 {
     *old = (struct kv_old_store){.next = stores->old, .kv = kv};
@@ -138,8 +138,8 @@ int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, co
     return report_fault(stores, loading, image_loader_add(loading->loader, data, size));
 }
 
-/* Watches and other readers hold revisions of the present store, so no older one may take its
- * place. All readers have ended before a new era begins another copy. */
+/* Watches and other readers hold revisions of the present store, so no older one may replace it.
+ * All readers have ended before a new era begins another copy. */
 static int check_revision(const struct kv_stores *stores, const struct kv *kv)
 {
     if (kv_revision(kv) >= kv_revision(stores->kv) ||

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_stores.h -- the store of a member, and others beside it: one that is being loaded to take its
- * place, and older ones that are still read or not yet freed.
+/* kv_stores.h -- holds a member's current store, a store that is being loaded to replace it, and
+ * older stores that still have readers or are not yet freed.
  *
  *     load_begin --> load_next ... --> load_end --> the store
  *                                          the store before --> old --> freed in slices
  *
- * A hash or a snapshot that began on an old store goes on with that, to its end. An old store is
- * freed when nobody reads it any more. All have their files in one folder (slab_folder.h).
+ * A hash or a snapshot that began on an old store continues on that store until it ends. An old
+ * store is freed when nobody reads it any more. All have their files in one folder (slab_folder.h).
  */
 #ifndef DECREE_ETCD_KV_STORES_H
 #define DECREE_ETCD_KV_STORES_H
@@ -18,17 +18,19 @@ struct kv_old_store;
 
 struct kv_store_port { /* where stores get their memory and their files */
     void *context;
-    struct kv_options (*options)(void *context); /* of a new store */
-    struct slab_folder *folder;                  /* that these name; NULL: none */
+    struct kv_options (*options)(void *context); /* returns the options for a new store */
+    struct slab_folder *folder;                  /* the folder that these options name, or NULL */
 };
 
 struct kv_stores {
-    struct kv *kv; /* the store */
+    struct kv *kv; /* the current store */
     struct kv_old_store *old;
     struct kv_store_port port;
     const struct logger *logger;
-    uint64_t applied_bytes; /* of all commands; the owner adds to it */
-    uint64_t taken_bytes;   /* of all images and deltas; for deltas likewise */
+    /* The total size of all applied commands. The owner adds to it. */
+    uint64_t applied_bytes;
+    /* The total size of all loaded images and deltas. The owner adds the deltas. */
+    uint64_t taken_bytes;
 };
 
 /* Makes an empty store. port is copied. Errors: NOMEM. */
@@ -39,11 +41,12 @@ void kv_stores_release(struct kv_stores *stores);
 /* Frees a slice of old stores. Returns true if there is more to free now. */
 bool kv_stores_free_some(struct kv_stores *stores);
 
-/* For a store whose custody needs a new one: that takes its place, as after loading. Errors: NOMEM. */
+/* Replaces the store by a new one, as loading does. Call this when the store's custody needs a new
+ * store. Errors: NOMEM. */
 int kv_stores_renew(struct kv_stores *stores);
 
 /* See struct decree_machine. After kv_stores_load_end() has returned 0 with accept, stores->kv is
- * another one, and nothing may use pointers into the one before, except what pins it. */
+ * the new store, and only readers that pin the old store may still use pointers into it. */
 struct kv_loading;
 struct kv_loading *kv_stores_load_begin(struct kv_stores *stores);
 int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, const uint8_t *data,

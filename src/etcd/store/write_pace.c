@@ -5,7 +5,9 @@
 #include "arithmetic.h"
 
 #define SECOND_NS UINT64_C(1000000000)
-#define LATE_NS (SECOND_NS / 50) /* a write that is offered so much too late loses no time */
+/* A write that comes up to this much late does not lower the rate. */
+#define LATE_NS (SECOND_NS / 50)
+/* A write up to this size may go ahead of the rate (write_pace.h). */
 #define SMALL_BYTES 1024u
 
 bool write_pace_admits(struct write_pace *pace, uint64_t bytes_per_second, uint32_t size,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* write_pace.h -- holds writes to a rate, while the disk frees space more slowly than they take it; without a clock of its own.
+/* write_pace.h -- limits the rate of writes while they use disk space faster than it is freed. The caller supplies the time.
  *
  * Writes must not stop meanwhile, because clients that renew a lease or a lock by a write would lose it. Those writes are
  * small, so small ones may go ahead of the rate for a second.
@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 struct write_pace {  /* begins as all zero */
-    uint64_t due_ns; /* of the next write */
+    uint64_t due_ns; /* the time from which the next write may go */
 };
 
 /* Returns true if a write of this size may go now, and counts it. */

@@ -15,7 +15,9 @@
 
 struct watch_event {
     struct kv_change change;
-    size_t begin[2], end[2]; /* in watch_batch.bytes, without and with prev_kv; 0: not made yet */
+    /* The event's offsets in watch_batch.bytes, without and with prev_kv. They are 0 until it is
+     * encoded. */
+    size_t begin[2], end[2];
 };
 
 /* An event that a watcher gets, and the index of that watcher's next hit. */
@@ -25,7 +27,7 @@ struct watch_hit {
 
 struct watch_batch {
     const struct kv *kv;
-    int64_t first, last;     /* the revisions in it */
+    int64_t first, last;     /* the range of revisions in the batch */
     struct watcher *touched; /* the watchers that get events, in a list through touched_next */
     struct watcher **touched_end;
     struct watch_event *events;
@@ -53,7 +55,8 @@ void watch_batch_collect(struct watch_batch *batch, const struct kv *kv,
 void watch_event_write_whole(struct byte_buffer *out, const struct kv *kv,
                              const struct kv_change *change, bool prev_kv);
 
-/* The event's bytes; size 0 if there is no memory. Borrowed until the next call. */
+/* Returns the event's bytes, which are borrowed until the next call. Their size is 0 if there is no
+ * memory. */
 struct kv_bytes watch_batch_event(struct watch_batch *batch, uint32_t event, bool prev_kv);
 
 void watch_batch_release(struct watch_batch *batch);

@@ -15,7 +15,7 @@
 /* This id answers a watch that could not be made, and marks the progress of a whole stream. */
 #define INVALID_ID (-1)
 
-/* A response without events. Errors as watch_sink.send. */
+/* Sends a response without events. Errors: as watch_sink.send. */
 static int hub_respond(struct watch_stream *stream, const struct watch_response *response)
 {
     struct byte_buffer *out = &stream->hub->out;
@@ -44,7 +44,7 @@ static bool is_empty_range(const struct watch_request *request)
     return key_compare(request->key, *end) >= 0;
 }
 
-/* etcd's words for why there can be no such watch; NULL: there can. */
+/* Returns etcd's text for why this watch is refused, or NULL if it is allowed. */
 static const char *refusal(const struct watch_stream *stream, const struct watch_request *request)
 {
     if (request->start_revision < 0)
@@ -128,7 +128,8 @@ static int cancel(struct watch_stream *stream, int64_t id)
     return error;
 }
 
-/* Answered only if it is true of every watch; the client asks again. */
+/* A request for progress is answered only if every watch is current. Otherwise the client has to
+ * ask again. */
 static int report_progress(struct watch_stream *stream)
 {
     struct watch_hub *hub = stream->hub;
@@ -213,8 +214,8 @@ static const struct kv *hub_kv(struct watch_hub *hub)
 
 /* ---- events to one watcher ---- */
 
-/* Appends the watcher's events from a hit on. Returns the hit that begins the next fragment; 0: all
- * are appended. */
+/* Appends the watcher's events from a hit on. Returns the hit that begins the next fragment, or 0
+ * if all are appended. */
 static uint32_t append_events(struct watch_hub *hub, const struct watcher *watcher, uint32_t hit,
                               struct spool *spool)
 {
@@ -363,8 +364,8 @@ static void hub_follow_rights(struct watch_hub *hub)
     }
 }
 
-/* Another store has taken the place of the one that the watches know. What the synced watches lack
- * may be much, or compacted, so they read it from history like all others that are behind. */
+/* Handles a replacement of the store. The synced watches may now lack many revisions, or compacted
+ * ones, so they read from history like all others that are behind. */
 static void hub_change_store(struct watch_hub *hub)
 {
     int64_t next = hub->synced.next;
@@ -441,8 +442,8 @@ static void skip_compacted(struct watch_hub *hub)
     group->next = compacted;
 }
 
-/* Those behind never pass the synced watchers, which may wait at a large revision. The search through such a revision
- * may have brought them level already. */
+/* Watchers that are behind never pass the synced watchers, which may wait at a large revision. The
+ * search through such a revision may have brought them level already. */
 static void read_history(struct watch_hub *hub)
 {
     if (hub->large.group == &hub->behind)

@@ -35,18 +35,18 @@ struct watch_sink {
     int (*send)(struct watch_stream *stream, const uint8_t *response, size_t size);
     /* Ends the stream, as an error; watch_stream_close() is called some time later. */
     void (*fail)(struct watch_stream *stream, enum etcd_error error);
-    /* As send(), for a large response, which may be taken over. It begins after GRPC_ROOM_BYTES bytes.
-     * May be NULL. */
+    /* Works like send() for a large response, and may take over the buffer. It begins after
+     * GRPC_ROOM_BYTES bytes. May be NULL. */
     int (*send_whole)(struct watch_stream *stream, struct byte_buffer *buffer);
-    /* Users or roles have changed. Called before any later event is sent; may end the stream as fail()
-     * does. May be NULL. */
+    /* Is called when users or roles have changed, before any later event is sent. It may end the
+     * stream as fail() does. May be NULL. */
     void (*rights_changed)(struct watch_stream *stream);
-    /* As send(), for a response that is too large for the memory. The spool is empty afterwards, unless
-     * there was an error. May be NULL. */
+    /* Works like send(), for a response that is too large for the memory. The spool is empty
+     * afterwards, unless there was an error. May be NULL. */
     int (*send_spool)(struct watch_stream *stream, struct spool *spool);
 };
 
-struct watch_stream { /* the owner's memory */
+struct watch_stream { /* the owner provides this memory */
     struct watch_hub *hub;
     const struct watch_sink *sink;
     struct list_link hub_link;
@@ -73,7 +73,7 @@ void watch_hub_turn(struct watch_hub *hub);
 /* Gives up its long work, which pins the store; for the end, when the tasks have stopped. */
 void watch_hub_stop(struct watch_hub *hub);
 
-/* All streams are closed. Does nothing with NULL. */
+/* All streams must be closed. NULL is fine. */
 void watch_hub_free(struct watch_hub *hub);
 
 struct watch_stats {
@@ -82,7 +82,7 @@ struct watch_stats {
     uint64_t events; /* sent so far, counted once for each watcher */
 };
 
-/* Walks over the streams. */
+/* This walks over all streams. */
 void watch_hub_stats(const struct watch_hub *hub, struct watch_stats *ret_stats);
 
 void watch_stream_open(struct watch_stream *stream, struct watch_hub *hub,

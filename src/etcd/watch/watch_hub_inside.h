@@ -31,7 +31,7 @@ struct watch_large {
     struct list_link watchers;
     struct watcher *served; /* the first of them, if its response has been begun */
     uint64_t served_place;
-    bool served_all; /* it gets no further event of this revision */
+    bool served_all; /* the watcher gets no further event of this revision */
     struct byte_buffer out;
     struct spool spool;  /* the bytes of a very large response before those in out */
     size_t event_count;  /* the number of events in `out` */
@@ -53,7 +53,7 @@ struct watch_hub {
     struct watch_large large;
     struct list_link streams; /* by hub_link */
     uint64_t store_changes;   /* the backend's store_changes that the hub has seen */
-    uint64_t rights_version;  /* at which the streams were last judged */
+    uint64_t rights_version;  /* the version at which the streams were last checked */
     size_t fragment_bytes;
     struct watch_batch batch;
     struct byte_buffer out;  /* the response that is being written */
@@ -61,7 +61,7 @@ struct watch_hub {
     uint64_t events;         /* sent so far, counted once for each watcher */
 };
 
-/* The last revision that the synced watches have. */
+/* Returns the last revision that the synced watches have. */
 static inline int64_t hub_revision(const struct watch_hub *hub)
 {
     return hub->synced.next - 1;
@@ -116,8 +116,8 @@ static inline struct response_header hub_header(const struct watch_hub *hub, int
                                     backend->ops->term(backend)};
 }
 
-/* Whether the watcher is synced and has got all from the revision that it asked to begin at. That
- * holds for one that begins at the very next revision, and Kubernetes expects progress
+/* Returns true if the watcher is synced, and has got all events since the revision that it asked
+ * for. That holds for one that begins at the very next revision, and Kubernetes expects progress
  * notifications there. One that begins later gets none, because its revisions would be older than
  * the one that it asked for. */
 static inline bool hub_is_current(const struct watch_hub *hub, const struct watcher *watcher)

@@ -4,6 +4,7 @@
 
 #include "watch_hub_inside.h"
 
+/* The search looks at only this many watchers of each stream and of each list (watch_lag.h). */
 #define SEEN_OF_STREAM_MAX 2u
 #define SEEN_OF_PLACE_MAX 1024u
 
@@ -31,7 +32,8 @@ static void lag_offer(struct lag_search *search, const struct watcher *watcher, 
         .is_blocked = watcher->place == WATCHER_BLOCKED};
 }
 
-/* The watchers of a group move on with it, so their own revision may be older than its next one. */
+/* The watchers of a group advance with the group, so a watcher's own `next` may be older than the
+ * group's. */
 static void lag_search_in(struct lag_search *search, const struct list_link *place, int64_t next,
                           size_t seen_max)
 {

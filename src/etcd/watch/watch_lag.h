@@ -7,15 +7,16 @@
 
 #define WATCH_LAGS_MAX 16u
 
-struct watch_lag { /* borrows until the hub is next called */
+struct watch_lag { /* its pointers are valid until the next call of the hub */
     const struct grpc_call *call;
     struct kv_bytes key, range_end;
     uint64_t revisions;
     bool is_blocked; /* its client does not read */
 };
 
-/* The streams of the hub must be those of gRPC calls. Looks at the first few watchers of each stream and place, which
- * have waited longest. Writes the worst first, and returns their number. */
+/* The streams of the hub must be those of gRPC calls. The search covers only the first few watchers
+ * of each stream and list, which have waited longest. Writes the watchers with the largest lag
+ * first, and returns their number. */
 size_t watch_hub_lags(const struct watch_hub *hub, struct watch_lag ret_lags[WATCH_LAGS_MAX]);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* watch_large.c -- revisions with very many changes, such as the deletion of a million keys.
  *
- * All events of a revision belong into one response. So a batch cannot end in the midst of it, and would
- * stop the loop. Instead, a group that comes to such a revision waits while its watchers are looked for
- * that the changes concern, a slice in each turn:
+ * All events of a revision belong into one response. So a batch cannot end within a revision, and a very
+ * large one would block the loop. Instead, a group that reaches such a revision waits while the hub
+ * searches for the affected watchers, a slice in each turn:
  *
  *     group -- concerned --> large.watchers -- one after the other: events, a slice in each turn --> sent
  *           \-- all others go on with the next revision
@@ -47,7 +47,7 @@ bool hub_has_large(const struct watch_hub *hub)
     return hub->large.group != NULL || !list_alone(&hub->large.watchers);
 }
 
-/* ---- whom it concerns ---- */
+/* ---- finding the affected watchers ---- */
 
 struct search {
     struct watch_hub *hub;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_service.c -- etcdserverpb.Watch: a gRPC stream as a stream of the hub.
+/* watch_service.c -- etcdserverpb.Watch: connects a gRPC stream to a stream of the watch hub.
  *
- * A stream goes on when its client has closed its side, because its watches still get events.
+ * A stream continues when its client has closed its side, because its watches still get events.
  *
  * A new watch needs a valid token and READ on its range. An open watch needs only the right: when its
  * user loses that, the whole stream ends.
@@ -21,7 +21,7 @@
 #define REFUSAL_BYTES 160u
 
 struct watch_call {
-    struct watch_stream stream; /* first */
+    struct watch_stream stream; /* must be the first field */
     struct spool waiting;       /* a response that is being sent in pieces */
 };
 
@@ -42,7 +42,7 @@ static struct grpc_call *watch_call_of(struct watch_stream *stream)
     return list_owner(stream, struct grpc_call, state);
 }
 
-/* Returns 0 if nothing waits any more. */
+/* Sends the spooled response. Returns 0 once all of it is sent. */
 static int send_waiting(struct watch_stream *stream)
 {
     struct spool *spool = watch_spool_of(stream);
