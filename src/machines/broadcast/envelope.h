@@ -27,7 +27,7 @@ struct envelope {
     decree_node_id origin;
     uint64_t incarnation, sequence;
     const uint8_t *message; /* borrowed */
-    uint32_t size;          /* of the message */
+    uint32_t size;          /* the size of the message */
 };
 
 /* Returns the id of the member that broadcast the message. */

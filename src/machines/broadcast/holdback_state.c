@@ -15,10 +15,10 @@
 
 /* ---- saving ---- */
 
-struct saved {             /* an element */
+struct saved {             /* one element of the saved state */
     decree_node_id origin; /* 0: a message, or the end of a list */
     uint64_t incarnation, next;
-    uint64_t distance; /* of a message */
+    uint64_t distance; /* a message's sequence minus `next` */
     struct early_message *held;
 };
 
@@ -139,8 +139,8 @@ struct holdback_load {
     struct holdback holdback;
     enum load_phase phase;
     decree_node_id origin;
-    uint64_t distance; /* of the last message */
-    int error;         /* after which nothing more is taken */
+    uint64_t distance; /* the distance of the last message */
+    int error;         /* after an error, no more bytes are accepted */
 };
 
 struct holdback_load *holdback_load_new(void)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* holdback_state.h -- what is held back as bytes: saved in slices while messages go on, and loaded.
+/* holdback_state.h -- saves and loads the held-back messages. Saving works in slices, while more
+ * messages arrive.
  *
  * Version 1. The state is a stream of elements (state_stream.h). Their heads:
  *
@@ -32,7 +33,7 @@ struct holdback_save;
 /* Begins to save the state as it is now, between two commands. Returns NULL without memory. */
 struct holdback_save *holdback_save_new(const struct holdback *holdback);
 
-/* As save_next of struct decree_machine. */
+/* Works like save_next of struct decree_machine. */
 int holdback_save_next(struct holdback_save *save, uint8_t *data, size_t size, size_t *ret_size);
 void holdback_save_free(struct holdback_save *save);
 
@@ -43,7 +44,7 @@ struct holdback_load;
 /* Returns NULL without memory. */
 struct holdback_load *holdback_load_new(void);
 
-/* Takes bytes from anywhere, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */
+/* Takes untrusted bytes, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */
 int holdback_load_next(struct holdback_load *load, const uint8_t *data, size_t size);
 
 /* Replaces the state. Returns CORRUPT, and changes nothing, if the bytes are not complete. */

@@ -94,7 +94,7 @@ struct kv_pair {
     int64_t lease;   /* 0: none */
 };
 
-struct kv_options { /* NULL members have defaults */
+struct kv_options { /* members that are NULL or 0 take their defaults */
     void *context;
     /* Acts as realloc(), or as free() if size is 0. Default: libc's. */
     void *(*resize)(void *context, void *memory, size_t size);
@@ -117,11 +117,13 @@ struct kv_options { /* NULL members have defaults */
 struct kv_op_result {
     enum command_op op;
     int64_t revision; /* the revision of the store after this op */
-    bool succeeded;   /* txn: all compares hold */
-    bool more;        /* range: there are more keys than the limit */
-    uint64_t count;   /* range: keys in it; delete_range: keys deleted */
-    size_t op_count;  /* txn: its own ops, without those of nested txns */
-    /* In kv_result.pairs: the previous pairs (put, delete_range) or the pairs found (range). */
+    bool succeeded;   /* for a txn: all compares hold */
+    bool more;        /* for a range: there are more keys than the limit */
+    uint64_t count;   /* the keys in a range, or those that were deleted */
+    /* For a txn, the number of its own ops, without those of nested txns. */
+    size_t op_count;
+    /* The op's pairs in kv_result.pairs. These are the previous pairs for a put or a delete_range,
+     * and the pairs found for a range. */
     size_t first_pair, pair_count;
     /* If this is not 0, the pairs are too many for the result. For a range, `more` and `count` are
      * then unknown too. A kv_reader reads the pairs, with this number as the request's moment. */
@@ -137,9 +139,12 @@ struct kv_result {
     const struct kv_pair *pairs; /* previous pairs, if requested; all pairs of a txn's ops */
     size_t pair_count;
     uint64_t unread; /* of a delete_range, as in kv_op_result */
-    bool succeeded;  /* txn: all compares hold; alarm: false if the alarm to disarm is not raised */
+    /* For a txn, this says that all compares hold. For an alarm, it is false if the alarm to disarm
+     * is not raised. */
+    bool succeeded;
     const struct kv_op_result *ops;
-    size_t op_count; /* txn: its own ops, without those of nested txns */
+    /* For a txn, the number of its own ops, without those of nested txns. */
+    size_t op_count;
 };
 
 struct kv_range_request {
@@ -164,8 +169,9 @@ struct kv_reader {
     uint64_t count;                  /* keys in the range: those read so far, or all */
     bool is_counted;                 /* `count` covers the whole range. */
     bool has_place;
-    uint64_t place; /* a record of the next key */
-    uint64_t shown; /* the place of the pair that the visitor has now; it may read this */
+    uint64_t place; /* the position of a record of the next key */
+    /* The place of the pair that is being visited. The visitor may read this field. */
+    uint64_t shown;
     uint32_t keys_per_step;
     size_t bytes_per_step;
 };
@@ -186,9 +192,10 @@ typedef bool kv_visit_change(void *context, const struct kv_change *change);
 
 struct kv_lease {
     int64_t id;
-    int64_t granted;   /* seconds */
-    int64_t remaining; /* seconds, as of the last checkpoint; 0: no checkpoint yet */
-    uint64_t stamp;    /* the stamp of its grant, or of its last renewal in the log */
+    int64_t granted; /* in seconds */
+    /* The seconds left at the last checkpoint, or 0 before the first one. */
+    int64_t remaining;
+    uint64_t stamp; /* the stamp of its grant, or of its last renewal in the log */
 };
 
 struct kv_alarm {
@@ -208,7 +215,7 @@ struct kv_stats {
     uint64_t keys;         /* without deleted ones */
     uint64_t changes;      /* records that can be read, at any revision */
     uint64_t record_bytes; /* the size of these records */
-    uint64_t memory_bytes; /* allocated, index and unused room included */
+    uint64_t memory_bytes; /* all allocated bytes, with the index and unused room */
     uint64_t slab_bytes;   /* the part of memory_bytes that slabs take */
     uint64_t file_bytes;   /* the size of the readable records in files */
     uint64_t mapped_bytes; /* the size of those files */
@@ -228,8 +235,8 @@ struct kv;
 struct kv *kv_new(const struct kv_options *options);
 void kv_free(struct kv *kv); /* NULL is fine */
 
-/* The same in slices of less than a millisecond. Returns true if there is more to do; nothing else
- * may be called for the store then. */
+/* Frees the store in slices of less than a millisecond. Returns true if there is more to do.
+ * Nothing else may be called for the store then. */
 bool kv_free_some(struct kv *kv);
 
 /* Returns true if kv_free_some() or kv_tidy() has work that waits for a job of the disk. */
@@ -238,7 +245,8 @@ bool kv_waits(const struct kv *kv);
 /* Applies a command. data may be any bytes. ret_result is always written. */
 void kv_apply(struct kv *kv, const uint8_t *data, size_t size, struct kv_result *ret_result);
 
-/* These commands, which may be any bytes, will be applied next. Changes nothing, but makes that quicker. */
+/* Announces the commands that will be applied next, to make that quicker. It changes nothing, and
+ * the commands may be untrusted bytes. */
 void kv_prefetch(const struct kv *kv, const struct kv_bytes *commands, unsigned count);
 
 /* Evaluates a txn command without writes in either branch. Any other command is MALFORMED. */
@@ -249,35 +257,35 @@ void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
 enum kv_error kv_range(const struct kv *kv, const struct kv_range_request *request, kv_visit *visit,
                        void *context, struct kv_range_result *ret_result);
 
-/* The same in slices, for ranges of any size. The pairs are those of the moment of the first step,
- * whatever is applied later. If commands or kv_tidy() may come between two steps, the caller calls
- * kv_pin() after the first one. Errors: as kv_range(). */
+/* A reader does what kv_range() does, in slices, for ranges of any size. The pairs are those of the
+ * moment of the first step, whatever is applied later. If commands or kv_tidy() may come between
+ * two steps, the caller calls kv_pin() after the first one. Errors: as kv_range(). */
 enum kv_error kv_reader_init(struct kv_reader *reader, const struct kv *kv,
                              const struct kv_range_request *request);
 
 /* Returns true if there is more to do. */
 bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context);
 
-/* After a first step that left more to do, and any number of further ones: the next steps show the same
- * pairs again, from the first. The store must be pinned since then. */
+/* Makes the next steps show the same pairs again, from the first one. The first step must have left
+ * more to do, and the store must have been pinned since then. */
 void kv_reader_rewind(struct kv_reader *reader);
 
 /* Gives the reader the number of keys in its range, so that it need not count them. Call it before
  * the first step of a reader of a past revision, or after a rewind. */
 void kv_reader_know_count(struct kv_reader *reader, uint64_t count);
 
-/* Before a step: makes the slices smaller. A slice still has one key, however large its pair is. */
+/* Makes the following slices smaller. A slice still has one key, however large its pair is. */
 void kv_reader_narrow(struct kv_reader *reader, uint32_t keys, size_t bytes);
 
-/* Right after a step that left more to do: the key at which another reader can go on. Its bytes are valid as a
- * visitor's are. */
+/* Returns the key at which another reader can continue. Call it right after a step that has left
+ * more to do. The bytes are valid as long as a visitor's are. */
 struct kv_bytes kv_reader_next_key(const struct kv_reader *reader);
 
-/* After the last step. */
+/* Call this after the last step. */
 struct kv_range_result kv_reader_result(const struct kv_reader *reader);
 
-/* The pair that a reader has shown at this place, while the store is pinned. Its bytes are valid as a
- * visitor's are. */
+/* Returns the pair that a reader has shown at this place. The store must be pinned. The bytes are
+ * valid as long as a visitor's are. */
 struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place);
 
 /* While the store is pinned, compaction frees no memory, and all records keep their places. That is for
@@ -286,14 +294,14 @@ struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place);
 void kv_pin(const struct kv *kv);
 void kv_unpin(const struct kv *kv);
 
-/* The number of readers that pin the store now, hashers and the writers of snapshots and images too.
- * It must not be freed before all are gone. */
+/* Returns the number of readers that pin the store now, including hashers and the writers of
+ * snapshots and images. The store must not be freed before all of them are gone. */
 uint32_t kv_pins(const struct kv *kv);
 
-/* The revision of the last change, or 1. */
+/* Returns the revision of the last change, or 1. */
 int64_t kv_revision(const struct kv *kv);
 
-/* The oldest revision that can be read; -1 before the first compaction. */
+/* Returns the oldest revision that can be read, or -1 before the first compaction. */
 int64_t kv_compacted(const struct kv *kv);
 
 /* Writes the changes of large deletions, and frees memory after a compaction, for a few milliseconds
@@ -306,8 +314,8 @@ bool kv_tidy(struct kv *kv);
 bool kv_only_compacts(const struct kv *kv);
 void kv_tend_files(struct kv *kv);
 
-/* Whether all memory is freed. After a compaction this is false until kv_tidy() is done, which
- * waits for all pins. */
+/* Returns true if the store has no tidying left to do. After a compaction this is false until
+ * kv_tidy() is done, which waits for all pins. */
 bool kv_is_tidy(const struct kv *kv);
 
 /* After a file could not be written, only a checkpoint tries again until this is called. */
@@ -323,8 +331,8 @@ void kv_expect_previous(const struct kv *kv);
 void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revision,
                 kv_visit_change *visit, void *context);
 
-/* Returns the first revision from first_revision to last_revision with very many changes, thousands or
- * more; 0: there is none. */
+/* Returns the first revision from first_revision to last_revision with very many changes, that is
+ * thousands or more. Returns 0 if there is no such revision. */
 int64_t kv_next_large(const struct kv *kv, int64_t first_revision, int64_t last_revision);
 
 /* Visits some of the changes of a revision, and sets *place to the next one. It begins at 0, and is valid
@@ -342,9 +350,9 @@ int64_t kv_settled(const struct kv *kv);
  * revision of 0 or less is the current one. Errors: as kv_range(). */
 enum kv_error kv_hash(const struct kv *kv, int64_t revision, uint64_t *ret_hash);
 
-/* The same in slices. Commands that are applied between them do not change the hash. Until the
- * hasher is freed, compaction frees no memory. *ret_hasher is NULL on an error, or if out of
- * memory. Errors: as kv_range(). */
+/* A hasher does what kv_hash() does, in slices. Commands that are applied between them do not
+ * change the hash. Until the hasher is freed, compaction frees no memory. *ret_hasher is NULL on an
+ * error, or if out of memory. Errors: as kv_range(). */
 struct kv_hasher;
 enum kv_error kv_hasher_new(const struct kv *kv, int64_t revision, struct kv_hasher **ret_hasher);
 
@@ -356,11 +364,11 @@ void kv_hasher_free(struct kv_hasher *hasher);          /* NULL is fine */
 /* Returns false if the lease does not exist. */
 bool kv_lease(const struct kv *kv, int64_t id, struct kv_lease *ret_lease);
 
-/* The number of grants and renewals of leases so far. A lease_expire command carries this stamp,
- * and has no effect if the log has a newer renewal of the lease before it. */
+/* Returns the number of grants and renewals of leases so far. A lease_expire command carries this
+ * stamp, and has no effect if the log has a newer renewal of the lease before it. */
 uint64_t kv_lease_stamp(const struct kv *kv);
 
-/* The stamp of the last renewal of all leases, which a new leader makes when it begins. */
+/* Returns the stamp of the last renewal of all leases, which a new leader makes when it begins. */
 uint64_t kv_leases_begun(const struct kv *kv);
 
 /* Visits the lease's keys, in order. A lease that does not exist has none. */
@@ -371,11 +379,11 @@ void kv_lease_keys(const struct kv *kv, int64_t id,
  * valid until the next kv_apply(). */
 bool kv_next_lease(const struct kv *kv, size_t *at, struct kv_lease *ret_lease);
 
-/* The raised alarms, oldest first. Valid until the next kv_apply(). */
+/* Returns the raised alarms, oldest first. They are valid until the next kv_apply(). */
 const struct kv_alarm *kv_alarms(const struct kv *kv, size_t *ret_count);
 
-/* The members that have reported their addresses, in the order of their first reports. Valid until
- * the next kv_apply(). kv_hash() does not include them. */
+/* Returns the members that have reported their addresses, in the order of their first reports. They
+ * are valid until the next kv_apply(). kv_hash() does not include them. */
 const struct kv_member *kv_members(const struct kv *kv, size_t *ret_count);
 
 /* Prepares a store that was loaded from a snapshot to be the first state of another cluster:
@@ -387,13 +395,13 @@ void kv_begin_cluster(struct kv *kv, int64_t bump);
 
 void kv_stats(const struct kv *kv, struct kv_stats *ret_stats);
 
-/* Valid as long as the store. */
+/* The counters are valid as long as the store. */
 const struct kv_counters *kv_counters(const struct kv *kv);
 
 /* Makes a store that replaces another one continue that store's counters. */
 void kv_continue_counters(struct kv *kv, const struct kv *before);
 
-/* etcd's text for the error, without "etcdserver: ". Static. */
+/* Returns etcd's text for the error, without "etcdserver: ". The text is static. */
 const char *kv_error_text(enum kv_error error);
 
 /* ---- custody ---- */
@@ -416,10 +424,11 @@ struct kv_custody {
     uint64_t era, stage;
 };
 
-/* It is valid as long as the store, and changes with kv_apply(). */
+/* The result is valid as long as the store, and changes with kv_apply(). */
 const struct kv_custody *kv_custody(const struct kv *kv);
 
-/* The store has every change after this revision, also those that a compaction hides from clients. */
+/* Returns a revision after which the store still has every change, also those that a compaction
+ * hides from clients. */
 int64_t kv_forgotten(const struct kv *kv);
 
 /* Returns true if keys are attached to the lease. It visits none of them. */

@@ -39,8 +39,8 @@ static bool is_raised(const struct kv *kv, enum alarm_type type)
     return false;
 }
 
-/* These commands change no key, now or later; one of them disarms alarms, which may need a login. A change of the
- * custody must be able to reach its end. */
+/* These commands change no key, now or later. One of them disarms alarms, which may need a login
+ * first. A change of the custody must be able to finish. */
 static bool is_always_allowed(enum command_op op)
 {
     return op == COMMAND_ALARM || op == COMMAND_LEASE_RENEW || op == COMMAND_LEASE_RENEWALS ||

@@ -12,23 +12,24 @@
 
 struct kv_extension {
     const char *name, *command_word; /* These appear in messages. */
-    size_t state_bytes;              /* They are all zero in a new store. */
+    size_t state_bytes; /* The size of the feature's state, which is all zero in a new store. */
 
     /* Applies a command. It is deterministic, as the store is. */
     enum kv_error (*apply)(struct kv *kv, const struct command_extension *command);
     struct kv_custody (*custody)(const struct kv *kv);
 
-    /* Fills a new store that is to replace this one, because the custody has needs_store. */
+    /* Fills the new store that will replace this one when the custody has set needs_store. */
     void (*pass_on)(const struct kv *kv, struct kv *successor);
     void (*release)(struct kv *kv);
 
-    /* The section of the saved state. Loading returns NULL, or the reason why the bytes make no sense. */
+    /* These write and load the feature's section of the saved state. Loading returns NULL on
+     * success, or else the reason why the bytes are invalid. */
     size_t (*section_bytes_max)(const struct kv *kv);
     void (*write_section)(const struct kv *kv, struct writer *writer);
     const char *(*load_section)(struct kv *kv, const uint8_t *data, size_t size);
 };
 
-/* NULL: the program has no such feature, and each store is always its own master. */
+/* This is NULL if the program has no such feature. Each store is then always its own master. */
 extern const struct kv_extension *const kv_extension;
 
 /* ---- These functions call the hooks, and also work without an extension. ---- */

@@ -6,7 +6,8 @@
 #include "command.h"
 #include "kv.h"
 
-/* The space on the disk, also of files that wait for their deletion, and of other stores in the folder. */
+/* Returns the space on the disk. It includes files that wait for their deletion, and other stores
+ * in the folder. */
 uint64_t kv_files_disk_bytes(const struct kv *kv);
 
 /* Estimates how many bytes a checkpoint of a store with these figures writes: the files for its
@@ -27,7 +28,7 @@ bool kv_files_lag(struct kv *kv);
  * of equality does not, but it would read that value. */
 bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality);
 
-/* The same for a command from command_decode(). No test of equality counts. */
+/* Does the same for a command from command_decode(). Tests for equality are ignored. */
 bool kv_files_spoil_decoded(const struct kv *kv, const struct command *command);
 
 /* Returns the bytes a second that writes may add; UINT64_MAX unless the disk frees space more slowly than they take it. */

@@ -89,7 +89,8 @@ struct kv {
     bool is_incomplete;         /* see kv_mend.h */
     /* The work on the index of an incomplete store. It is NULL while the index is still empty. */
     struct reindex *reindex;
-    struct deletion *deletions, **deletions_end; /* those not written yet, the oldest first */
+    /* Deletions that are not written yet, oldest first. */
+    struct deletion *deletions, **deletions_end;
     uint32_t keys_per_step, deletes_at_once;
     struct kv_alarm *alarms;
     size_t alarm_count, alarm_capacity;
@@ -101,7 +102,7 @@ struct kv {
     struct kv_shown shown;
     struct compaction_note notes[KV_NOTES_MAX];
     uint32_t note_count;
-    /* Of the last command: */
+    /* These hold the results of the last command. */
     struct kv_pair *pairs;
     size_t pair_count, pair_capacity;
     struct kv_op_result *ops;
@@ -111,7 +112,7 @@ struct kv {
     max_align_t extension[]; /* see kv_extension.h */
 };
 
-/* The position before which a reader finds the present state. */
+/* Returns the position before which a reader finds the present state. */
 static inline uint64_t kv_moment(const struct kv *kv)
 {
     return kv->shown.end != 0 ? kv->shown.end : store_end(&kv->store);
@@ -130,7 +131,7 @@ static inline bool kv_present_put(const struct kv *kv, struct key_index key_inde
 
 /* ---- kv_auth.c ---- */
 
-/* Whether the caller of a decoded command has the rights for all of it. */
+/* Checks whether the caller of a decoded command has the rights for all of it. */
 enum kv_error kv_judge(const struct kv *kv, const struct command *command);
 
 /* ---- txn.c ---- */
@@ -159,7 +160,7 @@ bool kv_lease_key_exists(const struct kv *kv, struct kv_bytes key);
 /* Returns false if the alarm to disarm is not raised. */
 bool kv_set_alarm(struct kv *kv, const struct command_alarm *alarm);
 
-/* Whether the raised alarms allow the command. CORRUPT allows next to nothing, NOSPACE no
+/* Checks whether the raised alarms allow the command. CORRUPT allows next to nothing, NOSPACE no
  * writes. */
 enum kv_error kv_check_alarms(const struct kv *kv, const struct command *command);
 
@@ -181,12 +182,13 @@ void kv_delete_at(struct kv *kv, struct index_cursor *cursor, struct key_index *
 /* Adds a pair to the result of the current command. */
 void kv_keep_pair(struct kv *kv, const struct kv_pair *pair);
 
-/* The revision that the current command's next op sees. */
+/* Returns the revision that the current command's next op sees. */
 int64_t kv_revision_within(const struct kv *kv);
 
 /* ---- kv_scrub.c ---- */
 
-/* Before a slab is rewritten. Returns false if the copy would give rotten records a new checksum. */
+/* Call this before a slab is rewritten. Returns false if the copy would give rotten records a new
+ * checksum. */
 bool kv_may_copy_slab(struct kv *kv, uint32_t number);
 
 struct slabs_check { /* all zero: at the first slab */
@@ -225,7 +227,7 @@ struct span { /* the keys between two cursors */
 bool span_find(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end,
                struct span *ret_span);
 
-/* The number of its keys that exist now. */
+/* Returns the number of keys in the span that exist now. */
 uint64_t span_count(const struct kv *kv, const struct span *span);
 
 /* Returns the next key, or NULL at the end. index_next(&span->from) moves on. */
@@ -243,14 +245,14 @@ uint64_t kv_delete_lease_keys(struct kv *kv, struct lease *lease);
 bool kv_delete_some(struct kv *kv);
 void kv_forget_deletions(struct kv *kv); /* when the store is freed */
 
-/* The first slab that still lacks tombstones; UINT32_MAX: there is none. */
+/* Returns the first slab that still lacks tombstones, or UINT32_MAX. */
 uint32_t kv_first_gap(const struct kv *kv);
 
 /* Does a slice of the work until the history is complete up to a revision. Returns true if it is. */
 bool kv_settle(const struct kv *kv, int64_t revision);
 
-/* Whether the put at this position, which is its key's last one before the horizon, was deleted
- * before it by a deletion that has not written this tombstone yet. */
+/* Returns true if a deletion before the horizon has deleted this put, but has not written its
+ * tombstone yet. The put must be its key's last one before the horizon. */
 bool kv_is_deleted_at(const struct kv *kv, uint64_t position, const struct horizon *horizon);
 
 /* Takes the key from a lease, if there is one that has it. */
@@ -289,14 +291,16 @@ void kv_note_compaction(struct kv *kv);
 /* Lets kv_tidy() free what is compacted, as far as the custody allows. */
 void kv_forget(struct kv *kv);
 
-/* The number of the key's oldest records that nobody can read after a compaction to this
+/* Returns the number of the key's oldest records that nobody can read after a compaction to this
  * revision. */
 uint32_t kv_obsolete_count(const struct kv *kv, struct key_index key_index, int64_t compacted);
 
-/* Whether the key's record at this position can be read after a compaction to this revision. */
+/* Returns true if the key's record at this position can be read after a compaction to this
+ * revision. */
 bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, int64_t compacted);
 
-/* Between commands: may move full slabs to a file, which makes bytes borrowed from them invalid. */
+/* Call this between commands. It may move full slabs to a file, which invalidates bytes that are
+ * borrowed from them. */
 void kv_move_slab(struct kv *kv);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_command.c -- items as bytes; log_command.h says which. */
+/* log_command.c -- encodes and decodes items, in the format of log_command.h. */
 #include "log_command.h"
 
 #define OP_ENTER 1u
@@ -63,7 +63,8 @@ bool log_command_decode(const uint8_t *data, size_t size, struct log_command *re
     for (uint64_t i = 0; i < count; i++) {
         uint64_t value_size = read_varint(&reader);
 
-        if (value_size > reader_left(&reader)) /* before a size_t of 32 bits would shorten it */
+        /* Checked before a 32-bit size_t could truncate it. */
+        if (value_size > reader_left(&reader))
             return false;
         (void)read_bytes(&reader, (size_t)value_size);
     }

@@ -58,14 +58,15 @@ void log_command_encode(const struct log_command *command, const struct decree_l
  * Borrows data. */
 bool log_command_decode(const uint8_t *data, size_t size, struct log_command *ret_command);
 
-/* The next value of a decoded command, borrowed; to be called value_count times, no more. */
+/* Returns the next value of a decoded command, which is borrowed. Call it at most value_count
+ * times. */
 struct decree_log_value log_command_next(struct log_command *command);
 
 /* ---- limits ---- */
 
 #define LOG_LIMITS_BYTES_MAX (2 + 2 * VARINT_BYTES_MAX)
 
-struct log_limits { /* 0: as before; UINT64_MAX: none */
+struct log_limits { /* 0 keeps the present limit, and UINT64_MAX means no limit */
     uint64_t items, bytes;
 };
 

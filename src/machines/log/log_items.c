@@ -258,8 +258,9 @@ void log_items_release(struct log_items *items)
     items->block_count = 0;
 }
 
-/* Holds the kept items against the sum of their checksums. A pass begins with the sum, and subtracts each item that
- * it visits, or that is dropped before its turn. Nothing may be left at the end. */
+/* Checks the kept items against the sum of their checksums. A pass begins with the sum, and
+ * subtracts each item that it visits, or that is dropped before its turn. Nothing may be left at
+ * the end. */
 struct scrub_slice log_items_scrub(struct log_items *items, uint64_t work)
 {
     struct log_scrub *scrub = &items->scrub;

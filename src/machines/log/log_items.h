@@ -54,11 +54,11 @@ struct log_items { /* initialise it with log_items_begin() */
     struct log_scrub scrub;
 };
 
-/* An empty log, whose next item has this index. */
+/* Initializes an empty log, whose next item has this index. */
 void log_items_begin(struct log_items *items, uint64_t next);
 void log_items_release(struct log_items *items);
 
-/* The item from begin to last. */
+/* Returns the item with this index, which must be from `begin` to `last`. */
 struct log_item *log_items_at(const struct log_items *items, uint64_t index);
 
 /* Adds an item, of which it copies the bytes. Without memory this and the next function add nothing, and

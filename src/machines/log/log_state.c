@@ -147,7 +147,7 @@ struct log_load {
     struct ordered_log *log;
     enum load_phase phase;
     uint64_t first, last, next;
-    int error; /* after which nothing more is taken */
+    int error; /* after an error, no more bytes are accepted */
 };
 
 struct log_load *log_load_new(void)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_state.h -- the ordered log as bytes: saved in slices while it goes on, and loaded.
+/* log_state.h -- saves and loads the ordered log. Saving works in slices, while the log keeps
+ * growing.
  *
  * Version 1. The state is a stream of elements (state_stream.h). Their heads:
  *
@@ -36,7 +37,7 @@ struct log_save *log_save_new(const struct ordered_log *log);
 /* Returns the lowest index that the saving still needs, for ordered_log_sweep(). */
 uint64_t log_save_lowest(const struct log_save *save);
 
-/* As save_next of struct decree_machine. */
+/* Works like save_next of struct decree_machine. */
 int log_save_next(struct log_save *save, uint8_t *data, size_t size, size_t *ret_size);
 void log_save_free(struct log_save *save);
 
@@ -47,7 +48,7 @@ struct log_load;
 /* Returns NULL without memory. */
 struct log_load *log_load_new(void);
 
-/* Takes bytes from anywhere, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */
+/* Takes untrusted bytes, in portions of any size. Errors: CORRUPT, VERSION, NOMEM. */
 int log_load_next(struct log_load *load, const uint8_t *data, size_t size);
 
 /* Returns the log, which the caller owns, or NULL if the state is not complete. */

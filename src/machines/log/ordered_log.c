@@ -15,7 +15,8 @@
 
 #define BUCKETS_FIRST 1024u
 #define RUN_IDS 512u
-#define BUCKETS_MAX (2 * DECREE_LOG_WINDOW) /* half of them are empty, which makes misses quick */
+/* Half of the buckets stay empty, which makes misses quick. */
+#define BUCKETS_MAX (2 * DECREE_LOG_WINDOW)
 
 struct ordered_log {
     struct log_items items;
@@ -27,8 +28,8 @@ struct ordered_log {
 
 /* ---- items by id ---- */
 
-/* Ids that follow each other are neighbours, a run of them in a page of memory; the beginning of a
- * run is as good as random. Never 0. */
+/* Consecutive ids get neighbouring buckets, so that a run of them shares a page of memory. Each run
+ * begins at a pseudo-random bucket. The hash is never 0. */
 static uint32_t hash_of(decree_node_id origin, uint64_t request_id)
 {
     uint64_t run = request_id / RUN_IDS ^ (uint64_t)origin << 56;
@@ -278,7 +279,7 @@ uint64_t ordered_log_begin(const struct ordered_log *log)
     uint64_t last = log->items.last;
     uint64_t begin = last < DECREE_LOG_WINDOW ? 1 : last - DECREE_LOG_WINDOW + 1;
 
-    if (begin < log->items.begin) /* loaded from a state that remembered no more */
+    if (begin < log->items.begin) /* the loaded state remembered no earlier items */
         begin = log->items.begin;
     return begin < log->items.first ? begin : log->items.first;
 }

@@ -21,14 +21,18 @@
 struct ordered_log;
 
 struct ordered_log_result {
-    int error;      /* 0; CONFLICT: the id belongs to other values; INVALID: this is no item */
-    bool entered;   /* false without an error: the item existed, or the command was a limit */
-    uint64_t index; /* of the item; 0 if INVALID; the last one for a limit */
+    /* This is 0, or CONFLICT if the id belongs to other values, or INVALID if the command is not an
+     * item. */
+    int error;
+    /* If this is false without an error, the item existed already, or the command set a limit. */
+    bool entered;
+    /* The item's index. It is 0 after INVALID, and the last index after a limit. */
+    uint64_t index;
 };
 
 struct ordered_log_stats {
     uint64_t first, last;  /* the items that are kept; first is last + 1 if there are none */
-    uint64_t item_bytes;   /* of these items */
+    uint64_t item_bytes;   /* the size of these items */
     uint64_t memory_bytes; /* allocated for them */
     uint64_t repeated;     /* requests whose item existed */
     uint64_t conflicts;
@@ -77,7 +81,7 @@ struct scrub_slice ordered_log_scrub(struct ordered_log *log, uint64_t work);
 
 /* ---- for log_state.c ---- */
 
-/* The sum of log_item_checksum() over the kept items, as they were entered. */
+/* Returns the sum of log_item_checksum() over the kept items, as they were entered. */
 uint64_t ordered_log_sum(const struct ordered_log *log);
 
 struct log_remembered {    /* what is left of a dropped item */

@@ -5,7 +5,8 @@
  * under its key and as a put or a tombstone, or it must be waste. So the scrub counts the records that it finds
  * there. The count is void if the store gets more waste meanwhile.
  *
- * A job reads the slabs in files first, so that the scrub does not wait for the disk. It also checks their values.
+ * A job reads the slabs in files first, so that the scrub does not wait for the disk. The job also checks their
+ * values.
  */
 #include <assert.h>
 
@@ -15,13 +16,14 @@
 
 #define ROT_IN_INDEX "the index does not match the records"
 
-/* A reader may change this of a const store, because no answer depends on it. */
+/* Records that memory is corrupt. A reader may do that on a const store, because no answer depends
+ * on it. */
 static void scrub_note_rot(const struct kv *kv)
 {
     ((struct kv *)(uintptr_t)kv)->store.rot = STORE_ROT_IN_MEMORY;
 }
 
-/* Returns the work. */
+/* Checks the next record of a slab in memory. Returns the amount of work done. */
 static uint64_t scrub_step(const struct kv *kv, struct slab_walk *walk, uint32_t number,
                            enum slab_step *ret_step, struct record *ret_record)
 {
@@ -39,7 +41,7 @@ static uint64_t scrub_step(const struct kv *kv, struct slab_walk *walk, uint32_t
     return *ret_step == SLAB_RECORD ? walk->offset - offset + SCRUB_RECORD_WORK : 1;
 }
 
-/* ---- for those that copy records ---- */
+/* ---- checks for code that copies records ---- */
 
 bool kv_may_copy_slab(struct kv *kv, uint32_t number)
 {
@@ -92,7 +94,7 @@ static void scrub_end_slab(struct kv *kv)
     scrub->walk = (struct slab_walk){.offset = 0};
 }
 
-/* The slab may have moved to its file in the midst of the walk. */
+/* The slab may have moved to its file during the walk. */
 static uint64_t scrub_filed_record(struct kv *kv, const struct slab *slab)
 {
     struct kv_scrub *scrub = &kv->scrub;

@@ -52,7 +52,7 @@ bool delta_base_of(const struct kv *kv, struct delta_base *ret_base);
 /* Returns true if a delta leads from the base, which may be any numbers, to this store. */
 bool delta_can_write(const struct kv *kv, const struct delta_base *base);
 
-/* The functions are as those of image.h. */
+/* These functions work like those of image.h. */
 struct delta_writer;
 struct delta_writer *delta_writer_new(const struct kv *kv, const struct delta_base *base);
 void delta_writer_free(struct delta_writer *writer); /* NULL is fine */

@@ -33,7 +33,8 @@ void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacte
         sum->untrimmed = compacted + 1;
 }
 
-/* The last slab may have grown since. No answer depends on when waste is summed, so a reader may do it. */
+/* The last slab may have grown since the sum began, so its later records are subtracted. No answer
+ * depends on when waste is summed, so a reader may do it. */
 static bool delta_sum_slabs(struct delta_sum *sum, const struct kv *kv)
 {
     struct delta_walk later = {.next = sum->end};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* delta_switch.c -- puts the checked records of a delta into the index, and then shows the new state.
+/* delta_switch.c -- puts the checked records of a delta into the index, and then makes the new state visible.
  *
  * Readers see the keys of the old leases until the end. So a new lease at first shares the keys of the old one with its
  * id, and gets a copy when a record changes them.
@@ -22,7 +22,8 @@ static bool leases_share_keys(const struct lease *lease, const struct lease *oth
     return other != NULL && lease->keys.blocks != NULL && lease->keys.blocks == other->keys.blocks;
 }
 
-/* Both stores have one heap. So the store can count the memory of the new leases, users and members as its own. */
+/* Both stores share one heap, so `kv` can count the memory of the new leases, users and members as
+ * its own. */
 static void switch_begin(struct kv *kv, struct kv *rest)
 {
     size_t empty_bytes = sizeof(*rest) + kv_extension_state_bytes();
@@ -37,7 +38,8 @@ static void switch_begin(struct kv *kv, struct kv *rest)
     kv->shown.is_switching = true;
 }
 
-/* Returns NULL if the lease has ended by the new state. */
+/* Returns the lease's own keys in the new state, and copies them first if they are still shared.
+ * Returns NULL if the new state does not have the lease. */
 static struct lease_keys *switch_keys_of(struct kv *kv, struct kv *rest, int64_t id)
 {
     struct lease *lease = id == 0 ? NULL : leases_find(&rest->leases, id);

@@ -25,14 +25,14 @@ struct delta_taker {
     struct delta_switch next;
 
     struct byte_buffer chunk; /* with its head */
-    struct reader contents;   /* of a complete chunk: what is not taken yet */
-    enum delta_kind kind;     /* of that chunk; 0: it is not complete */
+    struct reader contents;   /* the part of a complete chunk that is not taken yet */
+    enum delta_kind kind;     /* that chunk's kind; 0 while it is incomplete */
 
     struct delta_sum sum; /* of the store's own records that remain */
     struct delta_walk walk;
-    struct delta_run run; /* count 0: the next one is needed */
+    struct delta_run run; /* if its count is 0, the next run is needed */
     struct revision last; /* of the last run, and then of the last record */
-    uint32_t first_slab;  /* of the new records */
+    uint32_t first_slab;  /* the first slab of the new records */
     uint64_t tombstones_sum;
 };
 
@@ -183,8 +183,8 @@ static bool run_has(const struct delta_run *run, struct revision revision)
            (run->rises_in_sub ? revision.main == run->first.main : revision.sub == run->first.sub);
 }
 
-/* Holds the store's records against the runs. After the list, all that are left are dropped. Returns false if it needs
- * the next chunk, or has reached the last record. */
+/* Compares the store's records with the runs. After the list, all that are left are dropped.
+ * Returns false if it needs the next chunk, or has reached the last record. */
 static bool taker_walk_some(struct delta_taker *taker, bool has_list_ended)
 {
     struct delta_walk *walk = &taker->walk;

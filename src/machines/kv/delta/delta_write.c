@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* delta_write.c -- the writer of delta.h: the parts in their order, at most a chunk at a time. */
+/* delta_write.c -- writes the parts of a delta (delta.h) in their order, at most one chunk at a
+ * time.
+ */
 #include "byte_buffer.h"
 #include "checksum.h"
 #include "delta_inside.h"
@@ -14,13 +16,15 @@ struct delta_writer {
     const struct kv *kv;
     enum delta_phase phase;
     int64_t base;                 /* the receiver's revision */
-    struct snapshot_writer *rest; /* NULL: it is written */
-    struct delta_sum sum;         /* it has the revision and the compaction of the delta */
+    struct snapshot_writer *rest; /* NULL once that part is written */
+    struct delta_sum sum;         /* also holds the delta's revision and compacted revision */
     struct delta_walk walk;
-    struct delta_run run; /* not written yet; count 0: none */
-    int64_t last_main;    /* of the run before */
+    struct delta_run run; /* the run that is not written yet; its count may be 0 */
+    int64_t last_main;    /* the main revision of the previous run */
     struct byte_buffer chunk;
-    size_t ready, sent; /* bytes for the reader: all of a complete chunk, or none */
+    /* `ready` is the size of a complete chunk, or 0. `sent` is how much of it the reader has
+     * got. */
+    size_t ready, sent;
 };
 
 bool delta_base_of(const struct kv *kv, struct delta_base *ret_base)
@@ -45,7 +49,8 @@ bool delta_can_write(const struct kv *kv, const struct delta_base *base)
            base->revision <= own.revision && base->compacted <= own.compacted;
 }
 
-/* The slab that has the revision counts as a whole. */
+/* Estimates the size of a delta since this revision. The slab that contains the revision counts in
+ * full. */
 uint64_t delta_bytes(const struct kv *kv, int64_t revision)
 {
     uint64_t bytes = kv->leases.count * SNAPSHOT_LEASE_BYTES;
@@ -253,7 +258,8 @@ bool delta_writer_is_done(const struct delta_writer *writer)
     return writer->phase == PHASE_DONE && writer->ready == 0;
 }
 
-/* A slice that completes no large chunk has used the time of the call. */
+/* A call continues with another slice only if the last one has completed a large chunk. Any other
+ * slice counts as a full call's work. */
 bool delta_writer_read(struct delta_writer *writer, uint8_t *data, size_t size, size_t *ret_size)
 {
     bool has_time = true;

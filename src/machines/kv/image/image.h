@@ -104,11 +104,13 @@ struct image_writer;
  * leases, which takes some 30 ns for each. Returns NULL when out of memory. */
 struct image_writer *image_writer_new(const struct kv *kv);
 
-/* The same for a store that has damaged values; see DAMAGE. Also returns NULL if a table is damaged. */
+/* Does the same for a store that has damaged values; see DAMAGE. Also returns NULL if a table is
+ * damaged. */
 struct image_writer *image_writer_new_with_damage(const struct kv *kv);
 
-/* The same for a list. The newest slab is full from now on. The writer returns nothing until all slabs before are in durable
- * files, which kv_tidy() brings about, and fails if one cannot be written. */
+/* Makes a writer for a list of slab files. The newest slab is full from now on. The writer returns
+ * nothing until all slabs before are in durable files, which kv_tidy() brings about, and fails if
+ * one cannot be written. */
 struct image_writer *image_writer_new_list(struct kv *kv);
 
 /* Returns false for a store without a folder, and for a small one without files: its image is quicker. */
@@ -120,7 +122,7 @@ void image_writer_free(struct image_writer *writer); /* NULL is fine */
  * none, are no sign of the end. Returns false when out of memory, or if the store is rotten (kv_digest.h). */
 bool image_writer_read(struct image_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
 
-/* Whether all bytes have been read. */
+/* Returns true if all bytes have been read. */
 bool image_writer_is_done(const struct image_writer *writer);
 
 /* ---- loading ---- */
@@ -132,12 +134,12 @@ struct image_loader;
 struct image_loader *image_loader_new(const struct kv_options *options);
 void image_loader_free(struct image_loader *loader); /* NULL is fine */
 
-/* Before the first bytes: the new store will replace *present, which may have whole copies of damaged values. The pointer is
- * borrowed, and read at each use. */
+/* Call this before the first bytes if the new store will replace *present, which may have whole
+ * copies of damaged values. The pointer is borrowed, and read at each use. */
 void image_loader_replace(struct image_loader *loader, struct kv *const *present);
 
 /* Frees the loader before its end, or after an error. Returns what it has loaded so far, for the
- * caller to free with kv_free_some(), and for nothing else; NULL: nothing. */
+ * caller to free with kv_free_some(), and for nothing else. The result may be NULL. */
 struct kv *image_loader_abandon(struct image_loader *loader);
 
 /* Takes the next bytes, which may be anything, in portions of any size; 64 KiB take less than half a
@@ -149,7 +151,8 @@ enum snapshot_error image_loader_add(struct image_loader *loader, const uint8_t 
  * incomplete if one is damaged (kv_mend.h). */
 enum snapshot_error image_loader_finish(struct image_loader *loader, struct kv **ret_kv);
 
-/* After an error: what is wrong, and the offset of the header or chunk where it was found. */
+/* After an error, this returns what is wrong, and the offset of the header or chunk where it was
+ * found. */
 const char *image_loader_reason(const struct image_loader *loader, uint64_t *ret_offset);
 
 #endif

@@ -78,7 +78,8 @@ static uint32_t count_old(const struct image_slabs *slabs, const uint64_t *marks
     return low;
 }
 
-/* Only of keys with several revisions, or a tombstone, compaction can have given up any. */
+/* A compaction can have discarded records only of keys that have several revisions or a
+ * tombstone. */
 static uint32_t count_obsolete(const struct image_leaves *leaves, struct key_index key_index)
 {
     if (leaves->is_trimmed || (key_index.word & (KEY_INDEX_LIST | KEY_INDEX_DELETED)) == 0)

@@ -19,10 +19,10 @@ struct image_list {
     int64_t trimmed;
 };
 
-/* The store is pinned and has a folder. */
+/* The store must be pinned, and must have a folder. */
 void image_list_init(struct image_list *list, struct kv *kv);
 
-/* These three follow each other. Each does a piece of work, and returns true if there is more. */
+/* Call these three in this order. Each does a piece of work, and returns true if there is more. */
 bool image_list_await(struct image_list *list, struct image_out *out);
 bool image_list_write(struct image_list *list, struct image_out *out);
 bool image_list_end(struct image_list *list, struct image_out *out);

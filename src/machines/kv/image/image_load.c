@@ -245,8 +245,8 @@ static size_t add_to_head(struct image_loader *loader, const uint8_t *data, size
 
 /* ---- pieces ---- */
 
-/* Where the next bytes of the contents belong. There is room for those that come, not for all that
- * the chunk claims to have. Returns NULL when out of memory. */
+/* Returns where the next bytes of the contents belong. Room is made only for the bytes that have
+ * come, not for all that the chunk claims to have. Returns NULL when out of memory. */
 static uint8_t *contents_room(struct image_loader *loader, size_t coming)
 {
     struct image_records *records = &loader->records;

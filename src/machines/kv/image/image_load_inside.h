@@ -71,7 +71,8 @@ struct image_files { /* of a list */
 
 const char *image_files_add(struct image_files *files, const uint8_t *data, size_t size);
 
-/* The list is whole: checks the tables, and builds the index up to the first damaged one. */
+/* Call this when the list is complete. It checks the tables, and builds the index up to the first
+ * damaged one. */
 void image_files_finish(struct image_files *files);
 
 /* ---- image_load_records.c ---- */
@@ -92,7 +93,7 @@ const char *image_records_add(struct image_records *records, size_t size);
 /* Notes that the index has the revision. Returns false if no record can be there. */
 bool image_records_claim(struct image_records *records, uint64_t mark);
 
-/* Whether a record begins at this position that belongs to a lease. */
+/* Returns true if a record that belongs to a lease begins at this position. */
 bool image_records_is_leased(const struct image_records *records, uint64_t position);
 
 static inline uint64_t image_records_hash(const struct kv *kv, uint64_t mark)
@@ -104,8 +105,9 @@ static inline uint64_t image_records_hash(const struct kv *kv, uint64_t mark)
 
 /* ---- image_load_damage.c ---- */
 
-/* The records of a slab have come. Compares them with damage->sums, replaces the damaged values that the present store has, and
- * lists the others in damage->lost. Returns false when out of memory. */
+/* Call this when the records of a slab have come. It compares them with damage->sums, replaces the
+ * damaged values that the present store has, and lists the others in damage->lost. Returns false
+ * when out of memory. */
 bool image_damage_check(struct image_damage *damage, uint8_t *records, uint32_t size);
 void image_damage_release(struct image_damage *damage);
 
@@ -113,7 +115,7 @@ void image_damage_release(struct image_damage *damage);
 
 const char *image_index_add(struct image_index *index, const uint8_t *data, size_t size);
 
-/* Whether the last leaf is complete. */
+/* Returns true if the last leaf is complete. */
 static inline bool image_index_is_complete(const struct image_index *index)
 {
     return index->leaf == NULL;

@@ -9,7 +9,8 @@
 #include "image_load_inside.h"
 #include "store_files.h"
 
-/* Only slabs of a large record, and those of deletions of many long keys, are larger than others. */
+/* Limits the size of a slab in an image. Only two kinds exceed the usual size: a slab with one
+ * large record, and one with the tombstones of many long keys. */
 #define SLAB_SIZE_MAX (STORE_GAP_SLAB_BYTES_MAX + STORE_SLAB_BYTES_MAX)
 
 void image_records_release(struct image_records *records)

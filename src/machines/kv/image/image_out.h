@@ -13,8 +13,10 @@
 struct image_out {
     uint8_t *data; /* head and contents */
     size_t capacity, size;
-    size_t ready, sent; /* bytes for the reader: all of a complete chunk, or none */
-    uint64_t checksum;  /* the checksum of the previous chunk */
+    /* `ready` is the size of a complete chunk, or 0. `sent` is how much of it the reader has
+     * got. */
+    size_t ready, sent;
+    uint64_t checksum; /* the checksum of the previous chunk */
     /* This is a generous estimate of the present call's work, because machines/kv/ has no clock. */
     uint32_t work_ns;
     bool failed; /* out of memory */

@@ -230,7 +230,8 @@ uint64_t image_slabs_mark(const struct image_slabs *slabs, uint64_t mark)
 
 /* ---- the slabs of the image ---- */
 
-/* Has slabs read from their files before it is their turn, so that no page fault waits for the disk. */
+/* Prefetches slabs from their files before it is their turn, so that no page fault waits for the
+ * disk. */
 static void prefetch_slabs(struct image_slabs *slabs)
 {
     const struct slab_folder *folder = slabs->store->folder;
@@ -313,7 +314,7 @@ static void write_slab_head(struct image_slabs *slabs, struct image_out *out)
 }
 
 /* Moves past gaps, and to the next slab at the end of one. Returns the number of bytes that follow
- * without a gap; 0: the slab of the image is complete. */
+ * without a gap, or 0 if the slab of the image is complete. */
 static uint32_t find_run(struct image_slabs *slabs)
 {
     while (slabs->first < slabs->next) {

@@ -47,17 +47,18 @@ struct image_slabs {
 bool image_slabs_init(struct image_slabs *slabs, const struct store *store);
 void image_slabs_release(struct image_slabs *slabs);
 
-/* Leaves out a record that the store still has; before the first image_slabs_write(). Returns false
- * when out of memory. */
+/* Leaves out a record that the store still has. Call it before the first image_slabs_write().
+ * Returns false when out of memory. */
 bool image_slabs_leave_out(struct image_slabs *slabs, uint64_t position);
 
 /* Does the next piece of work, which may complete a chunk. Returns true if there is more. */
 bool image_slabs_write(struct image_slabs *slabs, struct image_out *out);
 
-/* The mark of a revision (key_index.h), as the image has it; after all slabs are written. */
+/* Returns the mark of a revision (key_index.h) as the image has it. Call this after all slabs are
+ * written. */
 uint64_t image_slabs_mark(const struct image_slabs *slabs, uint64_t mark);
 
-/* Whether the store had the revision when the image began. */
+/* Returns true if the store had the revision when the image began. */
 bool image_slabs_has(const struct image_slabs *slabs, uint64_t mark);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* image_write.c -- the writer: the parts of an image in their order, a piece in each call. */
+/* image_write.c -- writes the parts of an image in their order, one piece in each call. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -13,7 +13,7 @@
 #define CHECK_WORK (UINT64_C(1) << 20)
 
 enum image_phase {
-    PHASE_MEASURE = 1, /* the snapshot without records learns its size */
+    PHASE_MEASURE = 1, /* measures the snapshot that has everything but records */
     PHASE_REST,
     PHASE_EXTENSION,
     PHASE_SURVEY,
@@ -27,7 +27,7 @@ struct image_writer {
     const struct kv *kv;
     enum image_phase phase;
     struct snapshot_writer *rest;
-    uint8_t *section; /* of the extension; NULL: the image has none */
+    uint8_t *section; /* the extension's section, or NULL */
     size_t section_bytes;
     struct image_slabs slabs;
     struct slabs_check check;
@@ -162,7 +162,8 @@ static bool write_section(struct image_writer *writer)
     return false;
 }
 
-/* Each slab is checked after its records are written, so that no image has rot under a new checksum. */
+/* Each slab is checked after its records are written, so that an image never puts a fresh checksum
+ * on corrupt bytes. */
 static bool write_slabs(struct image_writer *writer)
 {
     bool has_more = writer->check.slab < writer->slabs.first ||

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* key_merge.h -- gives the records of a store in the order of their keys: a merge of sorted batches.
+/* key_merge.h -- returns the records of a store in key order, by merging sorted batches.
  *
  * A batch has some ten thousand successive records, so it is sorted within the processor's cache. It is then kept as 10 bytes
  * for each record, and the bytes in which the key differs from the one before. The merge reads all batches from front to
@@ -26,7 +26,8 @@ struct merged_record {
     struct key_copy key;
 };
 
-/* The whole key of the record at this position. Its bytes are borrowed from the copy, or from the store. */
+/* Returns the whole key of the record at this position. Its bytes are borrowed from the copy, or
+ * from the store. */
 static inline struct kv_bytes key_copy_whole(const struct key_copy *copy, const struct store *store,
                                              uint64_t position)
 {
@@ -34,16 +35,17 @@ static inline struct kv_bytes key_copy_whole(const struct key_copy *copy, const 
                                        : store_key(store, position);
 }
 
-/* A batch has up to so many records. All memory comes from the store's allocator. */
+/* A batch has up to batch_records records. All memory comes from the store's allocator. */
 struct key_merge *key_merge_new(const struct store *store, uint32_t batch_records);
 void key_merge_free(struct key_merge *merge);
 
-/* Adds a record to the open batch. Positions rise. The key is borrowed until the batch is full, or is closed. */
+/* Adds a record to the open batch. Positions must increase. The key is borrowed until the batch is
+ * full, or is closed. */
 void key_merge_add(struct key_merge *merge, const struct record *record, uint64_t position);
 void key_merge_close_batch(struct key_merge *merge);
 
-/* After the last batch: returns the next record, which is valid until the next call, or NULL at the end. The records of one
- * key come in the order of their positions. */
+/* Call this after the last batch is closed. Returns the next record, which is valid until the next
+ * call, or NULL at the end. The records of one key come in the order of their positions. */
 const struct merged_record *key_merge_next(struct key_merge *merge);
 
 #endif

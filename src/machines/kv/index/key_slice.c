@@ -8,7 +8,8 @@
 
 #define FIRST_LOOK_KEYS 8u
 
-/* A look is a system call. So short slices have none, and the distance doubles from one to the next. */
+/* Asking for the number of disk reads is a system call. So short slices never ask, and longer ones
+ * ask only when their count of keys has doubled. */
 void key_slice_count(struct key_slice *slice, const struct store *store)
 {
     const struct slab_disk *disk;

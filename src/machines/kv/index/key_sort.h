@@ -12,8 +12,8 @@
 #include "command.h"
 
 struct key_place {
-    uint64_t word; /* the sort's own */
-    uint32_t at;   /* among the keys */
+    uint64_t word; /* used by the sort only */
+    uint32_t at;   /* the index into `keys` */
 };
 
 /* Fills the first count places in the order of the keys. Equal keys keep their order. The sort needs room for twice as

@@ -112,7 +112,7 @@ static void put_again(struct kv *kv, struct index_cursor *cursor, struct record 
         index_revived(&kv->index, cursor);
 }
 
-/* A reader may change this of a const store, because no answer depends on it. */
+/* A reader may change this field of a const store, because no answer depends on it. */
 void kv_expect_previous(const struct kv *kv)
 {
     ((struct kv *)(uintptr_t)kv)->expects_previous_until = kv->revision + EXPECTED_REVISIONS;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* change_bytes.h -- one change of the history as bytes, for those who copy a history to another store.
+/* change_bytes.h -- encodes one change of the history, for code that copies a history to another store.
  *
  *     CHANGE     byte 1 for a deletion, else 0; varint main, varint sub, BYTES key; unless it is a deletion: varint
  *                create_revision, varint version, 8 bytes lease, BYTES value
@@ -12,7 +12,7 @@
 size_t kv_change_bytes_max(const struct kv_change *change);
 void kv_change_write(struct writer *writer, const struct kv_change *change);
 
-/* Returns false if the bytes are no change, or if no store can have that change. */
+/* Returns false if the bytes are malformed, or if no store can have that change. */
 bool kv_change_read(struct reader *reader, struct kv_change *ret_change);
 
 #endif

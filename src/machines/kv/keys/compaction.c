@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* compaction.c -- removes the past: at once for readers, in slices from memory.
+/* compaction.c -- discards old history. Readers see that at once, and the memory is freed in
+ * slices.
  *
  * A compaction sets the oldest revision that can be read. Of each key, the record that was current
  * at that revision remains, and all later ones. A tombstone remains only if it is of that very
@@ -13,9 +14,9 @@
  *
  * The custody (kv.h) can hold this back, because another master may still need the history.
  *
- * No answer of the store depends on how far this is. A reader that works in slices, such as a
- * snapshot, pins the store: then all records stay in place. They do so too until all tombstones of
- * large deletions are written (deletion.c), which comes first.
+ * No answer of the store depends on the progress of this work. A reader that works in slices, such
+ * as a snapshot, pins the store: then all records stay in place. They also stay until all
+ * tombstones of large deletions are written (deletion.c), which comes first.
  */
 #include <assert.h>
 
@@ -116,7 +117,7 @@ static bool is_older(const struct kv *kv, uint64_t position, int64_t revision)
 uint32_t kv_obsolete_count(const struct kv *kv, struct key_index key_index, int64_t compacted)
 {
     struct horizon horizon = store_horizon(&kv->store, compacted);
-    uint64_t current; /* at the compaction */
+    uint64_t current; /* the record that was current at the compacted revision */
     bool is_tombstone;
     uint32_t count = key_index_count(key_index, &kv->store, &horizon, &current, &is_tombstone);
 
@@ -134,7 +135,7 @@ bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, i
     uint32_t count;
 
     if (kv->trimmed > compacted && !store_may_be_waste(&kv->store, position))
-        return true; /* all that the compaction has given up is waste by now */
+        return true; /* everything that the compaction has discarded is waste by now */
     if (!index_seek(&kv->index, key, &cursor))
         return false;
     key_index = index_at(&kv->index, &cursor);
@@ -142,7 +143,7 @@ bool kv_is_needed(const struct kv *kv, struct kv_bytes key, uint64_t position, i
     return count < key_index_size(*key_index) && position >= key_index_at(*key_index, count);
 }
 
-/* A reader may change this of a const store, because no answer depends on it. */
+/* A reader may change the pin count of a const store, because no answer depends on it. */
 static uint32_t *pins_of(const struct kv *kv)
 {
     return &((struct kv *)(uintptr_t)kv)->pins;
@@ -221,7 +222,8 @@ static void trim_some(struct kv *kv)
             return;
         }
         kv->trimmed = record.revision.main;
-        /* A key's first version replaces nothing, and the tombstone before it has its own turn. */
+        /* A key's first version replaces nothing, and the tombstone before it is trimmed when the
+         * walk reaches it. */
         if (record.tombstone || record.version > 1)
             wastes_left -= trim_key(kv, record.key, wastes_left);
     }
@@ -298,11 +300,11 @@ static bool tidy_memory(struct kv *kv)
 static void begin_tidying(struct kv *kv)
 {
     assert(kv->sub == 0);
-    kv->pair_count = kv->op_count = 0; /* the bytes that they borrow may be freed now */
+    kv->pair_count = kv->op_count = 0; /* the results point to bytes that may be freed now */
     kv_move_slab(kv);
 }
 
-/* A file is judged only after a trim, which may still find more waste in it. */
+/* A file is considered for a rewrite only after the trim, which may still find more waste in it. */
 static void end_tidying(struct kv *kv)
 {
     if (kv->store.folder == NULL)

@@ -79,8 +79,8 @@ uint32_t kv_first_gap(const struct kv *kv)
 
 /* ---- beginning ---- */
 
-/* So few that their records fit into a slab even if all their keys are as long as the longest one
- * may be. */
+/* Returns how many tombstones go into one slab. They are so few that they fit even if every key has
+ * the greatest possible length. */
 static uint32_t slab_records(const struct kv *kv)
 {
     uint64_t longest = 0, count;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_walk.h -- goes through the history of a store in the order of revisions, while the store goes on.
+/* kv_walk.h -- iterates over the history of a store in the order of revisions, while the store keeps changing.
  *
  * A walk shows the history as it was when the walk began. The caller pins the store (kv_pin()) for as long as it walks. A copy
  * of a walk is a walk of its own, which continues from the same place.
@@ -12,30 +12,35 @@
 struct kv_walk {
     const struct kv *kv;
     int64_t revision, compacted;
-    int64_t keyless;      /* see kv_keyless() */
-    uint64_t place, next; /* of the change that was returned last, and of the one after it */
+    int64_t keyless; /* see kv_keyless() */
+    /* The positions of the last returned change and of the next one. */
+    uint64_t place, next;
 };
 
 /* A revision of 0 or less is the current one. Errors: as kv_range(). */
 enum kv_error kv_walk_init(struct kv_walk *walk, const struct kv *kv, int64_t revision);
 
-/* Once the walk is ready: goes on with the first change of this revision, which is above kv_forgotten(). */
+/* Moves a ready walk to the first change of this revision, which must be above kv_forgotten(). */
 void kv_walk_seek(struct kv_walk *walk, int64_t revision);
 
-/* Writes a slice of the tombstones that large deletions still owe. The walk may begin when this has returned true. */
+/* Writes a slice of the pending tombstones of large deletions. The walk may begin when this has
+ * returned true. */
 bool kv_walk_is_ready(const struct kv_walk *walk);
 
-/* Returns false at the end. Changes that compaction has given up come too, unless kv_tidy() has freed them. Bytes are valid
- * until the next kv_apply() or kv_tidy(); kv_walk_again() returns the same change later, and does not check its value again. */
+/* Returns false at the end. Compacted changes are returned too, unless kv_tidy() has freed them.
+ * Bytes are valid until the next kv_apply() or kv_tidy(); kv_walk_again() returns the same change
+ * later, and does not check its value again. */
 bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change);
 void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change);
 
-/* kv_walk_next() in two steps. After the first, a value that would have to be read from a file has only its size. */
+/* These do kv_walk_next() in two steps. After the first, a value that would have to be read from a
+ * file has only its size. */
 bool kv_walk_next_head(struct kv_walk *walk, struct kv_change *ret_change);
 void kv_walk_add_value(const struct kv_walk *walk, struct kv_change *change);
 
-/* Questions about the last change, whose key the caller passes. Each may take a search in the index. The first asks whether the
- * compaction keeps it, and the second whether a read at the walk's revision returns it. */
+/* These ask about the last returned change, whose key the caller passes. Each may take a search in
+ * the index. The first asks whether the compaction keeps it, and the second whether a read at the
+ * walk's revision returns it. */
 bool kv_walk_is_kept(const struct kv_walk *walk, struct kv_bytes key);
 bool kv_walk_is_current(const struct kv_walk *walk, struct kv_bytes key);
 

@@ -48,7 +48,7 @@ static void show(struct kv_reader *reader, uint64_t position, struct slice *slic
     reader->left--;
 }
 
-/* The number of pairs for the visitor. */
+/* Returns the number of pairs for the visitor. */
 static uint64_t wanted(const struct kv_range_request *request)
 {
     if (request->count_only)
@@ -122,7 +122,8 @@ static bool read_past(struct kv_reader *reader, struct span *span, struct slice 
     return false;
 }
 
-/* In the midst of a txn, the present has changes that its own revision has not. */
+/* Returns true if the request reads the current state. During a txn, that state has changes which
+ * kv->revision does not include yet. */
 static bool is_now(const struct kv *kv, const struct kv_range_request *request)
 {
     return request->moment == 0 &&

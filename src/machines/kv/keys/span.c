@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* span.c -- the keys of a range, as two places in the index. */
+/* span.c -- represents the keys of a range as two positions in the index. */
 #include "kv_inside.h"
 
 bool span_find(const struct kv *kv, struct kv_bytes key, struct kv_bytes range_end,

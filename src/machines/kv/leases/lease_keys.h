@@ -24,7 +24,7 @@ struct lease_keys { /* all zero: empty */
     size_t count;
 };
 
-/* Loading: adds a key that is above all others; returns false if it is not. */
+/* Adds a key during loading. Returns false unless it sorts after all others. */
 bool lease_keys_append(struct lease_keys *keys, struct allocator *allocator, struct kv_bytes key);
 
 /* Frees *budget keys at most, and subtracts their number. Returns true if there are more. Nothing
@@ -36,7 +36,7 @@ struct lease_keys_place { /* all zero: before the first */
     uint32_t block, at;
 };
 
-/* The key is not there already. */
+/* The key must not be in the set already. */
 void lease_keys_add(struct lease_keys *keys, struct allocator *allocator, struct kv_bytes key);
 
 /* Returns false if the key is not there. */
@@ -49,11 +49,11 @@ void lease_keys_free_before(struct lease_keys *keys, struct allocator *allocator
 
 void lease_keys_release(struct lease_keys *keys, struct allocator *allocator);
 
-/* The next key in order, borrowed until the keys change; false at the end. */
+/* Gets the next key in order, which is borrowed until the keys change. Returns false at the end. */
 bool lease_keys_next(const struct lease_keys *keys, struct lease_keys_place *place,
                      struct kv_bytes *ret_key);
 
-/* The place of the first key that is not below this one. */
+/* Returns the place of the first key that is not below this one. */
 struct lease_keys_place lease_keys_seek(const struct lease_keys *keys, struct kv_bytes key);
 
 /* Skips count keys. Returns false if no key is left after them, and the place is invalid then. */

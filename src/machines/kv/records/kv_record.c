@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-#define NUMBER_MAX (UINT64_C(1) << 62) /* versions go on from here without overflow */
+/* This limit leaves room for versions to grow without overflow. */
+#define NUMBER_MAX (UINT64_C(1) << 62)
 #define FLAGS_MAX 15u
 
 /* ---- writing ---- */
@@ -53,7 +54,7 @@ uint8_t *kv_record_write(uint8_t *at, const struct record *record)
     return (flags & RECORD_TOMBSTONE) != 0 ? at : put_bytes(at, record->value);
 }
 
-/* ---- checking; `at` becomes NULL at the first fault, and stays it ---- */
+/* ---- checking; `at` becomes NULL at the first fault, and stays NULL ---- */
 
 static inline const uint8_t *check_varint(const uint8_t *at, const uint8_t *end,
                                           uint64_t *ret_number)

@@ -40,7 +40,7 @@ enum record_flag {
 struct record { /* a tombstone has key and revision only */
     struct revision revision;
     struct kv_bytes key, value;
-    int64_t create_revision; /* main */
+    int64_t create_revision; /* a main revision */
     int64_t version;
     int64_t lease;
     bool tombstone;
@@ -53,7 +53,7 @@ uint8_t *kv_record_write(uint8_t *at, const struct record *record);
  * `end`, or makes no sense. */
 const uint8_t *kv_record_check(const uint8_t *at, const uint8_t *end, struct record *ret_record);
 
-/* The same up to where the bytes of the value would begin. */
+/* Does the same up to where the bytes of the value would begin. */
 const uint8_t *kv_record_check_head(const uint8_t *at, const uint8_t *end,
                                     struct record *ret_record);
 

@@ -91,21 +91,22 @@ struct slab_disk {
     void (*rest)(void *context, uint32_t factor);
     int (*sync)(void *context, int file);
     int (*sync_folder)(void *context);
-    /* The size of the file, and the space that it takes. */
+    /* Gets the size of the file, and the space that it takes. */
     int (*measure)(void *context, int file, uint64_t *ret_size, uint64_t *ret_disk_bytes);
     /* Frees the space of whole blocks. They read as zeros afterwards. */
     int (*punch)(void *context, int file, uint64_t offset, uint64_t size);
     void (*remove)(void *context, uint64_t number);
     int (*list)(void *context, void (*visit)(void *argument, uint64_t number), void *argument);
 
-    /* Maps so many bytes, also if the file has fewer, or is -1. What it lacks, or the disk cannot read, is zeros. The
-     * mapping outlasts the file's name and its descriptor. */
+    /* Maps `size` bytes, even if the file is shorter or is -1. Bytes that are missing or unreadable
+     * appear as zeros. The mapping outlasts the file's name and its descriptor. */
     int (*map)(void *context, int file, uint64_t size, const uint8_t **ret_mapped);
     void (*unmap)(void *context, const uint8_t *mapped, uint64_t size);
     /* Reads these mapped bytes of a file again, if the disk has failed to read some of the file. Returns 0, or the errno with
      * which it still fails. May be NULL. */
     int (*reread)(void *context, uint64_t number, const uint8_t *bytes, size_t size);
-    /* These mapped bytes will be read soon. Does not wait for them. May be NULL. */
+    /* Announces that these mapped bytes will be read soon, and does not wait for them. May be
+     * NULL. */
     void (*prefetch)(void *context, const uint8_t *bytes, size_t size);
 };
 

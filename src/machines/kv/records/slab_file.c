@@ -40,7 +40,7 @@ bool slab_table_is_sorted(const struct slab_table *table)
     return true;
 }
 
-/* The records of a slab mostly have similar sizes. */
+/* Guesses a record's index from its name, since the records of a slab mostly have similar sizes. */
 static uint32_t table_guess(const struct slab_table *table, uint32_t name)
 {
     assert(name < table->end);

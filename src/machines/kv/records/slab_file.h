@@ -59,10 +59,10 @@ static inline bool slab_item_is_apart(const struct slab_item *item)
     return item->record.value.size > SLAB_NEAR_VALUE_BYTES_MAX;
 }
 
-/* The bytes that the item takes in its table, with its entry. */
+/* Returns the bytes that the item takes in its table, with its entry. */
 uint32_t slab_item_table_bytes(const struct slab_item *item);
 
-/* The same with a value that is apart. */
+/* Returns the same, plus the size of a value that is stored apart. */
 uint32_t slab_item_file_bytes(const struct slab_item *item);
 
 /* Returns the name of the record with this number, without a check. */
@@ -77,7 +77,8 @@ uint32_t slab_table_search(const struct slab_table *table, uint32_t name);
 /* Reads and checks the record with this number, but touches no value that is apart. Returns false if it is damaged. */
 bool slab_table_read(const struct slab_table *table, uint32_t at, struct slab_item *ret_item);
 
-/* Returns the head of the record with this name, which is quicker; NULL: it is damaged. */
+/* Returns only the head of the record with this name, which is quicker. Returns NULL if it is
+ * damaged. */
 const uint8_t *slab_table_head(const struct slab_table *table, uint32_t name);
 
 /* Prefetches the entry of a name. */

@@ -25,7 +25,7 @@
 
 struct store;
 
-struct slab_limits { /* in bytes */
+struct slab_limits { /* all limits are in bytes */
     /* Slabs move to files at a checkpoint, or when they take more memory than this. */
     uint64_t held;
     /* If slabs take more memory than this, the store waits for the disk. With 0, it never waits. */
@@ -90,21 +90,25 @@ struct slab_folder {
         durable;         /* the numbers of the last list that has begun, and of the durable one */
     bool has_whole_list; /* The last list is complete, and may become durable. */
     bool has_lists;      /* the last checkpoint was local: a list, or a small image */
-    bool wants_list;     /* files have taken the place of others, or of a large image */
-    bool wanted_in_list; /* likewise before a list began, which is not durable yet */
-    bool is_started;     /* no list is loaded any more: a peer's would name files of its own */
-    bool must_sweep;     /* set by the owner of a data directory, until it is done */
-    bool is_resting;     /* after a failed write: only a checkpoint tries again */
-    bool has_failed;     /* the last write */
-    bool lacks_holes;    /* the file system cannot punch them */
-    bool has_work;       /* for the next turn */
-    uint64_t freeable_bytes; /* by the next checkpoint, as of the last turn */
-    uint64_t live_bytes;     /* likewise */
-    uint64_t largest_bytes;  /* that one file has alive; likewise */
-    uint64_t disk_bytes;     /* that all files take; likewise */
-    uint64_t
-        missing_bytes; /* the sizes of the files that a store needs and the disk lacks; likewise */
-    bool is_given_up;  /* The owner sets this to have slab_folder_release() delete all files. */
+    /* Files have replaced others, or a large image, so a new list is due. */
+    bool wants_list;
+    /* That was so before a list began, and that list is not durable yet. */
+    bool wanted_in_list;
+    bool is_started;  /* no list is loaded any more: a peer's would name files of its own */
+    bool must_sweep;  /* set by the owner of a data directory, until it is done */
+    bool is_resting;  /* a write has failed, so only a checkpoint tries again */
+    bool has_failed;  /* the last write has failed */
+    bool lacks_holes; /* the file system cannot punch holes */
+    bool has_work;    /* the next turn has work */
+    /* The next checkpoint would free this much. This number and the next four are as of the last
+     * turn. */
+    uint64_t freeable_bytes;
+    uint64_t live_bytes;    /* the live bytes of all files */
+    uint64_t largest_bytes; /* the most live bytes in one file */
+    uint64_t disk_bytes;    /* the space that all files take */
+    /* The sizes of the files that a store needs and the disk lacks. */
+    uint64_t missing_bytes;
+    bool is_given_up; /* The owner sets this to have slab_folder_release() delete all files. */
     /* The owner sets these two. On a tight disk a little waste is worth a checkpoint or a rewrite. */
     bool is_tight;
     uint64_t rewrite_bytes_max; /* The disk has room for a rewrite of this size. */
@@ -128,10 +132,11 @@ struct slab_folder {
 void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
                       const struct slab_limits *limits, uint64_t seed);
 
-/* After all stores are freed. Waits for the disk, and deletes the files that no list has named. */
+/* Call this after all stores are freed. It waits for the disk, and deletes the files that no list
+ * has named. */
 void slab_folder_release(struct slab_folder *folder);
 
-/* The member has loaded its checkpoint, if it has one. */
+/* Call this when the member has loaded its checkpoint, if it has one. */
 void slab_folder_start(struct slab_folder *folder);
 
 /* Notes that the last saved checkpoint, or one from a peer, is durable. */
@@ -172,7 +177,8 @@ static inline struct slab_origin slab_folder_origin(const struct slab_folder *fo
 /* Takes the result of its jobs, and begins the next. Bytes borrowed from files without slabs are invalid afterwards. */
 void slab_folder_turn(struct slab_folder *folder);
 
-/* Deletes what earlier runs have left, once. Only after the list of the start is loaded, or if there is none. */
+/* Deletes what earlier runs have left, once. Call it only after the list of the start is loaded, or
+ * if there is none. */
 void slab_folder_sweep(struct slab_folder *folder);
 
 void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind kind,
@@ -188,13 +194,14 @@ struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number,
 /* Returns true if the next list plans holes in the file. */
 bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_file *file);
 
-/* Returns the file after this one, or the first; NULL: there is none. */
+/* Returns the file after this one, or the first. Returns NULL after the last. */
 struct slab_file *slab_folder_next(const struct slab_folder *folder, const struct slab_file *file);
 
 /* Returns the number of the list. */
 uint64_t slab_folder_begin_list(struct slab_folder *folder);
 
-/* While the list's store is pinned, after all its slabs are named. Plans some holes. Returns true if there is more to do. */
+/* Plans some holes. Call this while the list's store is pinned, after all its slabs are named.
+ * Returns true if there is more to do. */
 bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store);
 
 /* ---- jobs; the functions that return a pointer return NULL when out of memory ---- */

@@ -22,7 +22,7 @@ struct source_walk {
     const struct slab_disk *disk;
     struct slab_source *source;
     bool sums;   /* records in memory get their sums */
-    uint32_t at; /* in memory an offset, else a number */
+    uint32_t at; /* an offset in a slab in memory, else a record's number */
     uint64_t sum;
     size_t next_lost;
 };
@@ -136,7 +136,7 @@ static void out_flush(struct file_out *out)
     out->filled = 0;
 }
 
-/* data NULL: zeros. */
+/* If data is NULL, this adds zeros. */
 static void out_add(struct file_out *out, const uint8_t *data, size_t size)
 {
     for (size_t at = 0, part; at < size && out->job->error == 0; at += part) {

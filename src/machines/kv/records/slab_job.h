@@ -41,13 +41,14 @@ struct slab_source {
         *file; /* NULL: the slab is in memory, and table has only its bytes and their end */
     uint64_t file_number, file_size;
     struct slab_table table;
-    /* A bit for each record; in memory, for each SLAB_UNIT_BYTES. NULL: none is dead. */
+    /* The dead records. There is a bit for each record, or for each SLAB_UNIT_BYTES of a slab in
+     * memory. It is NULL if none is dead. */
     uint64_t *dead;
     size_t dead_count;
     uint64_t sum;                  /* the sum of all records, for a slab in memory */
     const struct lost_value *lost; /* in memory; borrowed, and sorted by name */
     size_t lost_count;
-    /* Results: */
+    /* These fields are the results. */
     enum slab_damage damage;
     int read_error; /* the errno, if the disk cannot read what is damaged */
     int file_error;
@@ -74,11 +75,11 @@ struct slab_job {
      * `number` on. */
     uint64_t *kept;
     size_t kept_count;
-    /* The file; a job that writes sets all but the number: */
+    /* These describe the file. A job that writes sets all of them but the number. */
     uint64_t number, size, disk_bytes, values_at;
     const uint8_t *mapped;
     int error;
-    /* For the port: */
+    /* These fields belong to the port. */
     struct slab_job *next;
     _Atomic bool is_done;
 };

@@ -13,7 +13,7 @@
 
 struct slab_origin {
     const struct slab_disk *disk;
-    uint64_t file; /* its number */
+    uint64_t file; /* the number of the file */
 };
 
 int slab_read_item(struct slab_origin origin, const struct slab_table *table, uint32_t at,
@@ -22,7 +22,8 @@ int slab_check_value(struct slab_origin origin, const struct slab_item *item);
 int slab_check_order(struct slab_origin origin, const struct slab_table *table);
 int slab_check_header(struct slab_origin origin, const uint8_t *mapped);
 
-/* For a caller that repeats its own check. Returns 0 or an errno. */
+/* Reads the table from the disk again, for a caller that repeats its own check. Returns 0 or an
+ * errno. */
 int slab_reread_table(struct slab_origin origin, const struct slab_table *table);
 
 /* Returns the errno of such a result, or 0 if it has none. */

@@ -40,7 +40,7 @@ enum slab_step { SLAB_RECORD = 1, SLAB_WHOLE, SLAB_ROTTEN };
 enum slab_step slab_walk_next(struct slab_walk *walk, const struct slab *slab,
                               struct record *ret_record);
 
-/* The same at once, for all of it. */
+/* Does the same check for the whole slab at once. */
 bool slab_is_whole(const struct slab *slab);
 
 #endif

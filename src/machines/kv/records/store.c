@@ -131,7 +131,7 @@ static void note_mark(struct store *store, const struct slab *slab, uint32_t off
         store->marks[store->mark_count++] = (struct store_mark){offset, revision};
 }
 
-/* An offset in the newest slab, before which all records are older than the revision. */
+/* Returns an offset in the newest slab, before which all records are older than the revision. */
 static uint32_t mark_before(const struct store *store, int64_t revision)
 {
     uint32_t low = 0, high = store->mark_count;
@@ -308,7 +308,7 @@ void store_prefetch_further(const struct store *store, uint64_t position)
         __builtin_prefetch(slab->bytes + (uint32_t)position + KV_RECORD_USUAL_HEAD_BYTES);
 }
 
-/* The number of slabs that begin at or before the revision. */
+/* Returns the number of slabs that begin at or before the revision. */
 static uint32_t slabs_begun(const struct store *store, int64_t revision)
 {
     uint32_t low = 0, high = store->slab_count;

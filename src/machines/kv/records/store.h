@@ -32,8 +32,8 @@
 #define STORE_ROT_IN_FILE "keys in a slab file have a wrong checksum"
 
 struct slab {
-    uint8_t *bytes;           /* NULL: it is in a file, or nothing is left in it */
-    struct filed_slab *filed; /* NULL: it is not in a file */
+    uint8_t *bytes;           /* NULL if the slab is in a file, or is empty */
+    struct filed_slab *filed; /* NULL unless the slab is in a file */
     uint32_t size, used;      /* in a file: both are the end of its offsets */
     uint32_t record_count;
     uint32_t waste; /* the part of `used` that belongs to records which nobody needs */
@@ -61,9 +61,10 @@ struct store {
     uint64_t record_count, record_bytes; /* without the waste */
     uint64_t wastes;                     /* records that have become waste so far */
     uint64_t total;                      /* the sums of all appended records */
-    uint64_t memory_bytes;               /* of slabs */
-    const char *rot;                     /* that only a new start mends; NULL: none was found */
-    /* For files: */
+    uint64_t memory_bytes;               /* the memory of the slabs */
+    /* Describes corruption that only a restart can cure, or is NULL. */
+    const char *rot;
+    /* These fields are for slab files. */
     struct slab_folder *folder; /* NULL: all slabs stay in memory */
     /* the size of the live records in files, and of those files */
     uint64_t file_bytes, mapped_bytes;
@@ -103,7 +104,7 @@ uint64_t store_append(struct store *store, const struct record *record);
  * one. */
 uint64_t store_end(const struct store *store);
 
-/* The next record begins a slab. */
+/* Closes the newest slab, so that the next record begins a new one. */
 void store_seal(struct store *store);
 
 /* Frees the slabs from this one on, which the index must not know, and seals the store. Waits for its jobs. */
@@ -120,7 +121,7 @@ uint32_t store_add_gap(struct store *store, uint32_t slab_count, int64_t revisio
 /* Copies the record to the end of a slab of a gap. Returns its position. */
 uint64_t store_fill_gap(struct store *store, uint32_t number, const struct record *record);
 
-/* The slab has all its records. */
+/* Call this when a slab of a gap has all its records. */
 void store_close_gap(struct store *store, uint32_t number);
 
 /* For the store's own files. The second frees all that the slab has, and the third also makes it an empty one. */
@@ -128,20 +129,22 @@ struct slab *store_push_slab(struct store *store, const struct slab *slab);
 void store_free_slab(struct store *store, struct slab *slab, bool has_file);
 void store_empty_slab(struct store *store, struct slab *slab);
 
-/* The record at a position that store_append() gave. Bytes are borrowed from the store. Returns false if its value is
- * damaged (kv_mend.h). */
+/* Reads the record at a position that store_append() has returned. Its bytes are borrowed from the
+ * store. Returns false if its value is damaged (kv_mend.h). */
 bool store_read(const struct store *store, uint64_t position, struct record *ret_record);
 
-/* The same for a reader that goes on in the order of revisions, so that the disk may read far ahead. */
+/* Does the same for a reader that continues in the order of revisions, so that the disk may read
+ * far ahead. */
 bool store_read_on(const struct store *store, uint64_t position, struct record *ret_record);
 
-/* For a record that was read before: its value is not checked once more. */
+/* Reads a record that was read before, without checking its value again. */
 void store_read_again(const struct store *store, uint64_t position, struct record *ret_record);
 
-/* store_read() will soon be called for this record. */
+/* Announces that store_read() will soon be called for this record. */
 void store_expect(const struct store *store, uint64_t position);
 
-/* As store_read(), but a value that would have to be read from a file has only its size. store_read_value() adds its bytes. */
+/* Works like store_read(), but a value that would have to be read from a file has only its size.
+ * store_read_value() adds its bytes. */
 void store_read_head(const struct store *store, uint64_t position, struct record *ret_record);
 
 static inline bool store_read_value(const struct store *store, uint64_t position,
@@ -158,16 +161,16 @@ static inline bool store_read_value_on(const struct store *store, uint64_t posit
            store_read_on(store, position, record);
 }
 
-/* For a record whose value is damaged: whether it had this value, by its size and sum. */
+/* Returns true if a record with a damaged value had this value, judging by its size and sum. */
 bool store_had_value(const struct store *store, uint64_t position, struct kv_bytes value);
 
 /* Searches for the value that such a record had; see slab_item_find_value(). */
 bool store_find_value(const struct store *store, uint64_t position, uint8_t *ret_value);
 
-/* Its sum (slab_sums.h), for which no value in a file is read. */
+/* Returns the record's sum (slab_sums.h), without reading a value from a file. */
 uint64_t store_record_sum(const struct store *store, uint64_t position);
 
-/* Its key only, which is quicker. */
+/* Returns only the record's key, which is quicker. */
 struct kv_bytes store_key(const struct store *store, uint64_t position);
 
 /* Prefetches the beginning of a record that will be read soon. */
@@ -182,10 +185,11 @@ struct horizon store_horizon(const struct store *store, int64_t revision);
 /* Returns true if the record existed at the horizon. */
 bool store_visible(const struct store *store, const struct horizon *horizon, uint64_t position);
 
-/* The position of the first record whose main revision is at least this one, or that of the end. */
+/* Returns the position of the first record whose main revision is at least this one, or that of the
+ * end. */
 uint64_t store_seek(const struct store *store, int64_t revision);
 
-/* The record is not needed any more. */
+/* Marks the record as waste, because it is not needed any more. */
 void store_waste(struct store *store, uint64_t position);
 
 /* Returns false if the record, which a walk has returned, is known to be needed. */
@@ -207,32 +211,33 @@ struct rewrite store_rewrite_begin(struct store *store, uint32_t number);
 /* Copies a record, in the order of positions; returns the position that it will have. */
 uint64_t store_rewrite_copy(const struct store *store, struct rewrite *rewrite, uint64_t position);
 
-/* The copy takes the slab's place. */
+/* Replaces the slab by its copy. */
 void store_rewrite_end(struct store *store, struct rewrite *rewrite);
 
-/* The first revision from first to last that has a slab for itself; 0: none has. */
+/* Returns the first revision from first to last that has a slab for itself, or 0. */
 int64_t store_next_large(const struct store *store, int64_t first, int64_t last);
 
-/* The first record from *position on, which then moves behind it; false at the end. Waste may be skipped. ret_raw, if not
- * NULL, receives the record's own bytes, which are valid until the next call. */
+/* Reads the first record from *position on, and advances *position past it. Returns false at the
+ * end. Waste may be skipped. ret_raw, if not NULL, receives the record's own bytes, which are valid
+ * until the next call. */
 bool store_next(const struct store *store, uint64_t *position, struct record *ret_record,
                 struct kv_bytes *ret_raw);
 
-/* The same as by store_read_head(). ret_place is the position of the record. */
+/* Does the same, but reads as store_read_head() does. ret_place gets the position of the record. */
 bool store_next_head(const struct store *store, uint64_t *position, struct record *ret_record,
                      uint64_t *ret_place);
 
-/* The last slab that begins before the revision, or the first one. Reads no record. */
+/* Returns the last slab that begins before the revision, or the first one. Reads no record. */
 uint32_t store_slab_before(const struct store *store, int64_t revision);
 
-/* Loading: adds a slab for so many bytes, and returns its bytes, for the caller to fill with
+/* Adds a slab of `size` bytes during loading, and returns its memory. The caller fills it with
  * records that are newer than all others. */
 uint8_t *store_load_begin(struct store *store, uint32_t size);
 
 /* Makes room in that slab for the first bytes of its size, and returns its bytes, which may have moved. */
 uint8_t *store_load_room(struct store *store, uint32_t needed, uint32_t size);
 
-/* The slab has so many bytes and records. */
+/* Completes the loaded slab, which has this many bytes and records. */
 void store_load_end(struct store *store, uint32_t size, uint32_t record_count,
                     int64_t first_revision);
 

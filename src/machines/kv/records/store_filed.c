@@ -184,7 +184,8 @@ void store_note_damage(const struct store *store, const struct slab *slab, enum 
     store_note_fault(store, slab, damage, 0);
 }
 
-/* A check of the table has failed. Returns only if the caller should repeat it, which it may do once. */
+/* Handles a failed check of the table. Returns only if the caller should repeat it, which it may do
+ * once. */
 static void store_reread_or_halt(const struct store *store, const struct slab *slab,
                                  bool *has_reread)
 {

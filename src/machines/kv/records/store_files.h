@@ -18,8 +18,9 @@
  * memory exceed their bound, it waits and goes on. */
 void store_move_slabs(struct store *store, uint32_t end);
 
-/* The newest slab has just been loaded, and these values in it are damaged. Only a file has a sum for each record, so the slab
- * moves to one at once, and counts as damaged there. Waits for the disk. Returns false if that fails; then nobody may read the store. */
+/* Call this when the newest slab has just been loaded, and these values in it are damaged. Only a
+ * file has a sum for each record, so the slab moves to one at once, and counts as damaged there.
+ * Waits for the disk. Returns false if that fails; then nobody may read the store. */
 bool store_file_lost_values(struct store *store, const struct lost_value *lost, size_t count);
 
 /* Takes over the file that is ready, and may begin the next rewrite if one is worth its cost. */
@@ -54,10 +55,11 @@ void store_detach(struct store *store, struct slab *slab);
  * live records. */
 void store_kill(struct store *store, struct slab *slab, uint32_t at, const struct slab_item *item);
 
-/* A reader may note damage of a const store. SLAB_UNDAMAGED takes it back. */
+/* Records damage, which a reader may do on a const store. SLAB_UNDAMAGED clears it. */
 void store_note_damage(const struct store *store, const struct slab *slab, enum slab_damage damage);
 
-/* The same with its cause: the errno if the disk cannot read the bytes, or 0 if their checksum is wrong. */
+/* Does the same with the cause. read_error is the errno if the disk cannot read the bytes, or 0 if
+ * their checksum is wrong. */
 void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
                       int read_error);
 

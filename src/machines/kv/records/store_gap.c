@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* store_gap.c -- slabs that get their records after younger ones were added behind them.
+/* store_gap.c -- a gap is a run of reserved slabs that are filled after later slabs have been added.
  *
- * Positions are in the order of revisions. So a deletion that writes its tombstones bit by bit takes
- * the numbers of the slabs that they need at once, and commands that follow it write behind them. A
- * slab of a gap grows while it is filled. That moves its bytes, but no reader has borrowed any: it
- * has nothing but tombstones.
+ * Positions are in the order of revisions. So a deletion that writes its tombstones bit by bit
+ * reserves all the slabs that they need at once, and later commands write after those slabs. A slab
+ * of a gap grows while it is filled. That moves its bytes, but no reader has borrowed any: it has
+ * nothing but tombstones.
  */
 #include <string.h>
 
@@ -31,7 +31,7 @@ uint32_t store_add_gap(struct store *store, uint32_t slab_count, int64_t revisio
     for (uint32_t i = 0; i < slab_count; i++)
         (void)store_push_slab(store, &slab);
     store->gap_end = store->slab_count;
-    store->mark_count = 0; /* the marks are of the slab before the gap */
+    store->mark_count = 0; /* the marks belong to the slab before the gap */
     return first;
 }
 

@@ -27,7 +27,8 @@ static bool find_sum(const struct byte_buffer *sums, size_t *at, struct revision
     return false;
 }
 
-/* The present store may have the last whole copy, and is about to be freed. It need not be trusted, because the sum decides. */
+/* Copies an undamaged value from the current store, which may have the last good copy and is about
+ * to be freed. That store need not be trusted, because the checksum decides. */
 static bool copy_value(const struct kv *present, const struct slab_item *wanted, uint8_t *ret_value)
 {
     struct revision_range range = {wanted->record.revision, wanted->record.revision};

@@ -30,7 +30,8 @@ static bool compare_is_doubtful(const struct kv_doubts *doubts,
            (is_of_revision && doubts_have_revision(doubts, compare->number));
 }
 
-/* A read of the past fails its txn if that revision is compacted, and a shift can move a compaction. */
+/* A read of the past fails its txn if that revision is compacted, and a shift of revisions can move
+ * the compacted one. */
 static bool op_is_doubtful(const struct kv_doubts *doubts, const struct command *op)
 {
     const struct command_txn_body *body = &op->u.txn_body;
@@ -105,7 +106,8 @@ static void doubts_note_shift(struct kv_doubts *doubts, const struct kv *kv)
         doubts->sure_revision = kv->revision;
 }
 
-/* A put on its own takes a revision whatever value it keeps. */
+/* A put outside a txn always takes one revision, whatever its value, so it shifts no later
+ * revision. */
 static void doubts_add_command(struct kv_doubts *doubts, const struct kv *kv,
                                const struct command *command)
 {

@@ -23,7 +23,7 @@ struct kv_doubts { /* the owner sets the first two, and zeroes the rest */
     void *context;
 
     struct allocator allocator;
-    struct name_table keys; /* those that were named; it owns their bytes */
+    struct name_table keys; /* the keys that were reported; it owns their bytes */
     bool has_unknown_keys;  /* any other key may be wrong too */
     int64_t sure_revision;  /* Later revisions may have shifted. This is 0 if none has. */
 };
@@ -31,7 +31,8 @@ struct kv_doubts { /* the owner sets the first two, and zeroes the rest */
 /* Notes that records of unknown keys are lost, or that the next commands of the journal are. */
 void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
 
-/* As kv_apply() on a complete store. A command that needs a damaged value returns KV_DAMAGED, as there. */
+/* Works like kv_apply() on a complete store. A command that needs a damaged value returns
+ * KV_DAMAGED, as there. */
 void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data, size_t size,
                      struct kv_result *ret_result);
 

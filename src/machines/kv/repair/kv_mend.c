@@ -16,6 +16,7 @@
 #include "kv_inside.h"
 #include "store_files.h"
 
+/* A mender collects at most this many bytes from other stores. */
 #define OFFERED_BYTES_MAX ((size_t)1 << 30)
 
 uint64_t kv_spoiled_reads(const struct kv *kv)
@@ -365,7 +366,7 @@ static enum kv_mend_result mend_with(struct kv *kv, uint32_t number, struct choi
     return KV_MENDED;
 }
 
-/* The records get new positions, so the slab waits for all who keep one. */
+/* The records get new positions, so the repair waits for all readers that keep a position. */
 enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv)
 {
     uint32_t number = mender->damage.slab;

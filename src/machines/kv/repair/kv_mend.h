@@ -8,7 +8,7 @@
  *
  * Each read checks its record (slab_file.h). What follows depends on the part that is damaged:
  *
- *     a value    The reader gets the damaged bytes, and kv_spoiled_reads() rises, so whoever passes values on compares that
+ *     a value    The reader gets the damaged bytes, and kv_spoiled_reads() rises, so code that passes values on compares that
  *                number before and after. A command whose effect depends on the value returns KV_DAMAGED,
  *                unless it only asks whether the value equals another: the record's size and sum tell that.
  *     a table    At a start, the store stays incomplete: its index lacks keys, so nobody may read it, and each command
@@ -30,21 +30,23 @@
 #include "revision.h"
 
 struct revision_range {
-    struct revision first, last; /* both belong to it */
+    struct revision first, last; /* both are inclusive */
 };
 
 struct kv_damage {
     uint32_t slab;
-    uint64_t file; /* its number */
+    uint64_t file; /* the number of the file */
     struct revision_range range;
     int read_error;      /* an errno; 0: a checksum is wrong */
     uint64_t file_bytes; /* the size that the file should have */
 };
 
-/* How often a reader may have got a damaged value, of this store or of another one in its folder. */
+/* Returns how often a reader may have got a damaged value, from this store or from another one in
+ * its folder. */
 uint64_t kv_spoiled_reads(const struct kv *kv);
 
-/* Returns true if the cause of the last spoiled read, or of an incomplete store, is a read error and not a wrong checksum. */
+/* Returns true if the cause of the last damaged read, or of an incomplete store, is a read error
+ * and not a wrong checksum. */
 bool kv_is_unreadable(const struct kv *kv);
 
 /* Returns false until all tables are whole, and kv_tidy() has put their keys into the index. */
@@ -53,8 +55,8 @@ bool kv_is_complete(const struct kv *kv);
 /* Finds the first damaged slab whose number is at least `from`. Is quick if there is none. */
 bool kv_damage_next(const struct kv *kv, uint32_t from, struct kv_damage *ret_damage);
 
-/* Appends the undamaged records of the range (kv_record.h), until out has bytes_max or more, and moves range->first behind
- * them. Returns true if there may be more. The range may be any numbers. */
+/* Appends the undamaged records of the range (kv_record.h), until out has bytes_max or more, and
+ * moves range->first behind them. Returns true if there may be more. The range is untrusted. */
 bool kv_mend_give(const struct kv *kv, struct revision_range *range, size_t bytes_max,
                   struct byte_buffer *out);
 
@@ -64,25 +66,29 @@ enum kv_mend_result {
     KV_MEND_WAITS  /* readers pin the store; call again */
 };
 
-/* A mender only collects records, so the store may go on, or be replaced. Returns NULL when out of memory. */
+/* A mender only collects records, so the store may change or be replaced meanwhile. Returns NULL
+ * when out of memory. */
 struct kv_mender;
 struct kv_mender *kv_mender_new(const struct kv_damage *damage);
 void kv_mender_free(struct kv_mender *mender); /* NULL is fine */
 
-/* The bytes of another store follow. Call it before each but the first. */
+/* Announces that the next bytes come from another store. Call it before each store but the
+ * first. */
 void kv_mender_next_giver(struct kv_mender *mender);
 
-/* Takes the bytes of kv_mend_give(), in portions of any size. They may be anything. Returns false if there is no room. */
+/* Takes the bytes of kv_mend_give(), in portions of any size. They are untrusted. Returns false if
+ * there is no room. */
 bool kv_mender_add(struct kv_mender *mender, const uint8_t *data, size_t size);
 
-/* Between commands. After KV_MENDED, bytes borrowed from the store are invalid. */
+/* Call this between commands. After KV_MENDED, bytes borrowed from the store are invalid. */
 enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv);
 
-struct kv_loss { /* successive records of a slab */
+struct kv_loss { /* consecutive lost records of one slab */
     uint64_t file;
     uint32_t count;
     int64_t first, last; /* their revisions lie between these */
-    struct kv_bytes key; /* of a single record, as it reads now; empty if it cannot be read */
+    /* The key of a single lost record, as it reads now. It is empty if it cannot be read. */
+    struct kv_bytes key;
 };
 
 /* Completes an incomplete store without the records that are damaged in the slabs with damaged tables, and returns their number. An

@@ -10,18 +10,18 @@
 #include "salvaged_records.h"
 #include "store_files.h"
 
-/* No store gets so far, so a higher revision in a record is damage. */
+/* No store reaches this revision, so a record with a higher one is damaged. */
 #define REVISION_MAX (INT64_C(1) << 60)
 
 struct rebuilding {
     struct kv_salvage *salvage;
     struct slab_folder *folder;
     struct kv *kv;
-    struct snapshot_header header; /* revision 0: it is lost */
-    uint64_t auth_count;           /* of the entries that were read */
+    struct snapshot_header header; /* its revision is 0 if the header is lost */
+    uint64_t auth_count;           /* the entries of users and roles that were read */
     struct salvaged_image image;
     struct salvaged_records records;
-    struct kv_bytes *files; /* mapped */
+    struct kv_bytes *files; /* the mapped slab files */
     size_t file_count, file_capacity;
 };
 
@@ -67,8 +67,8 @@ static void make_incomplete(struct kv *kv)
     kv->is_incomplete = true;
 }
 
-/* A whole list says which records are alive, so only the damaged ones are lost. Returns NULL if the saved store is damaged itself,
- * or if the disk cannot read a slab. */
+/* An intact list of slab files shows which records are alive, so only the damaged ones are lost.
+ * Returns NULL if the saved store is damaged itself, or if the disk cannot read a slab. */
 static struct kv *load_by_list(struct rebuilding *rebuilding, const struct kv_options *options)
 {
     struct kv_salvage *salvage = rebuilding->salvage;
@@ -97,7 +97,7 @@ static struct kv *load_by_list(struct rebuilding *rebuilding, const struct kv_op
     return NULL;
 }
 
-/* ---- all that is no record, as far as it is whole ---- */
+/* ---- everything but records, as far as it is intact ---- */
 
 static const char *take_header(void *context, const struct snapshot_header *header)
 {
@@ -239,7 +239,8 @@ static void sort_records(struct salvaged_records *records,
         qsort(records->all, records->count, sizeof(records->all[0]), compare);
 }
 
-/* Returns the revision of the store. Files may have later records than the checkpoint, and the journal has these too. */
+/* Drops the records after the store's revision, and returns that revision. Files may have later
+ * records than the checkpoint, and the journal has these too. */
 static int64_t drop_later_records(struct rebuilding *rebuilding)
 {
     struct salvaged_records *records = &rebuilding->records;
@@ -258,7 +259,7 @@ static int64_t drop_later_records(struct rebuilding *rebuilding)
     return revision != 0 ? revision : 1;
 }
 
-/* Each revision above the compacted one has a record. */
+/* Each revision above the compacted one must have a record, so each gap is a loss. */
 static void note_missing_revisions(struct salvaged_records *records, int64_t compacted,
                                    int64_t revision)
 {
@@ -290,7 +291,8 @@ static void keep_latest_records(struct salvaged_records *records)
 
 /* ---- building ---- */
 
-/* last: the revision of the record that was added last. Damage can give two records the same one. */
+/* `last` is the revision of the previously added record. Damage can give two records the same
+ * revision. */
 static void add_record(struct rebuilding *rebuilding, const struct salvaged_record *found,
                        int64_t last_in_doubt, struct revision *last)
 {

@@ -21,7 +21,7 @@
 
 struct kv_salvage {
     /* ---- the caller sets these, and zeroes the rest ---- */
-    struct kv_bytes saved; /* any bytes, or none */
+    struct kv_bytes saved; /* untrusted bytes; may be empty */
     bool is_snapshot;      /* they were a snapshot (snapshot.h), and not an image */
     bool is_outdated; /* The snapshot is older than the slab files, so their later records count. */
     /* If the file of a loss is 0, it has no count, and its records may not have existed. */
@@ -35,7 +35,8 @@ struct kv_salvage {
         lacks_users; /* there may have been more users and roles, and authentication may have been on */
     bool lacks_list; /* nothing shows whether a slab file is missing */
     uint64_t lost_leases;
-    /* Why there is no store: an errno, SLAB_NO_MEMORY, or SLAB_BAD_SOURCE if the disk has failed to read a mapped page. */
+    /* Says why no store was made. It is an errno, SLAB_NO_MEMORY, or SLAB_BAD_SOURCE if the disk
+     * has failed to read a mapped page. */
     int error;
 };
 

@@ -9,7 +9,8 @@
 
 /* ---- chunks ---- */
 
-/* Returns the end of the chunk whose head is at this offset; 0: the bytes are no head. */
+/* Returns the end of the chunk whose head is at this offset, or 0 if the bytes there are not a
+ * valid head. */
 static size_t chunk_end(struct kv_bytes bytes, size_t at)
 {
     uint32_t size, kind;
@@ -61,7 +62,7 @@ static void add_damaged_records(struct salvaged_image *image, struct kv_bytes co
 /* A damaged chunk may also have a wrong kind, so its position decides what it is. The part IMAGE_REST has checksums of its own. */
 void salvage_image_chunks(struct kv_bytes bytes, struct salvaged_image *ret_image)
 {
-    unsigned last_kind = IMAGE_REST; /* of a whole chunk */
+    unsigned last_kind = IMAGE_REST; /* the kind of the last intact chunk */
     uint64_t seed = bytes.size > IMAGE_HEADER_BYTES
                         ? image_get_u64(bytes.data + IMAGE_HEADER_SUMMED)
                         : 0;
@@ -91,7 +92,7 @@ void salvage_image_chunks(struct kv_bytes bytes, struct salvaged_image *ret_imag
 
 /* ---- records ---- */
 
-/* Returns the end of the record at this offset; 0: the bytes are none. */
+/* Returns the end of the record at this offset, or 0 if the bytes there are not a record. */
 static size_t record_end(const struct byte_buffer *bytes, size_t at, int64_t highest,
                          struct record *ret_record)
 {
@@ -103,7 +104,8 @@ static size_t record_end(const struct byte_buffer *bytes, size_t at, int64_t hig
     return (size_t)(next - bytes->data);
 }
 
-/* Many bytes look like one record by chance, but few are followed by a later one, or by the end. */
+/* Finds the next offset that probably begins a record. Many bytes look like a record by chance, but
+ * few are followed by a later record or by the end. */
 static size_t next_likely_record(const struct byte_buffer *bytes, size_t at, int64_t highest)
 {
     struct record one, next;

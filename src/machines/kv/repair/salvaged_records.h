@@ -15,7 +15,7 @@
 enum salvaged_state {
     SALVAGED_WHOLE = 1,
     SALVAGED_WITHOUT_VALUE, /* its head is whole; its value is damaged, or has become a hole */
-    SALVAGED_UNSURE         /* it makes sense, but no checksum proves any of its bytes */
+    SALVAGED_UNSURE         /* it parses, but no checksum confirms its bytes */
 };
 
 struct salvaged_record { /* the bytes are borrowed from the file or the image */
@@ -27,7 +27,8 @@ struct salvaged_record { /* the bytes are borrowed from the file or the image */
 struct salvaged_records { /* all zero: none */
     struct salvaged_record *all;
     size_t count, capacity;
-    /* Records with unknown keys may be lost between these main revisions; last 0: none are. */
+    /* Records with unknown keys may be lost between these main revisions. last_lost is 0 if none
+     * are. */
     int64_t first_lost, last_lost;
     bool failed; /* out of memory */
 };
@@ -50,21 +51,23 @@ static inline void salvaged_records_note_loss(struct salvaged_records *records, 
         records->last_lost = last;
 }
 
-/* The bytes of the file may be anything. Dead records are found too, because only the list knows them. */
+/* The file is untrusted. Dead records are found too, because only the list of slab files shows
+ * which are dead. */
 void salvage_slab_file(struct kv_bytes file, struct salvaged_records *records);
 
 struct salvaged_image { /* the contents of an image's chunks, whole or not */
     struct byte_buffer rest, records;
-    size_t damage_begin,
-        damage_end; /* these bytes of records have no right checksum; end 0: none */
-    bool has_slabs; /* it is known to be no list */
+    /* This range of `records` has no valid checksum. damage_end is 0 if nothing is damaged. */
+    size_t damage_begin, damage_end;
+    bool has_slabs; /* the image has the slabs, and not just a list of files */
     bool lacks_end; /* more records may have followed */
 };
 
-/* The bytes may be anything. ret_image is all zero before, and the caller releases its buffers. */
+/* The bytes are untrusted. The caller zeroes *ret_image first, and releases its buffers
+ * afterwards. */
 void salvage_image_chunks(struct kv_bytes bytes, struct salvaged_image *ret_image);
 
-/* Records above the highest revision are taken for damage. */
+/* Records above the highest revision count as damaged. */
 void salvage_image_records(const struct salvaged_image *image, int64_t highest,
                            struct salvaged_records *records);
 

@@ -72,8 +72,8 @@ static struct record record_of(const struct kv_change *change)
                            .tombstone = change->deleted};
 }
 
-/* The first record of its key in the snapshot. Compaction may have removed earlier ones, but none
- * after the compacted revision. */
+/* Adds the first record of a key. Compaction may have removed earlier ones, but none after the
+ * compacted revision. */
 static const char *add_first(struct kv *kv, struct index_cursor *cursor,
                              const struct record *record)
 {

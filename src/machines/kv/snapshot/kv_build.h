@@ -14,10 +14,11 @@
 /* compacted is -1 if there was no compaction. */
 void kv_build_begin(struct kv *kv, int64_t revision, int64_t compacted);
 
-/* For a file whose revisions are known only at its end. */
+/* Sets the revisions late, for a file whose revisions are known only at its end. */
 void kv_build_set_revisions(struct kv *kv, int64_t revision, uint64_t auth_revision);
 
-/* Applies a change of users or roles, without counting it in their revision. since is that of a new user (kv_auth.h). */
+/* Applies a change of users or roles, without counting it in their revision. A new user gets
+ * `since` (kv_auth.h). */
 enum kv_error kv_build_auth(struct kv *kv, const struct command_auth *change, uint64_t since);
 
 /* Both return false if the store has it already. */
@@ -30,7 +31,8 @@ void kv_build_remaining(struct kv *kv, int64_t id, int64_t seconds);
 /* Returns NULL, or why the change cannot follow the earlier ones. */
 const char *kv_build_change(struct kv *kv, const struct kv_change *change);
 
-/* The same for a file that may still have changes which its last compaction removes. */
+/* Works like kv_build_change(), for a file that may still contain changes which its last compaction
+ * should have removed. */
 const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change);
 
 /* The first changes of a store can be added in bulk, because one sort of all their keys is several times faster than a search for
@@ -44,8 +46,8 @@ const char *kv_build_end_bulk(struct kv *kv, int64_t *ret_revision);
 /* Notes the change of kv_keyless(). The latest counts, and only a compacted revision can have one. */
 void kv_build_keyless(struct kv *kv, int64_t revision);
 
-/* Gives each lease the keys whose last change names it. A lease that is missing is granted for stand_in_seconds. Returns the
- * number of these. */
+/* Gives each lease the keys whose last change names it. A lease that is missing is granted for
+ * stand_in_seconds. Returns the number of such leases. */
 uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds);
 
 /* The same for a caller that knows that no change before this revision names a lease. Their records are then not read. */

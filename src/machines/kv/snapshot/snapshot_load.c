@@ -9,7 +9,8 @@
 struct snapshot_loader {
     struct snapshot_reader *reader;
     struct kv *kv;
-    const char *reason; /* of an error that only the complete store shows; else NULL */
+    /* The reason for an error that shows only in the complete store, or NULL. */
+    const char *reason;
 };
 
 static const char *take_header(void *context, const struct snapshot_header *header)

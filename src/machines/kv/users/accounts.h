@@ -19,8 +19,9 @@ struct account_role {
 
 struct account {
     struct kv_bytes name;
-    struct name_table roles; /* struct account_role; NULL for root, which need not exist */
-    uint64_t since;          /* as in kv_user */
+    /* The values are struct account_role. The role root has NULL, because it need not exist. */
+    struct name_table roles;
+    uint64_t since; /* as in kv_user */
     bool no_password;
     size_t hash_size;
     uint8_t hash[AUTH_HASH_BYTES_MAX];
@@ -39,7 +40,7 @@ struct accounts {
 void accounts_init(struct accounts *accounts, struct allocator *allocator);
 void accounts_release(struct accounts *accounts);
 
-/* Performs the change, or on an error nothing. Does not judge the caller. */
+/* Performs the change, or changes nothing on an error. It does not check the caller's rights. */
 enum kv_error accounts_change(struct accounts *accounts, const struct command_auth *change);
 
 bool account_is_root(const struct account *user);

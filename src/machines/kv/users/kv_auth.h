@@ -40,14 +40,15 @@ struct kv_role {
 bool kv_auth_is_enabled(const struct kv *kv);
 uint64_t kv_auth_revision(const struct kv *kv); /* as etcd counts it, from 1 */
 
-/* By name, or by place in the order of names. They return false if there is none. */
+/* These find a user or a role by its name, or by its place in the order of names. They return false
+ * if there is none. */
 bool kv_user(const struct kv *kv, struct kv_bytes name, struct kv_user *ret_user);
 bool kv_user_at(const struct kv *kv, size_t index, struct kv_user *ret_user);
 bool kv_role(const struct kv *kv, struct kv_bytes name, struct kv_role *ret_role);
 bool kv_role_at(const struct kv *kv, size_t index, struct kv_role *ret_role);
 
-/* Errors of all questions: USER_EMPTY without a caller; OLD_AUTH_REVISION if the user was made, or got
- * its password, after the caller's revision; PERMISSION_DENIED. */
+/* All these checks have the same errors: USER_EMPTY without a caller; OLD_AUTH_REVISION if the user
+ * was made, or got its password, after the caller's revision; PERMISSION_DENIED. */
 enum kv_error kv_permits_user(const struct kv *kv, const struct command_caller *caller);
 
 /* An unknown user is USER_NOT_FOUND here, as in etcd. */
@@ -59,11 +60,12 @@ enum kv_error kv_permits_keys(const struct kv *kv, const struct command_caller *
                               enum auth_access access, struct kv_bytes key,
                               struct kv_bytes range_end);
 
-/* For all keys of the lease; one that does not exist has none. */
+/* Checks all keys of the lease. A lease that does not exist has no keys. */
 enum kv_error kv_permits_lease(const struct kv *kv, const struct command_caller *caller,
                                enum auth_access access, int64_t lease);
 
-/* The judgement of kv_apply() and kv_query() on an encoded command, if it came now. */
+/* Returns the verdict on the rights that kv_apply() or kv_query() would give an encoded command
+ * now. */
 enum kv_error kv_permits_command(const struct kv *kv, const uint8_t *data, size_t size);
 
 struct kv_lease_judge { /* says whether the caller may use all keys of a lease; the id is not 0 */
@@ -71,7 +73,8 @@ struct kv_lease_judge { /* says whether the caller may use all keys of a lease; 
     void *context;
 };
 
-/* The same judgement on a decoded command, for a store that has the users but not the leases. */
+/* Returns the same verdict on a decoded command, for a store that has the users but not the
+ * leases. */
 enum kv_error kv_judge_with_leases(const struct kv *kv, const struct command *command,
                                    const struct kv_lease_judge *leases);
 

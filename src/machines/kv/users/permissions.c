@@ -21,7 +21,7 @@ static struct key_interval interval_of(const struct auth_permission *permission)
     return interval;
 }
 
-/* No interval begins behind the added one. */
+/* No existing interval may begin after the added one. */
 static void intervals_append(struct key_intervals *intervals, struct allocator *allocator,
                              struct key_interval added)
 {
@@ -42,7 +42,7 @@ static void intervals_append(struct key_intervals *intervals, struct allocator *
     intervals->all[intervals->count++] = added;
 }
 
-/* Adds the permissions from first on to the intervals; 0 makes the intervals anew. */
+/* Adds the permissions from first on to the intervals; if first is 0, the intervals are rebuilt. */
 static void permissions_join(struct permissions *permissions, struct allocator *allocator,
                              size_t first)
 {
@@ -170,7 +170,7 @@ static void intervals_release(struct key_intervals *intervals, struct allocator 
     *intervals = (struct key_intervals){0};
 }
 
-/* The limits count permissions, so revoked ones must not keep their room. */
+/* The limits count permissions, so revoked ones must give their memory back. */
 static void permissions_shrink(struct permissions *permissions, struct allocator *allocator)
 {
     size_t bytes = permissions->capacity * sizeof(permissions->all[0]);

@@ -5,8 +5,8 @@
  *     readable   [a, e)
  *     writable   [b, e)   [x, x\0)
  *
- * The intervals are sorted and do not touch, so a question is one binary search. A change takes linear
- * time, except for a grant behind all others: snapshots are loaded in that order.
+ * The intervals are sorted and do not touch, so a check is one binary search. A change takes linear
+ * time, except for a grant that sorts after all others. Snapshots are loaded in that order.
  */
 #ifndef DECREE_KV_PERMISSIONS_H
 #define DECREE_KV_PERMISSIONS_H
@@ -26,10 +26,10 @@ struct key_intervals {
 struct permissions {             /* all zero: none */
     struct auth_permission *all; /* sorted by key, then by end */
     size_t count, capacity;
-    struct key_intervals readable, writable; /* they borrow the bytes of all */
+    struct key_intervals readable, writable; /* their keys point into `all` */
 };
 
-/* Whether a range_end means "from the key on". */
+/* Returns true if a range_end means "from the key on". */
 static inline bool range_end_is_open(struct kv_bytes range_end)
 {
     return range_end.size == 1 && range_end.data[0] == 0;
@@ -47,7 +47,7 @@ bool permissions_revoke(struct permissions *permissions, struct allocator *alloc
 
 void permissions_release(struct permissions *permissions, struct allocator *allocator);
 
-/* The interval that holds the key, or NULL. access is AUTH_READ or AUTH_WRITE. */
+/* Returns the interval that contains the key, or NULL. access is AUTH_READ or AUTH_WRITE. */
 const struct key_interval *permissions_around(const struct permissions *permissions,
                                               enum auth_access access, struct kv_bytes key);
 
