@@ -44,7 +44,7 @@ enum engine_fate {
 enum engine_rank { ENGINE_RANK_LAST = -1, ENGINE_RANK_NORMAL, ENGINE_RANK_FIRST };
 
 enum engine_event_type {
-    ENGINE_EVENT_ROSTER = 1,       /* engine_roster() has changed */
+    ENGINE_EVENT_ROSTER = 1,       /* the result of engine_roster() has changed */
     ENGINE_EVENT_PEERS,            /* engine_peer() has changed; messages to the new ones follow */
     ENGINE_EVENT_PEER_FOREIGN,     /* peer belongs to another cluster, and is ignored */
     ENGINE_EVENT_PEER_EMPTIED,     /* peer has another folder than before, and is ignored */
@@ -166,7 +166,8 @@ struct engine_recovery {
  * The change may then still happen, and outcome is NULL. */
 typedef void engine_changed(void *argument, int error, const struct roster_outcome *outcome);
 
-/* Called once; reply is borrowed for the call. error: 0, or LOST, and then reply is NULL. */
+/* Called once. `reply` is borrowed for the call. `error` is 0 or LOST, and with LOST `reply` is
+ * NULL. */
 typedef void engine_register_replied(void *argument, int error,
                                      const struct decree_register_message *reply);
 

@@ -84,7 +84,7 @@ struct greeting { /* what a node reports of itself to a peer, and what it rememb
     bool wants_renewal;            /* the sender is in doubt, and asks the leader for a move */
     bool leads_first, leads_last;  /* its rank, see preference.h */
     bool is_stalled;               /* it leads, and decides nothing; see stall.h */
-    struct version_range versions; /* of its machine */
+    struct version_range versions; /* the versions of its machine */
     /* The sender has durably agreed to the next_version of its roster; see switcher.h. */
     bool agrees;
     bool is_before_oldest; /* it cannot run the version of its applied slot */
@@ -116,7 +116,7 @@ struct samples_note {
     struct sample samples[SAMPLES_IN_NOTE];
 };
 
-/* They return NULL without memory. roster may be NULL. */
+/* These return NULL without memory. roster may be NULL. */
 struct decree_value *greeting_encode(const struct greeting *greeting, const struct roster *roster);
 struct decree_value *samples_encode(const struct samples_note *note);
 
@@ -173,7 +173,7 @@ static inline struct stamp stamp_unpack(const struct decree_message *vote)
     return (struct stamp){vote->last, vote->age_ns};
 }
 
-/* The same for an ACCEPTED of the registers. */
+/* These do the same for an ACCEPTED of the registers. */
 void stamp_pack_accepted(struct stamp stamp, struct decree_register_message *vote);
 struct stamp stamp_unpack_accepted(const struct decree_register_message *vote);
 
@@ -228,7 +228,8 @@ struct stream_message {
     bool is_part;     /* A request or an ask concerns a part of the machine, without the core. */
     bool is_repeated; /* This ask is repeated after a silence. */
     bool is_last;     /* This piece is the last one. */
-    uint64_t request, making; /* the receiver's and the sender's name of the stream; 0: not known */
+    /* The receiver's and the sender's number for the stream; 0 if it is not known. */
+    uint64_t request, making;
     uint64_t index, number;
     const uint8_t *body; /* borrowed */
     size_t size;

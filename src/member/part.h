@@ -27,11 +27,12 @@ struct view {
     uint64_t incarnation;
     bool is_started;
     bool is_busy;      /* the effects of the cores are borrowed, so no core may be stepped */
-    bool is_writing;   /* the journal has an order for a checkpoint */
+    bool is_writing;   /* the journal is working on a checkpoint */
     bool can_load;     /* The member can load a peer's checkpoint. */
     bool can_exchange; /* see machine_exchange.h */
     decree_slot applied;
-    decree_slot machine_slot; /* the machine was loaded with a state that has all slots up to it */
+    /* The machine was loaded with a state that has all slots up to this one. */
+    decree_slot machine_slot;
     /* The machine lacks the commands from this slot on (holder.h). It is 0 if the machine lacks
      * none. */
     decree_slot held_slot;
@@ -129,8 +130,8 @@ enum want {
     /* The parts that depend on the roster get a turn before the next heartbeat. */
     WANT_TURN = 1 << 0,
     WANT_GREETINGS = 1 << 1, /* that turn greets all peers */
-    WANT_PEERS = 1 << 2,     /* it tells the owner that the peers have changed */
-    WANT_SAVE = 1 << 3       /* it stores the standing */
+    WANT_PEERS = 1 << 2,     /* that turn notifies the owner that the peers have changed */
+    WANT_SAVE = 1 << 3       /* that turn stores the standing */
 };
 
 struct effects {

@@ -11,6 +11,8 @@
 #include "quick_checksum.h"
 
 #define QUEUE_MAX_DEFAULT 16384u
+/* This limits the commands that wait for the machine. The member's own proposals stop at half of
+ * it. */
 #define QUEUE_BYTES_MAX (UINT64_C(32) << 20)
 #define BATCH_MAX_DEFAULT 1024u             /* decree/disk.h promises this default. */
 #define BATCH_BYTES_MAX (UINT64_C(4) << 20) /* A batch exceeds this size by at most one command. */
@@ -424,7 +426,7 @@ void applier_drain(struct applier *applier)
 
 /* ---- commands and reads ---- */
 
-/* Tells the machine the version of the state that it has opened. */
+/* Gives the machine the version of the state that it has opened. */
 static void applier_enter(struct applier *applier, uint32_t version)
 {
     if (!version_range_has(applier->view->versions, version))
@@ -433,8 +435,8 @@ static void applier_enter(struct applier *applier, uint32_t version)
         (void)applier_push(applier, (struct apply_item){.kind = JOB_ENTER, .version = version});
 }
 
-/* The log has arrived at last, where this version is in force. Returns true if the machine's state has that position
- * already. */
+/* Call this when the log has reached applier->last, where this version is in force. Returns true if
+ * the machine's state has that position already. */
 static bool applier_skips(struct applier *applier, uint32_t version)
 {
     if (applier->found.slot == 0)

@@ -132,10 +132,11 @@ void applier_open(struct applier *applier, const struct engine_disk *config,
 /* Waits for the running job, and closes the machine. Completes no request. */
 void applier_close(struct applier *applier);
 
-/* Before the start: applies all that is queued. */
+/* Applies everything that is queued. Call it before the start. */
 void applier_drain(struct applier *applier);
 
-/* These records are appended, and the last has this lsn. Returns true if they need a sync. */
+/* Reports that these records are appended, and that the last has this lsn. Returns true if they
+ * need a sync. */
 bool applier_on_records(struct applier *applier, const struct decree_record *records,
                         uint32_t count, decree_lsn lsn);
 
@@ -144,10 +145,11 @@ bool applier_on_records(struct applier *applier, const struct decree_record *rec
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision);
 void applier_on_read(struct applier *applier, uint64_t name);
 
-/* A switch to a version that the program can run is decided in this slot. The view still has the earlier version. */
+/* Reports that a switch to a version that the program can run is decided in this slot. The view
+ * still has the earlier version. */
 void applier_on_switch(struct applier *applier, decree_slot slot, uint32_t version);
 
-/* The checkpoint of a start ends at this position. */
+/* Reports the position at which the checkpoint of a start ends. */
 void applier_on_checkpoint(struct applier *applier, struct decree_position position);
 
 /* Returns false if the member must take no further command. is_own means that the command comes

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* applier_state.h -- checkpoints and streams of a machine on disk: the applier behind the port machine_exchange.h.
+/* applier_state.h -- implements machine_exchange.h with the applier, for checkpoints and state transfers of a machine
+ * on disk.
  *
  *     head     0  4  "DPOS"
  *              4  8  the slot of the last command
@@ -8,8 +9,8 @@
  * The machine's part of a checkpoint is the head alone. A stream for a peer is the head, and then all that save_next
  * writes. Commit 41dc3896 is the first that writes them.
  *
- * The switch to a peer's state only joins the queue, so it never holds the loop. Later commands, reads, and the sync of
- * the next checkpoint wait behind it.
+ * The switch to a peer's state is only queued, so it never blocks the loop. Later commands, reads, and the sync of the
+ * next checkpoint wait behind it.
  */
 #ifndef DECREE_MEMBER_APPLIER_STATE_H
 #define DECREE_MEMBER_APPLIER_STATE_H
@@ -17,7 +18,8 @@
 #include "applier.h"
 #include "machine_exchange.h"
 
-/* For the engine; apply and save_begin are NULL. */
+/* These return the machine and the port for the engine. The machine's apply and save_begin are
+ * NULL. */
 struct decree_machine applier_machine(struct applier *applier);
 struct machine_exchange applier_exchange(struct applier *applier);
 

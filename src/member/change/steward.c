@@ -7,6 +7,7 @@
 
 /* A new cluster waits this many election timeouts for a founder that has not started. */
 #define FOUNDERS_ELECTIONS 3u
+/* At most this many requests for changes may wait. */
 #define REQUESTS_MAX 64u
 /* A member that has just started is heard within this many heartbeats. */
 #define HEALTH_HEARTBEATS 3u
@@ -32,7 +33,7 @@ struct change_request {
 
 /* ---- the leader's own steps ---- */
 
-/* The last greeting of a member; NULL if it is not recognised. */
+/* Returns the last greeting of a member, or NULL if it is not recognised. */
 static const struct greeting *steward_greeting(const struct steward *steward, decree_node_id id)
 {
     const struct peer *peer = peers_find(steward->peers, id);

@@ -38,7 +38,7 @@ struct steward {
  * its identity (engine_founding.h). */
 bool steward_holds_commands(struct steward *steward);
 
-/* As engine_change(). */
+/* Works like engine_change(). */
 int steward_request(struct steward *steward, const struct roster_change *change,
                     uint64_t timeout_ns, engine_changed *done, void *argument);
 

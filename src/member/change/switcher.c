@@ -137,7 +137,7 @@ uint32_t switcher_agreement(const struct switcher *switcher)
     return version_range_has(switcher->view->versions, next) ? next : 0;
 }
 
-/* Returns the version to which a switch should begin now; 0: none. */
+/* Returns the version to which a switch should begin now, or 0. */
 static uint32_t switcher_choose(const struct switcher *switcher, bool leads)
 {
     uint32_t in_force = roster_version(&switcher->view->standing.roster), version = 0;

@@ -39,7 +39,7 @@ struct switch_step { /* the two fields of the next roster */
 enum version_support {
     SUPPORT_UNKNOWN = 1, /* Too few voters are heard. */
     SUPPORT_QUORUM,      /* A quorum is heard, and can run the version. */
-    SUPPORT_LACKING      /* No such quorum is heard, but a founder that has dropped the version. */
+    SUPPORT_LACKING /* No such quorum is heard, but a founder that has dropped the version is. */
 };
 
 enum version_support switcher_support(const struct switcher *switcher, uint32_t version);

@@ -56,7 +56,8 @@ bool versions_convert(struct versions *versions, uint32_t version)
     return false;
 }
 
-/* The files of a machine on disk may be of a later version than the checkpoint of its start. */
+/* The files of a machine on disk may have a later version than the checkpoint from which it starts,
+ * so an old checkpoint is accepted then. */
 int versions_on_load(struct versions *versions, uint32_t version)
 {
     const struct view *view = versions->view;

@@ -9,6 +9,7 @@
 #include "bytes.h"
 
 #define SAVED_HEADER_BYTES 8u /* version and size */
+/* A section of the head that claims to be larger than this is corrupt. */
 #define SAVED_BYTES_MAX (1u << 20)
 #define SUM_MAGIC "DSUM"
 #define MARK_MAGIC "DLOC"
@@ -111,7 +112,7 @@ bool loader_peek_mark(const uint8_t *data, size_t size)
     return size >= at + MARK_BYTES && memcmp(data + at, MARK_MAGIC, 4) == 0;
 }
 
-/* Takes bytes until there are size of them; returns how many it took. */
+/* Copies bytes until loader->saved has `wanted` of them. Returns how many it took. */
 static size_t loader_fill(struct loader *loader, const uint8_t *data, size_t size, size_t wanted)
 {
     size_t part = wanted - loader->saved_bytes;
@@ -185,7 +186,8 @@ static bool loader_has_head(const struct loader *loader)
     return loader->saved_size != 0 && loader->saved_bytes == loader->saved_size;
 }
 
-/* The sum, the mark, the version, or the core's part; returns how many bytes it took, or an error. */
+/* Reads the next section: the sum, the mark, the version or the core's part. *ret_taken is the
+ * number of bytes that it took. */
 static int loader_add_saved(struct loader *loader, const struct decree_paxos *paxos,
                             const uint8_t *data, size_t size, size_t *ret_taken)
 {

@@ -65,7 +65,8 @@ size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, u
 int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, const uint8_t *data,
                     size_t size);
 
-/* Returns the slot of the checkpoint with this first piece; 0: it is damaged, or local. */
+/* Returns the slot of the checkpoint with this first piece, or 0 if the piece is damaged or the
+ * checkpoint is local. */
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
 /* Returns true if the checkpoint with this first piece has the mark. */
@@ -76,8 +77,8 @@ bool loader_peek_mark(const uint8_t *data, size_t size);
 int loader_add(struct loader *loader, const struct decree_paxos *paxos,
                const struct decree_machine *machine, const uint8_t *data, size_t size);
 
-/* All bytes have come: the machine's state becomes the loaded one. Errors: CORRUPT, or the machine's;
- * then the state is as before. saved stays until the loader is dropped. */
+/* Call this when all bytes have come. The loaded state replaces the machine's. Errors: CORRUPT, or
+ * the machine's; then the state is as before. saved stays until the loader is dropped. */
 int loader_accept(struct loader *loader, const struct decree_machine *machine);
 
 /* Frees everything. Does nothing if nothing is being loaded. */

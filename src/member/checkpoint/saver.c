@@ -16,7 +16,7 @@
 /* A state that has shrunk by less than this is not worth a checkpoint. */
 #define SMALLER_BYTES (UINT64_C(32) << 20)
 
-/* It has room for two pieces, so that the machine always finds room for one. */
+/* The new value has room for two pieces, so that the machine always finds room for one. */
 static bool saving_new_piece(struct saving *saving)
 {
     struct decree_value *piece = value_new(2 * (size_t)PIECE_BYTES);
@@ -163,7 +163,8 @@ static void saver_save_some(struct saver *saver)
         saver_give_piece(saver);
 }
 
-/* Everything is saved: writes the last piece, and then waits until the rewritten records are durable. */
+/* Call this when everything is saved. It writes the last piece, and then waits until the rewritten
+ * records are durable. */
 static void saver_complete(struct saver *saver, decree_lsn rewritten)
 {
     struct saving *saving = &saver->saving;

@@ -83,8 +83,8 @@ static inline bool saver_is_ready(const struct saver *saver)
             view->now_ns - saver->command_ns >= SAVER_QUIET_NS);
 }
 
-/* Asks the machine for the size of its state; 0: unknown. Returns true if a checkpoint would be much smaller than the
- * latest one. Call it once in SAVER_SIZE_NS. */
+/* Asks the machine for the size of its state, which is 0 if unknown. Returns true if a checkpoint
+ * would be much smaller than the latest one. Call it once in SAVER_SIZE_NS. */
 bool saver_measure(struct saver *saver, uint64_t *ret_bytes);
 
 /* Returns false if the machine does not begin to save. Otherwise the engine lets the cores rewrite their records, and
@@ -97,7 +97,7 @@ void saver_write_head(struct saver *saver, const struct decree_paxos *paxos,
  * node. */
 void saver_copy_head(struct saver *saver, const struct loader *loader);
 
-/* A record is appended. */
+/* Counts a record that is appended to the journal. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register);
 
 /* Does the next slice of the checkpoint that is under way. rewritten is the journal's last record,
@@ -105,7 +105,8 @@ void saver_count(struct saver *saver, const struct decree_value *value, bool is_
 void saver_turn(struct saver *saver, decree_lsn rewritten);
 uint64_t saver_wake_at(const struct saver *saver);
 
-/* The journal has carried out an order. Returns true if that has completed the checkpoint. */
+/* Call this when the journal has carried out an order. Returns true if that has completed the
+ * checkpoint. */
 bool saver_on_written(struct saver *saver, int error);
 
 /* Gives up, if there is a checkpoint under way. */

@@ -112,7 +112,7 @@ static uint32_t verdict_voters(const struct compare *compare)
     return roster_set(&compare->view->standing.roster, ROSTER_VOTER);
 }
 
-/* The first of a set. */
+/* Returns the first member of a set. */
 static const struct roster_member *verdict_member(const struct compare *compare, uint32_t set)
 {
     return &compare->view->standing.roster.members[__builtin_ctz(set)];
@@ -133,7 +133,8 @@ static bool verdict_is_majority(const struct compare *compare, uint32_t set)
     return 2 * membership_size(set & voters) > membership_size(voters);
 }
 
-/* The note of the member with this index. NULL: none that is recent, of its present run, and of this roster. */
+/* Returns the note of the member with this index. Returns NULL unless the note is recent, comes
+ * from the member's present run, and is for this roster. */
 static const struct samples_note *verdict_note(const struct compare *compare, uint32_t index)
 {
     const struct roster *roster = &compare->view->standing.roster;
@@ -158,7 +159,7 @@ static const struct sample *verdict_find(const struct samples_note *note, decree
     return NULL;
 }
 
-/* The member's sample, if this part of it can be compared with that of this node. */
+/* Returns the member's sample, if this part of it can be compared with that of this node. */
 static const struct sample *verdict_match(const struct compare *compare, uint32_t index,
                                           const struct sample *own, enum sample_part part)
 {
@@ -430,8 +431,9 @@ static void verdict_on_difference(struct compare *compare, const struct finding 
                    verdict_member(compare, tally->different)->id, finding->slot);
 }
 
-/* agreed: by a majority, in all parts that this node has; 0: no slot is. A digest that is unknown for
- * a moment hides a difference, but must neither delay nor end the dispute, because no checkpoint moves meanwhile. */
+/* `agreed` is the slot at which a majority agrees in all parts that this node has, or 0. A digest
+ * that is unknown for a moment hides a difference, but must neither delay nor end the dispute,
+ * because no checkpoint moves meanwhile. */
 static void verdict_on_peace(struct compare *compare, decree_slot agreed)
 {
     uint64_t elections = verdict_awaits_voter(compare, 0) ? CHECK_ELECTIONS : 1;

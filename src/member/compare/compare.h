@@ -21,8 +21,8 @@ struct compare_witness { /* the last note of a peer */
 /* A voter has differed from this node, and no majority has backed this node since. */
 struct objection {
     decree_node_id id; /* 0: none */
-    decree_slot slot;  /* the latest that differed */
-    uint64_t doubt;    /* the voter's latest one at that time */
+    decree_slot slot;  /* the latest slot at which it differed */
+    uint64_t doubt;    /* the voter's latest doubt at that time */
 };
 
 struct compare {
@@ -47,13 +47,13 @@ struct compare {
 
 void compare_set_checks(struct compare *compare, const struct engine_checks *checks);
 
-/* The machine has applied the decision. */
+/* Call this when the machine has applied the decision. */
 void compare_on_decision(struct compare *compare, const struct decree_pvalue *decision);
 
-/* A machine on disk has its digest for the sample of this slot. */
+/* Reports the digest of a machine on disk for the sample of this slot. */
 void compare_on_digest(struct compare *compare, decree_slot slot, uint64_t digest);
 
-/* The core has followed the loader's checkpoint. */
+/* Call this when the core has moved to the loader's checkpoint. */
 void compare_on_load(struct compare *compare, const struct loader *loader);
 
 void compare_on_note(struct compare *compare, decree_node_id from, const struct samples_note *note);

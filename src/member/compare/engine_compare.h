@@ -65,7 +65,7 @@ struct engine_comparison {
 /* Copies the checks. May be called at any time outside of turns. */
 void engine_set_checks(struct engine *engine, const struct engine_checks *checks);
 
-/* The present pass of the scrub, or else the next, ends within this time. */
+/* Makes the present pass of the scrub, or else the next, end within this time. */
 void engine_scrub_within(struct engine *engine, uint64_t within_ns);
 
 struct engine_comparison engine_comparison(const struct engine *engine);

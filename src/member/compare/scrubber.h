@@ -24,10 +24,11 @@ struct scrubber {
     const char *rot; /* NULL: none */
 };
 
-/* As engine_scrub_within(). */
+/* Works like engine_scrub_within(). */
 void scrubber_hurry(struct scrubber *scrubber, uint64_t within_ns);
 
-/* At least once in a heartbeat. decisions: all that the machine has applied. */
+/* Call this at least once in each heartbeat. `decisions` counts all that the machine has
+ * applied. */
 void scrubber_turn(struct scrubber *scrubber, uint64_t decisions);
 
 #endif

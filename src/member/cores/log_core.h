@@ -32,8 +32,8 @@ struct log_core {
     struct decree_paxos *paxos;
     uint64_t vote_bytes_max; /* 0: no bound */
     uint64_t wake_at_ns;
-    decree_lsn persisted;   /* reported to the core as durable */
-    decree_lsn sync_asked;  /* the journal was asked to sync up to it */
+    decree_lsn persisted;   /* the lsn that was reported to the core as durable */
+    decree_lsn sync_asked;  /* the journal was asked to sync up to this lsn */
     decree_lsn sync_wanted; /* A part of the member waits for this record to be durable. */
     bool stepped;           /* The core was stepped since the last take. */
     bool full_reported;     /* a request was refused, and none was accepted since */
@@ -47,7 +47,7 @@ struct log_core {
     uint64_t proposals_made, reads_made;
 };
 
-/* Errors: as decree_paxos_open(). It needs a close after an error too. */
+/* Errors: as decree_paxos_open(). Close the core after an error too. */
 int log_core_open(struct log_core *log, const struct decree_config *config, bool is_guest);
 void log_core_close(struct log_core *log);
 
@@ -83,7 +83,8 @@ bool log_core_take_over(struct log_core *log, enum decree_event_type type,
  * next slot and for gaps are always taken, so the log advances and frees the memory. */
 bool log_core_has_room(const struct log_core *log, const struct decree_message *message);
 
-/* As engine_propose(), with an event PROPOSE or CONFIGURE; and as engine_read(). */
+/* The first works like engine_propose(), with a PROPOSE or CONFIGURE event. The second works like
+ * engine_read(). */
 int log_core_propose(struct log_core *log, struct decree_event *event, decree_done *done,
                      void *argument);
 int log_core_read(struct log_core *log, decree_done *done, void *argument);

@@ -35,10 +35,11 @@ struct lsn_map { /* all zero: an empty journal */
  * from there, and those of the registers begin anew. */
 void lsn_map_begin(struct lsn_map *map, uint64_t lsn);
 
-/* A record was restored, so it is durable. */
+/* Counts a restored record, which is durable already. */
 void lsn_map_restored(struct lsn_map *map, bool foreign);
 
-/* This many records of the core, or of the registers, were appended. Foreign ones need room. */
+/* These count records that the core or the registers have appended. The map must have room for the
+ * foreign ones. */
 void lsn_map_append_own(struct lsn_map *map, uint32_t count);
 void lsn_map_append_foreign(struct lsn_map *map, uint32_t count);
 

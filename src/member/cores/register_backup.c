@@ -92,7 +92,8 @@ static bool backup_takes(const struct register_backup *backup, const struct cell
             version->version == last->version + (last->tag != TAG_KEY));
 }
 
-/* There is room for an element. A key begins again if a compaction has overtaken the copy. */
+/* The caller has made room for an element. A key begins again if a compaction has overtaken the
+ * copy. */
 static void backup_copy_next(struct register_backup *backup)
 {
     const struct cell *cell = backup->cell;

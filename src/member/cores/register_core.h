@@ -34,7 +34,7 @@ struct register_core {
     uint32_t calls_open;
 };
 
-/* Errors: as decree_registers_open(). It needs a close after an error too. */
+/* Errors: as decree_registers_open(). Close the core after an error too. */
 int register_core_open(struct register_core *registers,
                        const struct decree_registers_config *config);
 
@@ -81,7 +81,7 @@ int register_core_step(struct register_core *registers, struct decree_register_e
 /* Steps the core with the progress of the journal and the clock. */
 void register_core_step_due(struct register_core *registers);
 
-/* After a step. Returns false if the effects must wait. */
+/* Takes the effects after a step. Returns false if the effects must wait. */
 bool register_core_take(struct register_core *registers,
                         struct decree_register_effects *ret_effects);
 
@@ -89,7 +89,7 @@ bool register_core_take(struct register_core *registers,
 void register_core_answer(struct register_core *registers,
                           const struct decree_register_effects *effects);
 
-/* As engine_register() and engine_register_call(). */
+/* These work like engine_register() and engine_register_call(). */
 int register_core_request(struct register_core *registers,
                           const struct decree_register_request *request, decree_register_done *done,
                           void *argument);

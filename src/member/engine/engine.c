@@ -21,13 +21,16 @@
 #include "register_members.h"
 #include "registers_core.h"
 
-#define TAKES_PER_TURN_MAX 64u /* then the loop serves its sockets first */
+/* After this many takes the turn ends, so that the loop can serve its sockets. */
+#define TAKES_PER_TURN_MAX 64u
+/* A message with more commands is not flushed early; see engine_early_messages(). */
 #define EARLY_COMMANDS_MAX 8u
-#define RECORDS_AT_ONCE 64u /* of the registers */
+/* The registers' records go to the journal in batches of this size. */
+#define RECORDS_AT_ONCE 64u
 
 /* ---- handing out the effects of the cores ---- */
 
-/* Returns true if the records need a sync. */
+/* Appends the records of the register core. Returns true if they need a sync. */
 static bool engine_append_foreign(struct engine *engine,
                                   const struct decree_register_effects *effects)
 {
@@ -86,7 +89,8 @@ static void engine_append(struct engine *engine, const struct decree_effects *ef
     engine->counters.records += effects->record_count;
 }
 
-/* Returns true if the transport needs a flush. Messages without a receiver answer outside proposers. */
+/* Sends the messages of the register core, and returns true if the transport needs a flush. A
+ * message without a receiver is the answer to a proposer outside the cluster. */
 static bool engine_send_foreign(struct engine *engine,
                                 const struct decree_register_effects *effects)
 {
@@ -106,15 +110,16 @@ static bool engine_send_foreign(struct engine *engine,
     return sent > 0;
 }
 
-/* is_own: from this member's program. */
+/* is_own says that the command comes from this member's program, and not from a peer. */
 static bool engine_refuses_commands(const struct engine *engine, bool is_own)
 {
     return (engine->refuses_peers && !is_own) ||
            (engine->applier != NULL && !applier_has_room(engine->applier, is_own));
 }
 
-/* A vote that comes after its leader has decided the slots would only wake that leader. Only the leader's own word counts:
- * one that does not know of a decision needs the vote. */
+/* A vote that comes after its leader has decided the slots would only wake that leader. Only what
+ * the leader itself has announced counts, because a leader that does not know of a decision needs
+ * the vote. */
 static bool engine_vote_is_late(const struct engine *engine, const struct decree_message *vote)
 {
     return vote->count > 0 && ballot_equal(vote->ballot, engine->told.ballot) &&
@@ -263,8 +268,9 @@ static void engine_fetch(struct engine *engine, const struct decree_effects *eff
         engine->journal->ops->fetch(engine->journal, &fetches[i]);
 }
 
-/* The leader's own write is one of a majority, so it need not wait until all peers have a proposal. Returns the messages
- * that leave before it; 0: all. The others are encoded again, which is too dear for many commands. */
+/* Returns how many messages are sent before the leader's own write, or 0 for all. That write is one
+ * vote of the majority, so it need not wait until all peers have the proposal. The later messages
+ * are encoded again, which is too expensive for many commands. */
 static uint32_t engine_early_messages(const struct engine *engine,
                                       const struct decree_effects *effects)
 {
@@ -276,14 +282,16 @@ static uint32_t engine_early_messages(const struct engine *engine,
     return (effects->message_count + 1) / 2;
 }
 
-/* Returns true if the take has left work with peers or the disk, and answers nobody here. */
+/* Returns true if the take only passes work to peers or to the disk, and completes no request of
+ * this node. */
 static bool engine_only_passes_on(const struct engine *engine, const struct decree_effects *effects)
 {
     return effects->message_count + effects->record_count > 0 && effects->read_count == 0 &&
            (effects->decision_count == 0 || engine->log.proposals_open == 0);
 }
 
-/* A single proposal waits for the disks, so its search in the machine costs nothing now, and little later. */
+/* A lone proposal waits for the disks anyway. So the machine can look up its data for free now,
+ * which makes applying it cheaper. */
 static void engine_prefetch_proposal(struct engine *engine, const struct decree_effects *effects)
 {
     if (engine->log.proposals_open != 1 || engine->exchange.prefetch == NULL)
@@ -294,7 +302,7 @@ static void engine_prefetch_proposal(struct engine *engine, const struct decree_
             engine_prefetch(engine, &effects->records[i].pvalue, 1);
 }
 
-/* foreign: the effects of the registers; NULL: none. */
+/* `foreign` has the effects of the registers, or is NULL. */
 static void engine_hand_out(struct engine *engine, const struct decree_effects *effects,
                             const struct decree_register_effects *foreign)
 {
@@ -315,7 +323,8 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
     }
     if (flush || effects->message_count > 0)
         engine->transport->ops->flush(engine->transport);
-    journal_port_flush(engine->journal); /* the peers' writes have further to go */
+    /* After the messages, because the peers' writes take longer. */
+    journal_port_flush(engine->journal);
     if (engine->hooks.on_passed_on != NULL && foreign == NULL &&
         engine_only_passes_on(engine, effects))
         engine->hooks.on_passed_on(engine->hooks.context);
@@ -502,7 +511,8 @@ static void engine_on_survey(struct engine *engine, const struct decree_message 
     }
 }
 
-/* With a roster. Returns true if the message is for the core or a transfer; else it was handled here, or dropped. */
+/* Filters a message, in an engine that has a roster. Returns true if the message is for the core or
+ * a transfer. Otherwise it was handled here, or dropped. */
 static bool engine_admit(struct engine *engine, const struct decree_message *message)
 {
     const struct peer *peer = peers_find(&engine->peers, message->from);

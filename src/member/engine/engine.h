@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine.h -- a member of the cluster without I/O of its own: core, journal, transport and state
- * machine, in step.
+/* engine.h -- a member of the cluster without I/O of its own: it drives the core, the journal, the
+ * transport and the state machine.
  *
  *     messages, proposals, reads, time                    engine_turn()
  *     -------------------------------->  core.step x N  --------------->  core.take
@@ -61,8 +61,8 @@ struct engine_hooks { /* each may be NULL */
     /* Called for every decision in order of slots, no-ops included, just before it is applied; also
      * while restoring. command is borrowed. */
     void (*on_decision)(void *context, decree_slot slot, const struct decree_command *command);
-    /* Messages and records are on their way, and no request of this node waits for the rest of the take. Must not call
-     * the engine. */
+    /* Called when the messages and records of a take are on their way, and no request of this node
+     * waits for the rest of that take. It must not call the engine. */
     void (*on_passed_on)(void *context);
     /* The journal reports trouble through its sink. */
     void (*on_trouble)(void *context, int system_errno, const char *what);
@@ -70,11 +70,13 @@ struct engine_hooks { /* each may be NULL */
     void (*on_checkpoint)(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns);
     /* The state machine has refused to save its state for a minute, so the journal grows. */
     void (*on_checkpoint_refused)(void *context);
-    /* Called once for each peer, but the last two differences are repeated from time to time. */
+    /* Called once for each peer, but the last two kinds of enum engine_difference are repeated from
+     * time to time. */
     void (*on_difference)(void *context, enum engine_difference difference, decree_node_id peer);
     /* This node begins to receive a peer's checkpoint. */
     void (*on_transfer_begin)(void *context, decree_node_id from, uint64_t bytes);
-    /* A peer's checkpoint was loaded, with the state after this slot; or, with an error, was given up. */
+    /* A peer's checkpoint with the state after this slot was loaded. If error is not 0, the
+     * transfer has failed instead. */
     void (*on_transfer)(void *context, decree_node_id from, decree_slot slot, uint64_t bytes,
                         int error);
 };
@@ -85,22 +87,27 @@ struct engine_config {
     const struct engine_members_config *members;     /* see engine_members.h; may be NULL */
     struct decree_machine machine;
     struct machine_exchange exchange;
-    struct engine_disk disk;         /* in place of the machine; see engine_machine.h */
-    struct engine_versions versions; /* of either machine; they need members */
+    struct engine_disk disk; /* replaces `machine`; see engine_machine.h */
+    /* The versions of either kind of machine. They require `members`. */
+    struct engine_versions versions;
     struct engine_hooks hooks;
     uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
     bool keeps_recent;       /* see paxos_keep_recent() */
     bool announces_promptly; /* see paxos_announce_promptly() */
-    bool peers_poll; /* so a message to them costs little, and all leave before the own write */
-    const struct pages *pages; /* for the large tables; borrowed; NULL: the C library */
+    /* The peers poll, so a message to them is cheap, and all messages are sent before this member's
+     * own write. */
+    bool peers_poll;
+    /* The allocator for large tables, which is borrowed. NULL selects the C library. */
+    const struct pages *pages;
 };
 
 struct engine_counters {
     uint64_t turns, takes;
     uint64_t messages_refused; /* dropped, because the core was full */
     uint64_t records, decisions, proposals, reads, register_requests;
-    uint64_t checkpoints, transfers; /* written; loaded from a peer */
-    uint64_t sent[DECREE_MESSAGE_TYPES], received[DECREE_MESSAGE_TYPES]; /* of the log, by type */
+    uint64_t checkpoints, transfers; /* checkpoints written, and loaded from peers */
+    /* Messages of the log, counted by type. */
+    uint64_t sent[DECREE_MESSAGE_TYPES], received[DECREE_MESSAGE_TYPES];
 };
 
 /* Allocates all memory of the core; config is copied. Errors: as
@@ -124,8 +131,9 @@ void engine_set_now(struct engine *engine, uint64_t now_ns);
  * machine cannot load its state; or an error of the machine. */
 int engine_load(struct engine *engine, const uint8_t *data, size_t size);
 
-/* All of it has come. The journal then begins after a cut. Errors: likewise; INVALID: the limits of the
- * core were different. */
+/* Call this when all of the checkpoint has been passed to engine_load(). The journal then begins
+ * after a cut. Errors: as engine_load(); INVALID: the checkpoint was written with other limits of
+ * the core. */
 int engine_load_end(struct engine *engine);
 
 /* Restores one record of the journal, oldest first, before engine_start(). Applies the decisions
@@ -146,12 +154,13 @@ void engine_on_message(struct engine *engine, const struct decree_message *messa
 int engine_propose(struct engine *engine, struct decree_value *value, decree_done *done,
                    void *argument);
 
-/* Proposes a configuration from decree_members_encode(), see <decree/paxos.h>. Likewise; the result is
- * NULL, whether it had an effect or not. Errors: also INVALID, QUORUM. */
+/* Proposes a configuration from decree_members_encode(), see <decree/paxos.h>. It works like
+ * engine_propose(), but the result is NULL whether or not the change took effect. Errors: also
+ * INVALID, QUORUM. */
 int engine_configure(struct engine *engine, struct decree_value *value, decree_done *done,
                      void *argument);
 
-/* The members, as decree_paxos_members(). */
+/* Returns the members, as decree_paxos_members() does. */
 void engine_members(const struct engine *engine, struct decree_members *ret_members);
 
 /* Begins a linearizable read. A later turn calls done when the state may be read, with result NULL;
@@ -178,19 +187,21 @@ void engine_campaign(struct engine *engine);
  * this node leads. There is no retry if the message is lost. */
 void engine_hand_over(struct engine *engine, decree_node_id to);
 
-/* The same if any other leader would do. That peer then passes the lead on to a higher rank (preference.h). */
+/* Works like engine_hand_over(), for the case that any other leader will do. That peer then passes
+ * the lead on to a member of higher rank (preference.h). */
 void engine_resign(struct engine *engine, decree_node_id to);
 
 /* Hands out everything that is due. Returns false if there was nothing to do. */
 bool engine_turn(struct engine *engine);
 
-/* The latest time for the next engine_turn(), if nothing arrives before; UINT64_MAX: none. */
+/* Returns the latest time for the next engine_turn() if nothing arrives earlier, or UINT64_MAX if
+ * there is no deadline. */
 uint64_t engine_wake_at(const struct engine *engine);
 
-/* The number of proposals, reads and operations on registers that are not complete. */
+/* Returns the number of proposals, reads and operations on registers that are not complete. */
 uint32_t engine_open_count(const struct engine *engine);
 
-/* The size of this node's proposals that are not complete. */
+/* Returns the total size of this node's proposals that are not complete. */
 uint64_t engine_proposal_bytes(const struct engine *engine);
 
 /* While this is on, the engine drops the commands that peers send, and asks for none. The peers repeat them later. */
@@ -199,21 +210,23 @@ void engine_refuse_peers(struct engine *engine, bool is_on);
 /* Every slot up to the returned one is applied at this node. */
 decree_slot engine_applied(const struct engine *engine);
 
-/* The same for the machine, which may have loaded a state that is further, or be behind (holder.h). */
+/* Returns the same for the machine. It may be ahead because it has loaded a later state, or behind
+ * because commands are held (holder.h). */
 decree_slot engine_machine_slot(const struct engine *engine);
 
-/* Returns the member from which this node is getting a checkpoint, and how far it is; 0: none. */
+/* Returns the member from which this node is receiving a checkpoint, or 0. The outputs show the
+ * progress. */
 decree_node_id engine_transfer_progress(const struct engine *engine, uint64_t *ret_received,
                                         uint64_t *ret_bytes);
 
-/* About the size of the records of registers that outlive a cut of the journal. */
+/* Returns the approximate size of the registers' records that survive a cut of the journal. */
 uint64_t engine_registers_kept_bytes(const struct engine *engine);
 
 void engine_status(const struct engine *engine, struct decree_status *ret_status);
 void engine_counters(const struct engine *engine, struct engine_counters *ret_counters);
 
-/* Times between a heartbeat and a member's answer, in nanoseconds. Borrowed until the engine
- * closes. */
+/* Returns the times between a heartbeat and a member's answer, in nanoseconds. The histogram is
+ * borrowed until the engine closes. */
 const struct histogram *engine_round_trips(const struct engine *engine, decree_node_id member);
 
 #endif

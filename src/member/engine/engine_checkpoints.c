@@ -14,7 +14,8 @@ uint64_t engine_registers_kept_bytes(const struct engine *engine)
     return engine->registers.core == NULL ? 0 : registers_kept_bytes(engine->registers.core);
 }
 
-/* A member that is down counts as it was last seen. */
+/* Returns true if a checkpoint may be local, which needs peers that can take the state as a stream
+ * instead. A peer that is down is judged by its last greeting. */
 static bool engine_saves_locally(struct engine *engine)
 {
     if (!engine->view.can_exchange || engine->machine.save_begin == NULL)
@@ -52,7 +53,7 @@ static bool engine_wants_checkpoint(struct engine *engine)
            (saver->has_checkpoint || saver->is_needed || !abilities_delay_cut(&engine->abilities));
 }
 
-/* Steps both cores, so that the next take returns the records again that outlive the cut. */
+/* Steps both cores, so that the next take repeats the records that must survive the cut. */
 static void engine_begin_checkpoint(struct engine *engine)
 {
     struct decree_event event = {.type = DECREE_EVENT_REWRITE};
@@ -117,7 +118,8 @@ void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char
 
 /* ---- checkpoints for peers ---- */
 
-/* A copy of a wrong state would count as a witness for it (engine_compare.h). */
+/* A member whose state may be wrong sends no checkpoint, because the copy would count as a second
+ * vote for that state (engine_compare.h). */
 static bool engine_may_give_checkpoint(struct engine *engine, decree_node_id to)
 {
     if (engine->journal->ops->read_checkpoint == NULL || versions_are_awaited(&engine->view))
@@ -186,8 +188,8 @@ static void engine_on_piece(struct engine *engine, decree_node_id from,
             return;
         }
         saver_abandon(&engine->saver);
-        engine->journal->ops->permit_checkpoints(
-            engine->journal); /* the peer has one, so all members know them */
+        /* The peer has a checkpoint, so all members support them. */
+        engine->journal->ops->permit_checkpoints(engine->journal);
         transfer_begin(&engine->transfer, from, piece);
         if (engine->hooks.on_transfer_begin != NULL)
             engine->hooks.on_transfer_begin(engine->hooks.context, from, piece->bytes);
@@ -248,7 +250,8 @@ void engine_turn_transfer(struct engine *engine)
 
 /* ---- streams; see taker.h ---- */
 
-/* The member's own checkpoint has no use now, and the machine may need its state for itself. */
+/* Abandons the member's own checkpoint. It is useless now, and the machine may need the state that
+ * it is saving. */
 static void engine_clear_for_stream(struct engine *engine)
 {
     if (engine->saver.saving.state != SAVER_NONE)
@@ -256,7 +259,8 @@ static void engine_clear_for_stream(struct engine *engine)
     engine->journal->ops->permit_checkpoints(engine->journal);
 }
 
-/* A checkpoint that is about to get its name must be reported to the machine. */
+/* A checkpoint that is about to get its final name must first be reported to the machine, so no
+ * state is taken meanwhile. */
 static bool engine_may_take_state(const struct engine *engine)
 {
     return engine->saver.saving.state != SAVER_FINISHING && !transfer_is_moving(&engine->transfer);
@@ -272,7 +276,8 @@ static void engine_on_offer(struct engine *engine, decree_node_id from, decree_s
     taker_begin(&engine->taker, from, TAKER_NEEDS_SLOTS);
 }
 
-/* A part is checked against the receiver's own sums, so it cannot spread a wrong state. */
+/* A part is checked against the receiver's own checksums, so even a member with a doubtful state
+ * may send one. */
 static void engine_on_stream_message(struct engine *engine, decree_node_id from,
                                      const struct stream_message *message,
                                      struct decree_value *bytes)
@@ -430,8 +435,10 @@ uint64_t engine_holder_wake_at(const struct engine *engine)
     return is_taking || engine->view.fate != ENGINE_FATE_NONE ? UINT64_MAX : engine->holder.next_ns;
 }
 
-/* A full holder takes no new command, so its member must not lead. Before that, a leader's machine may have duties, such as
- * to end leases. But all members may be waiting, so they do not pass the lead on at once. */
+/* Returns true if a leader that holds commands should pass on the lead. A full holder accepts no
+ * new command, so its member must not lead. Even before that, the leader's machine may have duties,
+ * such as ending leases. But all members may be waiting, so the lead moves only after two election
+ * timeouts. */
 static bool engine_holds_too_long(struct engine *engine)
 {
     struct holder *holder = &engine->holder;

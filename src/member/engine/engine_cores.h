@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_cores.h -- the cores of an engine, for the lab, which shows their state and holds their
- * timers, and for backups of the registers. Only the engine steps them.
+/* engine_cores.h -- gives access to the cores of an engine. The lab shows their state and pauses
+ * their timers, and backups read the registers. Only the engine steps them.
  */
 #ifndef DECREE_NODE_ENGINE_CORES_H
 #define DECREE_NODE_ENGINE_CORES_H
@@ -12,7 +12,8 @@ struct decree_paxos *engine_log_core(const struct engine *engine);
 /* The engine must have registers. */
 struct decree_registers *engine_register_core(const struct engine *engine);
 
-/* For checkers: returns the version below which this node has compacted a key; whether it has a vote for a version. */
+/* These are for checkers. The first returns the version below which this node has compacted a key.
+ * The second returns true if the node has a vote for that version. */
 uint64_t engine_register_first(const struct engine *engine, struct decree_register_key key);
 bool engine_register_keeps(const struct engine *engine, struct decree_register_key key,
                            uint64_t version);

@@ -4,6 +4,7 @@
 
 #include "repair.h"
 
+/* A recurring difference is reported at most once in this time. */
 #define WARN_NS UINT64_C(10000000000)
 
 /* ---- messages ---- */
@@ -20,7 +21,7 @@ bool engine_send(struct engine *engine, const struct peer_message *message)
     return true;
 }
 
-/* Notes go to strangers too. */
+/* Sends and flushes one message. Notes (messages.h) also go to nodes outside the roster. */
 void engine_send_now(struct engine *engine, struct packed packed)
 {
     struct peer_message message = {PEER_PAXOS, {.paxos = packed_seal(&packed, engine->view.self)}};
@@ -84,8 +85,8 @@ void engine_save_standing(struct engine *engine)
     engine->out.wants &= ~(uint32_t)WANT_SAVE;
 }
 
-/* A diverged node that may have the only copy of a vote keeps its files in force. Its next start may still mend an
- * error that was only in memory. */
+/* A diverged node that may have the only copy of a vote keeps using its files. Its next start may
+ * still cure an error that was only in memory. */
 void engine_end(struct engine *engine, struct ending end)
 {
     struct standing *standing = &engine->view.standing;
@@ -108,7 +109,7 @@ void engine_end(struct engine *engine, struct ending end)
     engine_report(engine, ENGINE_EVENT_FATE, end.peer, 0);
 }
 
-/* ---- the list ---- */
+/* ---- the list of effects ---- */
 
 static void engine_carry_out_one(struct engine *engine, struct effect effect)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_founding.h -- keeps two clusters apart that the same founders have made, because one of them has lost its disk.
+/* engine_founding.h -- keeps two clusters apart that have the same founders. They can arise when a founder has lost its
+ * disk.
  *
  * Only the identity in a roster tells such clusters apart. So a member that may meet one has to know its identity before it
  * holds an acknowledged command.

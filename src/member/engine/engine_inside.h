@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_inside.h -- the top of a member, which has the parts (part.h), steps them, and carries out their effects.
- * Each of its files calls only those below it:
+/* engine_inside.h -- struct engine, which owns the parts of a member (part.h), steps them, and carries out their
+ * effects. Each file in this list calls only the files below it:
  *
  *     engine_open.c      opens, restores, starts and closes; returns state
  *     engine.c           messages, requests and turns of the cores
@@ -41,35 +41,50 @@ struct engine {
     struct engine_hooks hooks;
     struct journal_sink journal_sink;
     struct transport_sink transport_sink;
-    struct engine_members_config config; /* its standing and contact are in the view */
+    struct engine_members_config config; /* its `standing` and `contact` are kept in the view */
 
-    decree_lsn persisted_seen; /* by the journal's numbers: as of the last take */
-    bool can_save;             /* machine and journal know checkpoints */
+    /* The journal's durable lsn, as of the last take. */
+    decree_lsn persisted_seen;
+    bool can_save; /* machine and journal support checkpoints */
     bool peers_poll;
-    bool is_awaited;        /* see engine_await() */
-    bool refuses_peers;     /* see engine_refuse_peers() */
-    uint32_t asking_again;  /* the seats of peers that have asked for the same slots before */
-    uint32_t not_voting;    /* the seats of peers whose last answer said that they cannot vote */
-    uint64_t whole_request; /* the taker's last request for a whole state, because of a shortage */
-    uint64_t warn_ns;       /* the earliest time for a difference that is repeated */
-    uint64_t round, round_sent_ns; /* of the last round of heartbeats */
+    bool is_awaited;    /* see engine_await() */
+    bool refuses_peers; /* see engine_refuse_peers() */
+    /* A bit for the seat of each peer that has asked for the same slots before. */
+    uint32_t asking_again;
+    /* A bit for the seat of each peer whose last answer said that it cannot vote. */
+    uint32_t not_voting;
+    /* The taker's last request for a whole state that was made for lack of disk space. */
+    uint64_t whole_request;
+    /* The earliest time at which a recurring difference is reported again. */
+    uint64_t warn_ns;
+    /* The number of the last round of heartbeats, and when it was sent. */
+    uint64_t round, round_sent_ns;
     struct {
         struct decree_ballot ballot;
         decree_slot decided;
-    } told;              /* by the last p2a */
-    uint64_t tail_bytes; /* as the journal was last told */
+    } told;              /* what the leader announced in its last p2a */
+    uint64_t tail_bytes; /* the value last passed to the journal's keep_tail() */
     struct engine_counters counters;
-    uint64_t paused_ns; /* the owner's clock is so far ahead; see engine_rest.h */
+    /* The owner's clock is ahead of the engine's by this much; see engine_rest.h. */
+    uint64_t paused_ns;
 
-    uint64_t tick_ns; /* the next turn of the parts that depend on the roster, at the latest */
-    bool new_roster;  /* the registers, the peers and the owner do not have the latest roster yet */
-    bool registers_wait;    /* they have no members until a peer has accepted this folder */
-    bool has_led;           /* in this run, before the first roster */
-    bool keeps_files;       /* that were set aside: the node had diverged, and is repaired */
-    decree_lsn applied_lsn; /* a restart knows the applied roster too when this record is durable */
-    decree_lsn repaired_lsn; /* the doubt ends when this record is durable; 0: not known yet */
+    /* The deadline for the next turn of the parts that depend on the roster. */
+    uint64_t tick_ns;
+    /* The registers, the peers and the owner do not have the latest roster yet. */
+    bool new_roster;
+    /* The registers get no members until a peer has accepted this member's data folder. */
+    bool registers_wait;
+    /* This node has led since its start, before there was a roster. */
+    bool has_led;
+    /* The files that were set aside are kept, because the node had diverged and is being
+     * repaired. */
+    bool keeps_files;
+    /* Once this record is durable, a restart also knows the applied roster. */
+    decree_lsn applied_lsn;
+    /* The doubt ends when this record is durable. It is 0 while that record is not known. */
+    decree_lsn repaired_lsn;
     uint64_t moved_era;
-    uint64_t losses_reported; /* versions of registers */
+    uint64_t losses_reported; /* the lost versions of registers that were reported */
     struct prng prng;
 
     struct log_core log;
@@ -98,7 +113,7 @@ struct engine {
     struct abstention abstention;
     struct shortage shortage;
     struct applier *applier; /* NULL: the machine is in memory */
-    uint64_t room_ns;        /* its queue had room */
+    uint64_t room_ns;        /* the last time that the applier's queue had room */
 
     struct histogram round_trips[DECREE_MEMBERS_MAX];
     struct roster scratch;
@@ -115,7 +130,8 @@ static inline bool engine_works_with(const struct engine *engine, const struct p
     return engine->marks.has_heard && peers_is_partner(&engine->peers, peer);
 }
 
-/* These messages promise nothing and count in no quorum. So they pass while the node takes no part. */
+/* These messages promise nothing and count in no quorum. So they may pass even while the node takes
+ * no part in the protocol. */
 static inline bool engine_is_about_the_past(enum decree_message_type type)
 {
     return type == DECREE_CATCH_UP || type == DECREE_DECISION || type == DECREE_CHECKPOINT ||
@@ -143,7 +159,7 @@ static inline bool engine_has_state(const struct engine *engine)
 
 /* ---- engine.c ---- */
 
-/* The sinks. */
+/* Fills in the sinks to which the journal and the transport report. */
 void engine_connect_sinks(struct engine *engine);
 
 /* Applies the decisions, and completes the proposals that were made here. */
@@ -151,7 +167,7 @@ void engine_apply(struct engine *engine, const struct decree_effects *effects);
 
 /* ---- engine_machine.c ---- */
 
-/* After members_open(). Errors: NOMEM. */
+/* Call this after members_open(). Errors: NOMEM. */
 int engine_open_applier(struct engine *engine, const struct engine_config *config);
 void engine_turn_applier(struct engine *engine);
 
@@ -160,28 +176,31 @@ void engine_turn_applier(struct engine *engine);
 /* Asks another voter to lead, if this node does. */
 void engine_leave_lead(struct engine *engine);
 
-/* At the end of a take. The second needs a transfer, the third a machine that can exchange. */
+/* These run at the end of a take. Call the second only during a transfer, and the third only if the
+ * machine can exchange its state. */
 void engine_turn_saver(struct engine *engine);
 void engine_turn_transfer(struct engine *engine);
 void engine_turn_streams(struct engine *engine);
 
-/* Decisions are about to be applied, and the taker has a stream. */
+/* Call this before decisions are applied while the taker has a stream. */
 void engine_make_way(struct engine *engine);
 
-/* While commands are held. */
+/* These two are called while commands are held. */
 void engine_turn_holder(struct engine *engine);
 uint64_t engine_holder_wake_at(const struct engine *engine);
 
-/* The peer lacks slots that the journal no longer has; or the state before the first slot. */
+/* The first is for a peer that lacks slots which the journal has dropped. The second is for a peer
+ * that lacks the state before the first slot. */
 void engine_offer_checkpoint(struct engine *engine, decree_node_id to);
 void engine_offer_base(struct engine *engine, decree_node_id to);
 
-/* A CHECKPOINT or a CHECKPOINT_ASK of a member; and two functions of the journal's sink. */
+/* The first handles a member's CHECKPOINT or CHECKPOINT_ASK. The other two belong to the journal's
+ * sink. */
 void engine_on_checkpoint_message(struct engine *engine, const struct decree_message *message);
 void engine_on_checkpointed(void *context, uint64_t bytes, int error, const char *what);
 void engine_on_checkpoint_read(void *context, decree_node_id to, const struct journal_piece *piece);
 
-/* The core continues after the loader's checkpoint. Errors: as decree_paxos_step(). */
+/* Makes the core continue after the loader's checkpoint. Errors: as decree_paxos_step(). */
 int engine_follow_loader(struct engine *engine);
 
 /* ---- engine_room.c ---- */
@@ -195,17 +214,20 @@ bool engine_has_room_for(struct engine *engine, const struct decree_message *mes
 /* Gives up a stream that has just begun, if its state does not fit the disk. */
 void engine_judge_stream(struct engine *engine);
 
-/* Once in a heartbeat, during a pause without a stream. Returns true if a peer is ahead, so that only its state can help. */
+/* Call this once in each heartbeat, during a pause without a stream. Returns true if a peer is
+ * ahead, so that only its state can help. */
 bool engine_ask_for_smaller_state(struct engine *engine);
 
 /* ---- engine_members.c ---- */
 
-/* After both cores are open; after the last record; after the cores have started. */
+/* Call the first after both cores are open, the second after the last record is restored, and the
+ * third after the cores have started. */
 void members_open(struct engine *engine, const struct engine_members_config *config);
 int members_prepare(struct engine *engine, struct journal_members *ret_members);
 void members_start(struct engine *engine);
 
-/* A configuration is decided, with or without effect; and the core has loaded a checkpoint. */
+/* Call the first when a configuration is decided, with or without effect, and the second when the
+ * core has loaded a checkpoint. */
 void members_on_configuration(struct engine *engine, const struct decree_value *command);
 void members_on_load(struct engine *engine);
 
@@ -215,10 +237,11 @@ void members_on_heartbeat(struct engine *engine, const struct decree_message *he
 /* Ends the node if the core has met a twin (marks.h). */
 void members_check_twin(struct engine *engine);
 
-/* Returns true if all members know the sum of commands in a checkpoint. */
+/* Returns true if all members can read the sum of commands in a checkpoint. */
 bool members_know_sums(struct engine *engine);
 
-/* The end of a take. It has nothing to do before its time, unless something is awaited. */
+/* Runs at the end of a take. It has nothing to do before members_wake_at(), unless something is
+ * awaited. */
 void members_turn(struct engine *engine);
 
 static inline uint64_t members_wake_at(const struct engine *engine)
@@ -240,19 +263,20 @@ static inline bool members_await(const struct engine *engine)
 
 /* ---- engine_versions.c ---- */
 
-/* Before the first call of the machine. */
+/* Call this before the first call of the machine. */
 void engine_open_versions(struct engine *engine, const struct engine_config *config);
 
-/* The roster of the next slot has this version. */
+/* Reports the machine's version in the roster that governs the next slot. */
 void engine_on_version(struct engine *engine, uint32_t version);
 
-/* The machine or the core has the loader's state. */
+/* Call this when the machine or the core has received the loader's state. */
 void engine_on_loaded_version(struct engine *engine);
 
 /* Returns false if the machine must get no further call, because of its version. A started node ends then. */
 bool engine_check_versions(struct engine *engine);
 
-/* The latest roster may have changed: agrees to its next version, or takes that back. */
+/* Call this when the latest roster may have changed. The node agrees to that roster's next version,
+ * or withdraws its agreement. */
 void engine_follow_versions(struct engine *engine);
 
 /* Warns if a new cluster cannot begin, because its founders have no version in common. */
@@ -266,7 +290,7 @@ bool engine_skips_versions(const struct engine *engine, const struct peer *peer)
 
 /* ---- engine_effects.c ---- */
 
-/* Follows each call of a part that may have effects. */
+/* Call this after each call of a part that may have effects. */
 void engine_carry_out(struct engine *engine);
 
 /* Queues a message other than a note, unless its receiver must not get it. Returns true if it did. */
@@ -278,10 +302,11 @@ void engine_report(struct engine *engine, enum engine_event_type type, decree_no
                    decree_slot slot);
 void engine_end(struct engine *engine, struct ending end);
 
-/* Reports a difference that each request of a peer shows anew, but only from time to time. */
+/* Reports a difference that shows again with each request of a peer, but only from time to time. */
 void engine_warn(struct engine *engine, enum engine_difference kind, decree_node_id peer);
 
-/* The standing for the journal, without contents if memory runs out; and stores it if it has changed. */
+/* The first encodes the standing for the journal, and returns no contents if memory runs out. The
+ * second stores the standing if it has changed. */
 struct journal_members engine_standing_to_keep(const struct engine *engine);
 void engine_save_standing(struct engine *engine);
 

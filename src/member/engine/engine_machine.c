@@ -54,7 +54,8 @@ int engine_copy_versions(struct engine_versions *ret_versions,
     return 0;
 }
 
-/* A second engine of one start opens the machine anew, so machine_slot means nothing to it. */
+/* If one start opens a second engine, the machine is opened again. So machine_slot is reset
+ * here. */
 int engine_open_applier(struct engine *engine, const struct engine_config *config)
 {
     struct applier *applier = malloc(sizeof(*applier));
@@ -75,7 +76,8 @@ int engine_open_applier(struct engine *engine, const struct engine_config *confi
     return 0;
 }
 
-/* A leader without room would hold up the whole cluster, so it asks another member to lead. */
+/* A leader whose apply queue stays full would hold up the whole cluster, so it asks another member
+ * to lead. */
 void engine_turn_applier(struct engine *engine)
 {
     struct applier *applier = engine->applier;

@@ -16,8 +16,8 @@ struct engine;
 int engine_copy_machine(struct decree_disk_machine *ret_machine,
                         const struct decree_disk_machine *given, char *sentence);
 
-/* Returns what has ended the machine, before the start too; else the subject of the last ENGINE_EVENT_MACHINE. Its kind is
- * 0 if there is nothing. */
+/* Returns the trouble that has ended the machine, even before the start. Otherwise it returns that
+ * of the last ENGINE_EVENT_MACHINE. The kind is 0 if there was no trouble. */
 const struct machine_trouble *engine_machine_trouble(const struct engine *engine);
 
 /* Returns true while the machine waits for a peer's state, although the log may lack no slot. */
@@ -27,7 +27,7 @@ bool engine_lacks_state(const struct engine *engine);
  * the engine's next step. */
 const struct decree_value *engine_voted_command(const struct engine *engine, decree_slot slot);
 
-/* As engine_copy_machine(). given may be NULL. */
+/* Works like engine_copy_machine(). given may be NULL. */
 int engine_copy_versions(struct engine_versions *ret_versions,
                          const struct decree_machine_versions *given, bool is_on_disk,
                          char *sentence);

@@ -15,7 +15,8 @@
 #include "registers_core.h"
 #include "repair.h"
 
-/* Has the journal sync all that the core knows. Returns the lsn to wait for; 0: ask after the next take. */
+/* Makes the journal sync everything that the core knows. Returns the lsn to wait for, or 0 if the
+ * caller must ask again after the next take. */
 static decree_lsn members_sync_decided(struct engine *engine)
 {
     if (!paxos_has_recorded(engine->log.paxos))
@@ -37,7 +38,8 @@ static bool members_is_blank(const struct engine *engine)
 
 /* ---- rosters ---- */
 
-/* A roster is decided. It becomes the latest one, unless that is later. */
+/* Takes note of a decided roster. It becomes the latest one, unless a later one is known
+ * already. */
 static void members_learn(struct engine *engine, const struct roster *roster)
 {
     struct roster *latest = &engine->view.standing.roster;
@@ -108,7 +110,9 @@ static bool members_is_unconfirmed(const struct engine *engine)
     return true;
 }
 
-/* The registers need no peer to promise, to vote for an outside proposer, or to read with a quorum of one. */
+/* Gives the registers their members, but only once the folder is confirmed. Otherwise they could
+ * act without any peer: they could promise, vote for an outside proposer, or read with a quorum of
+ * one. */
 static void members_update_registers(struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;
@@ -117,7 +121,7 @@ static void members_update_registers(struct engine *engine)
     register_core_set_members(&engine->registers, engine->registers_wait ? NULL : roster);
 }
 
-/* Follows each change of the peers, or of their greetings. */
+/* Call this after each change of the peers, or of their greetings. */
 static void members_update_level(struct engine *engine)
 {
     decree_node_id member;
@@ -381,7 +385,7 @@ static void members_report_peers(struct engine *engine)
     engine_report(engine, ENGINE_EVENT_PEERS, 0, 0);
 }
 
-/* The doubt ends when all that the repair has taken over is durable. */
+/* The doubt ends when everything that the repair has fetched is durable. */
 static void members_repair(struct engine *engine)
 {
     struct standing *standing = &engine->view.standing;
@@ -404,7 +408,7 @@ static void members_repair(struct engine *engine)
     engine_report(engine, engine->repair.end, 0, engine->view.applied);
 }
 
-/* What this node reports of itself. */
+/* Returns the greeting with which this node describes itself. */
 static struct greeting members_describe(const struct engine *engine)
 {
     const struct view *view = &engine->view;

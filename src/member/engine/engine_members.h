@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* engine_members.h -- an engine whose members can change, and which notices lost, foreign and damaged data
- * folders. An engine that is opened without this has the members of its core's settings for ever.
+ * folders. An engine that is opened without engine_members_config keeps the members of its core's settings for
+ * ever.
  *
  *     peers.h           two nodes work together only when each has recognised the other
  *     marks.h           an old copy of a folder is exposed
@@ -20,45 +21,51 @@
 
 struct engine_numbers engine_numbers_draw(uint64_t seed);
 
-struct engine_members_config { /* copied; it replaces self, members and quorums of both cores */
+/* The standing is copied. It replaces self, members and quorums in the settings of both cores. */
+struct engine_members_config {
     const struct standing *standing;
-    const struct roster_contact *contact; /* of this node, from its settings */
-    uint64_t folder;                      /* disk_journal_folder_id() */
+    const struct roster_contact *contact; /* this node's contact, from its settings */
+    uint64_t folder;                      /* from disk_journal_folder_id() */
     struct engine_numbers numbers;        /* drawn anew for each start */
-    /* The node keeps nothing. Its folder is a random number, so a next run counts as an emptied folder. */
+    /* The node stores nothing on disk. Its folder id is a random number, so its next run looks like
+     * a member whose folder was emptied. */
     bool is_volatile;
-    /* The machine has applied the slots up to this one already, before damage ended a first attempt. */
+    /* The machine has applied the slots up to this one already, in a first attempt to start that
+     * damage has ended. */
     decree_slot machine_slot;
     /* A founder's machine is empty instead of at the base (ROSTER_HAS_BASE), because a checkpoint has replaced
      * that. If the checkpoint is lost, the node needs a peer's. */
     bool lacks_base;
-    /* A single founder, which has no peer to recognise, uses no slot for a roster before its first change. */
+    /* If set, a single founder spends no slot on a roster before its first change. It has no peer
+     * to recognise. */
     bool saves_slots;
-    /* For the lab, where only the player begins requests: this node lists no versions of registers for its peers. */
+    /* If set, this node sends its peers no lists of register versions. The lab needs that, because
+     * only the player begins requests there. */
     bool without_catch_up;
     enum engine_rank rank;
     bool compares; /* see engine_compare.h */
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
-    /* Asked at the leader: a joining member gets its vote only when this returns true. May be NULL. */
+    /* The leader calls this, and a joining member gets its vote only when this returns true. May be
+     * NULL. */
     bool (*may_promote)(void *context, const struct roster_member *member);
     void *context;
 };
 
 /* ---- the start ---- */
 
-/* Takes in a whole record of the damaged journal. Errors: NOMEM. */
+/* Takes in an intact record of the damaged journal. Errors: NOMEM. */
 int engine_salvage(struct engine *engine, const struct decree_record *record);
 void engine_salvage_end(struct engine *engine, decree_slot last_slot);
 
-/* All records are restored. Unless ret_members->contents is NULL, the owner writes it durably before
- * engine_start(), and drops the reference. Errors: NOMEM; CORRUPT: the node is recovering, and has too
- * little of the state for a new cluster. */
+/* Call this when all records are restored. Unless ret_members->contents is NULL, the owner writes
+ * it durably before engine_start(), and drops the reference. Errors: NOMEM; CORRUPT: the node is
+ * recovering, and has too little of the state for a new cluster. */
 int engine_prepare(struct engine *engine, struct journal_members *ret_members);
 
-/* ---- state; all is borrowed until the next call that is not one of these ---- */
+/* ---- state; the results are borrowed until the next call of another kind ---- */
 
-/* The latest roster that is known to be decided. */
+/* Returns the latest roster that is known to be decided. */
 const struct roster *engine_roster(const struct engine *engine);
 
 /* Returns false while the node is a newcomer that lacks the slot that has added it, or is being repaired. */
@@ -66,8 +73,9 @@ bool engine_takes_part(const struct engine *engine);
 
 enum engine_fate engine_fate(const struct engine *engine);
 
-/* The nodes that this one sends to, by index from 0: members, and for some seconds strangers that need an
- * answer. Returns 0 past the last one. The transport must also deliver greetings of all other nodes. */
+/* Returns the nodes that this one sends to, by index from 0. These are the members, and for some
+ * seconds also nodes outside the roster that need an answer. Returns 0 past the last one. The
+ * transport must also deliver greetings of all other nodes. */
 decree_node_id engine_peer(const struct engine *engine, uint32_t index,
                            const struct roster_contact **ret_contact);
 
@@ -81,11 +89,13 @@ struct engine_witness { /* the latest state of a member that this node has seen 
 
 struct engine_witness engine_witness(const struct engine *engine, decree_node_id member);
 
-/* Returns the level that all members have for sure. A member that is down has the level at which this node last
- * saw it. *ret_name is a member that is known to have no higher level, or else NULL. */
+/* Returns the feature level that all members certainly have. A member that is down has the level at
+ * which this node last saw it. *ret_name is a member that is known to have no higher level, or else
+ * NULL. */
 enum feature_level engine_level(const struct engine *engine, const char **ret_name);
 
-/* The same without members that were added and have never started. It is for answers that a later start may change. */
+/* Works like engine_level(), but ignores members that were added and have never started. Use it
+ * only for answers that may change when such a member starts. */
 enum feature_level engine_started_level(const struct engine *engine);
 
 struct engine_recovery engine_recovery(const struct engine *engine);

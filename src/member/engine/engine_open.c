@@ -13,7 +13,7 @@
 
 /* ---- open and close ---- */
 
-/* This is all that the parts know of each other. */
+/* Connects the parts. These pointers are all that the parts know of each other. */
 static void engine_connect_parts(struct engine *engine)
 {
 #define CONNECT(part) engine->part.view = &engine->view, engine->part.out = &engine->out
@@ -164,7 +164,7 @@ void engine_close(struct engine *engine)
     saver_abandon(&engine->saver);
     transfer_abandon(&engine->transfer);
     giver_release(&engine->giver);
-    engine->taker.taking.from = 0; /* the transport has closed */
+    engine->taker.taking.from = 0; /* the transport is closed, so send no stop */
     taker_abandon(&engine->taker);
     loader_drop(&engine->loader, &engine->machine);
     engine_abandon(engine);

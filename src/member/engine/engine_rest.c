@@ -20,7 +20,8 @@ static bool applier_is_idle(const struct applier *applier)
                                applier->stream.state == STREAM_NONE && applier_is_whole(applier));
 }
 
-/* A save after a switch keeps no group awake that is not permitted to save. */
+/* Returns true if the engine has work that was requested from it. The checkpoint after a switch of
+ * versions counts only if the engine may save, or it would keep the group awake for ever. */
 static bool engine_has_orders(const struct engine *engine)
 {
     return engine->is_awaited || engine->view.standing.roster.next_version != 0 ||

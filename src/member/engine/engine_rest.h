@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_rest.h -- for an owner of many engines with members: which of them have nothing to do but heartbeats, so that
- * their clocks can stop and their memory can shrink. Safety depends on no clock, so a wrong answer only delays work. */
+/* engine_rest.h -- lets the owner of many engines find those that have nothing to do but heartbeats. It can then stop
+ * their clocks and shrink their memory. Safety depends on no clock, so a wrong answer only delays work.
+ */
 #ifndef DECREE_MEMBER_ENGINE_REST_H
 #define DECREE_MEMBER_ENGINE_REST_H
 
 #include "engine.h"
 
-/* A number that changes with each command, read or operation on registers that this node has a part in. */
+/* Returns a number that changes with each command, read or operation on registers that this node
+ * has a part in. */
 uint64_t engine_activity(const struct engine *engine);
 
 /* Returns true if no request is open, and no work with the journal or with a checkpoint is under way. */
@@ -21,18 +23,21 @@ bool engine_hears(const struct engine *engine, decree_node_id peer);
 /* Returns true if the node has never voted, learned a decision, or taken a peer for a member of its cluster. */
 bool engine_is_untouched(const struct engine *engine);
 
-/* The engine's clock stands still for so long: it leaves that much out of all later times and deadlines. */
+/* Stops the engine's clock for this duration. The engine leaves that time out of all later times
+ * and deadlines. */
 void engine_pause(struct engine *engine, uint64_t duration_ns);
 
-/* The engine's clock, which does not count pauses; and how far engine_set_now() would move it. */
+/* The first returns the engine's clock, which does not count pauses. The second returns how far
+ * engine_set_now() would advance it. */
 uint64_t engine_own_ns(const struct engine *engine);
 uint64_t engine_behind_ns(const struct engine *engine, uint64_t now_ns);
 
-/* engine_wake_at() by the owner's clock; 0: at once. */
+/* Returns engine_wake_at() on the owner's clock, or 0 if a turn is due at once. */
 uint64_t engine_due_at(const struct engine *engine);
 
-/* An idle engine with pages gives back what it can. Until it has risen, the owner may only read its state, and close it.
- * engine_rise() returns false without memory. */
+/* engine_rest() releases as much memory as possible, in an idle engine that has `pages`. Until
+ * engine_rise(), the owner may only read the engine's state or close it. engine_rise() returns
+ * false without memory. */
 void engine_rest(struct engine *engine);
 bool engine_rise(struct engine *engine);
 

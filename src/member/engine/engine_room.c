@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_room.c -- tells the shortage (shortage.h) about the peers, and carries out its decisions. */
+/* engine_room.c -- passes facts about the peers to shortage.h, and carries out its decisions. */
 #include "engine_room.h"
 
 #include "engine_inside.h"
 #include "repair.h"
 
-/* The journal takes about so many bytes for a command beside its value. */
+/* A command takes about this many bytes in the journal besides its value. */
 #define RECORD_BYTES 64u
 
 /* A member that has just started may not have heard all its peers yet, so it does not count as needed. */

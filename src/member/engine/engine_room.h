@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_room.h -- for the owner of an engine with a roster who measures the room on its disk; see shortage.h. */
+/* engine_room.h -- lets the owner of an engine with a roster report the free space on its disk; see shortage.h. */
 #ifndef DECREE_MEMBER_ENGINE_ROOM_H
 #define DECREE_MEMBER_ENGINE_ROOM_H
 
@@ -8,16 +8,20 @@
 struct engine;
 
 struct engine_shortage {
-    uint64_t admitted_bytes; /* of all commands of peers so far */
-    uint64_t voted_bytes;    /* of the commands that it has voted for and not applied */
-    bool is_paused;          /* The owner keeps measuring, because only that can end the pause. */
-    bool is_on;              /* The pause lasts, and the cluster goes on without this member. */
-    bool gives_up; /* The owner closes the engine, deletes the machine's files, and starts again. */
+    uint64_t admitted_bytes; /* the total size of the commands accepted from peers */
+    /* The size of the commands that the member has voted for but not applied. */
+    uint64_t voted_bytes;
+    /* The member drops its peers' commands. The owner must keep measuring, because only that can
+     * end the pause. */
+    bool is_paused;
+    bool is_on; /* The pause has lasted a while, and the cluster continues without this member. */
+    /* The owner must close the engine, delete the machine's files, and start again. */
+    bool gives_up;
 };
 
 struct engine_shortage engine_shortage(const struct engine *engine);
 
-/* admitted is the admitted_bytes from before the measurement. */
+/* Reports a measurement. `admitted` is the value that admitted_bytes had before it. */
 void engine_note_room(struct engine *engine, const struct shortage_room *room, uint64_t admitted);
 
 #endif

@@ -2,7 +2,8 @@
 /* engine_versions.c -- steps the parts that know the version of the machine: versions.h and switcher.h. */
 #include "engine_inside.h"
 
-/* The second engine of a start finds a machine that the first has told its version. */
+/* If one start opens a second engine, the first engine has already given the machine its
+ * version. */
 void engine_open_versions(struct engine *engine, const struct engine_config *config)
 {
     struct versions *versions = &engine->versions;

@@ -6,8 +6,9 @@
 
 /* ---- sending ---- */
 
-/* The folder that the peer must have; 0: any. Data of an earlier release cannot be of a cluster that has
- * never had one. A new folder without a roster cannot know that, so it waits until the others have one. */
+/* Returns the folder id that the peer must have, or 0 for any. Data of an earlier release cannot
+ * belong to a cluster that has never run such a release. A new folder without a roster cannot know
+ * that, so it waits until the others have one. */
 static uint64_t greet_expected_folder(const struct peers *peers, const struct peer *peer)
 {
     const struct greeting *greeting = &peer->greeting;
@@ -73,7 +74,8 @@ void greet_turn(struct peers *peers, const struct greeting *own)
 
 /* ---- receiving ---- */
 
-/* 0.2.0 does not say when it has compared a mark. So the mark of its run counts when the next run greets. */
+/* Release 0.2.0 does not report when it has compared a mark. So the mark of one of its runs counts
+ * only once its next run sends a greeting. */
 static void greet_remember(struct peers *peers, struct peer *peer, const struct greeting *greeting)
 {
     const struct greeting *last = &peer->greeting;
@@ -109,7 +111,9 @@ static void greet_on_foreign(struct peers *peers, struct peer *peer)
         effects_end(peers->out, ENGINE_FATE_FOREIGN, peer->id);
 }
 
-/* A founder with data but no identity cannot be of a recovered cluster: its only founder has made it. */
+/* Returns true if the peer's cluster was recovered from this node's. A founder that has data but no
+ * identity cannot belong to a recovered cluster, because that cluster's only founder gave it its
+ * identity. */
 static bool greet_is_from_successor(const struct peers *peers, const struct greeting *greeting,
                                     bool is_blank)
 {
@@ -120,8 +124,8 @@ static bool greet_is_from_successor(const struct peers *peers, const struct gree
     return greeting->former != 0 && roster_added_in(peers->view->self) == 0 && !is_blank;
 }
 
-/* Returns true if the peer and this node are of the same cluster. A log that is as long as the peer's has
- * all of its rosters. */
+/* Returns true if the peer and this node belong to the same cluster. A log that is as long as the
+ * peer's has all of its rosters. */
 static bool greet_check_cluster(struct peers *peers, struct peer *peer, bool is_blank)
 {
     const struct greeting *greeting = &peer->greeting;
@@ -138,7 +142,7 @@ static bool greet_check_cluster(struct peers *peers, struct peer *peer, bool is_
     return false;
 }
 
-/* Returns true if the peer accepts this node's folder. roster: the peer's. */
+/* Returns true if the peer accepts this node's folder. `roster` is the peer's. */
 static bool greet_check_own_folder(struct peers *peers, struct peer *peer,
                                    const struct roster *roster, bool is_blank)
 {
@@ -179,7 +183,7 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
     if (peer == NULL)
         return NULL;
     greet_remember(peers, peer, greeting);
-    if (greeting->your_run != peers->view->run) { /* it may be older than this run */
+    if (greeting->your_run != peers->view->run) { /* the greeting may be older than this run */
         if (peer->folder != 0 && greeting->identity == 0)
             (void)greet_check_peer_folder(peers, peer);
         return NULL;

@@ -32,7 +32,8 @@ struct lineage {
 /* Lists a start with a higher incarnation than all others. */
 void lineage_add(struct lineage *lineage, struct greeting_mark start);
 
-/* The member starts again: its last start has ended with this record, unless it had ended before. */
+/* Call this when the member starts again. Its last start has ended with this record, unless it had
+ * ended before. */
 void lineage_close(struct lineage *lineage, decree_lsn lsn);
 
 /* Raises the floor. */

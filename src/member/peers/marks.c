@@ -11,7 +11,7 @@
 
 enum memo_kind { MEMO_LINEAGE = 1, MEMO_PEERS };
 
-/* When the present wait for the peers ends; UINT64_MAX: there is none. */
+/* Returns when the present wait for the peers ends, or UINT64_MAX if there is no such wait. */
 static uint64_t marks_wait_ends_ns(const struct marks *marks)
 {
     if (marks->has_heard)
@@ -21,7 +21,7 @@ static uint64_t marks_wait_ends_ns(const struct marks *marks)
     return marks->answers ? UINT64_MAX : marks->view->started_ns + marks->view->election_ns / 2;
 }
 
-/* Follows each change that gives the next turn work. */
+/* Call this after each change that gives the next turn work. */
 static void marks_plan(struct marks *marks)
 {
     marks->wake_ns = marks->lineage_due ? 0 : marks_wait_ends_ns(marks);
@@ -55,7 +55,7 @@ static void marks_read_peers(struct marks *marks, struct reader *reader)
     }
 }
 
-/* Returns the core's lsn of the memo; 0: there is no room now. */
+/* Returns the core's lsn of the memo, or 0 if there is no room now. */
 static decree_lsn marks_append(struct marks *marks, enum memo_kind kind)
 {
     struct decree_status status;

@@ -68,7 +68,7 @@ struct marks {
     bool has_lineage;                     /* while restoring: a memo follows the last start */
     bool lineage_due, peers_due;          /* a memo is to be appended */
     uint64_t peers_at_ns;                 /* the next memo of the peers waits until then */
-    decree_lsn peers_lsn;                 /* the core's lsn of the last one */
+    decree_lsn peers_lsn;                 /* the core's lsn of the last memo of the peers */
     bool is_listed;                       /* The lineage lists this start. */
     decree_lsn listed_lsn; /* the core's lsn of the memo that lists it; 0 until that is appended */
     bool gives_marks;      /* that memo is durable */
@@ -119,7 +119,7 @@ bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_
 /* Returns the latest mark of the peer, of whichever start, or all zeros. */
 struct peer_mark marks_of_peer(const struct marks *marks, decree_node_id id);
 
-/* Keep the mark, unless a later one is known. */
+/* These keep a peer's mark, unless a later one is known. */
 void marks_witness(struct marks *marks, struct peer_mark seen);
 void marks_on_stamp(struct marks *marks, decree_node_id id, struct stamp stamp);
 
@@ -128,7 +128,7 @@ void marks_on_stamp(struct marks *marks, decree_node_id id, struct stamp stamp);
 /* Notes whether any peer has answered this start, and whether all members have. */
 void marks_hear(struct marks *marks, bool any, bool all);
 
-/* The read MARKS_READ is complete. */
+/* Call this when the read MARKS_READ is complete. */
 void marks_on_read(struct marks *marks);
 
 void marks_turn(struct marks *marks);

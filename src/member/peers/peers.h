@@ -34,7 +34,8 @@ struct peer {
     bool is_unstarted_founder; /* by the latest roster */
     uint64_t heard_ns; /* when it was last heard; 0 if its port has refused a connection since */
     uint64_t greeted_ns;
-    uint64_t folder; /* from the roster, or else the first that it came with */
+    /* The peer's folder id, from the roster or else from its first greeting. */
+    uint64_t folder;
     decree_slot applied;
     /* This is its last greeting. Before the first one, only the contact is set. */
     struct greeting greeting;
@@ -63,7 +64,7 @@ static inline uint32_t peers_index(const struct peers *peers, decree_node_id id)
     return i;
 }
 
-/* NULL: unknown. */
+/* Returns NULL if the node is unknown. */
 static inline const struct peer *peers_find(const struct peers *peers, decree_node_id id)
 {
     uint32_t i = peers_index(peers, id);
@@ -95,16 +96,17 @@ static inline bool peers_is_partner(const struct peers *peers, const struct peer
 
 /* ---- peers.c: the table ---- */
 
-/* Returns the node, as a new stranger if it was unknown. NULL: there are too many. */
+/* Returns the node, as a new stranger if it was unknown. Returns NULL if there are too many
+ * strangers. */
 struct peer *peers_meet(struct peers *peers, decree_node_id id);
 
 /* Makes the peers those of the latest roster. Returns the seats of the members among them. */
 uint32_t peers_follow_roster(struct peers *peers);
 
-/* Once in a heartbeat. */
+/* Call this once in each heartbeat. */
 void peers_tick(struct peers *peers);
 
-/* Tells the marks which peers have answered. */
+/* Reports to the marks which peers have answered. */
 void peers_hear(struct peers *peers);
 
 /* Returns true if the heartbeat is the first that shows a release without greetings. */
@@ -115,15 +117,15 @@ void peers_on_unreachable(struct peers *peers, decree_node_id id);
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member);
 struct roster_health peers_health(const struct peers *peers);
 
-/* As engine_level(). *ret_member is 0 instead of NULL. */
+/* Works like engine_level(), but *ret_member is an id, and 0 instead of NULL. */
 enum feature_level peers_level(const struct peers *peers, decree_node_id *ret_member);
 
-/* The same without members that have never started. */
+/* Does the same, but ignores members that have never started. */
 enum feature_level peers_started_level(const struct peers *peers);
 
 /* ---- greet.c: the greetings ---- */
 
-/* Greets the peers that are due. own: what this node reports of itself to each. */
+/* Greets the peers that are due. `own` is what this node reports of itself to each. */
 void greet_turn(struct peers *peers, const struct greeting *own);
 
 /* Takes in a greeting, and the roster that came with it. Returns its sender if that is of this cluster and accepts

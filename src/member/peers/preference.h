@@ -45,21 +45,21 @@ struct preference {
     uint64_t handing_until_ns; /* its own hand-over may take effect until then */
 };
 
-/* Once in a heartbeat. */
+/* Call this once in each heartbeat. */
 void preference_tick(struct preference *preference);
 
 enum engine_rank preference_rank_of(const struct preference *preference, decree_node_id id);
 
-/* Asks a member to take over. is_requested: somebody wants that very member to lead. */
+/* Asks a member to take over. is_requested says that somebody wants that very member to lead. */
 void preference_hand_over(struct preference *preference, decree_node_id to, bool is_requested);
 
-/* The leader asks this node to take over. */
+/* Handles the leader's request that this node take over. */
 void preference_on_hand_over(struct preference *preference, decree_node_id from, bool is_requested);
 
-/* As engine_choose_own_lead(). */
+/* Works like engine_choose_own_lead(). */
 bool preference_choose_own_lead(struct preference *preference);
 
-/* Somebody wants this node to lead, whatever its rank. */
+/* Records that somebody wants this node to lead, whatever its rank. */
 void preference_keep_lead(struct preference *preference);
 
 #endif

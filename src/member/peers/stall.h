@@ -37,7 +37,7 @@ struct stall {
     bool is_announced; /* this node leads, and its slots are stalled */
 };
 
-/* Once in a heartbeat. */
+/* Call this once in each heartbeat. */
 void stall_tick(struct stall *stall);
 
 /* Returns true if this member or its leader is stalled. Progress ends a stall at once. */

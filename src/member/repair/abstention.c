@@ -2,7 +2,9 @@
 /* abstention.c -- see abstention.h. */
 #include "abstention.h"
 
-#define STUCK_ELECTIONS 2u /* timeouts, in which a state or a repair may still come */
+/* Peers count as stuck after this many election timeouts. Until then, a state or a repair may still
+ * arrive. */
+#define STUCK_ELECTIONS 2u
 
 void abstention_on_lack(struct abstention *abstention, decree_node_id peer)
 {

@@ -29,7 +29,8 @@ struct abstention {
 
 void abstention_on_lack(struct abstention *abstention, decree_node_id peer);
 
-/* Once in a heartbeat. Returns one of the peers if the member begins to abstain; else 0. */
+/* Call this once in each heartbeat. Returns one of the peers if the member begins to abstain; else
+ * 0. */
 decree_node_id abstention_turn(struct abstention *abstention, bool is_damaged);
 
 #endif

@@ -7,8 +7,9 @@
 
 #include "array.h"
 
-#define COMMAND_BYTES 128u             /* of memory, beside its value */
-#define TURN_BYTES (UINT64_C(1) << 18) /* are applied in one turn */
+#define COMMAND_BYTES 128u             /* a command's memory besides its value */
+#define TURN_BYTES (UINT64_C(1) << 18) /* one turn applies about this much */
+/* A command that the machine still holds is offered again after this time. */
 #define AGAIN_NS UINT64_C(10000000)
 
 void holder_add(struct holder *holder, decree_slot slot, struct decree_value *value)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* holder.h -- decided commands that wait for a damaged machine (machine_exchange.h), in their order.
+/* holder.h -- a queue of decided commands that wait until a damaged machine is repaired (machine_exchange.h).
  *
- * The member still votes meanwhile, so a cluster goes on even if all its machines wait. But machine and core do not
- * belong to the same slot: the member answers no request, and saves, compares and gives no state. Its journal is
+ * The member still votes meanwhile, so a cluster keeps deciding even if all its machines wait. But the machine is
+ * behind the core, so the member answers no request, and does not save, compare or send its state. Its journal is
  * therefore not cut, and a restart finds all these commands again.
  */
 #ifndef DECREE_MEMBER_HOLDER_H
@@ -10,11 +10,12 @@
 
 #include "part.h"
 
-#define HOLDER_BYTES_MAX (UINT64_C(64) << 20) /* then the member takes no new command */
+/* With more bytes in the queue, the member accepts no new command. */
+#define HOLDER_BYTES_MAX (UINT64_C(64) << 20)
 
 struct held_command {
     decree_slot slot;
-    struct decree_value *value; /* with a reference */
+    struct decree_value *value; /* the queue holds a reference */
 };
 
 struct holder {
@@ -24,15 +25,16 @@ struct holder {
     struct held_command *commands;
     size_t first, end, room;
     uint64_t bytes;
-    uint64_t next_ns;  /* of the next attempt */
-    uint64_t leave_ns; /* when a leader asks another member to lead; 0: not set */
-    bool has_failed;   /* a command is lost for lack of memory */
+    uint64_t next_ns; /* the time of the next attempt to apply */
+    /* The time at which a leader asks another member to lead, or 0 if it is not set. */
+    uint64_t leave_ns;
+    bool has_failed; /* a command is lost for lack of memory */
 };
 
 void holder_add(struct holder *holder, decree_slot slot, struct decree_value *value);
 
-/* Offers some commands to the machine, and drops those up to the view's machine_slot. Returns the slot of the first
- * one that still waits; 0: none does. */
+/* Offers some commands to the machine, and drops those up to the view's machine_slot. Returns the
+ * slot of the first one that still waits, or 0. */
 decree_slot holder_turn(struct holder *holder);
 
 void holder_release(struct holder *holder);

@@ -11,12 +11,18 @@
 #include "register_members.h"
 #include "repair.h"
 
-#define DOUBLINGS_MAX 3u     /* of the time between two sendings of a question */
-#define RENEWAL_ELECTIONS 2u /* a survey is cheaper for the others, so it has this head start */
+/* The time between two sendings of a question doubles at most this often. */
+#define DOUBLINGS_MAX 3u
+/* A renewal is requested only after this many election timeouts. A survey gets this head start
+ * because it is cheaper for the other members. */
+#define RENEWAL_ELECTIONS 2u
+/* An unfinished repair is reported at most once in this many election timeouts. */
 #define REPORT_ELECTIONS 5u
-#define ERAS_UNSEEN 1024u /* a peer may have fenced the registers with an era beyond the roster's */
+/* A recovery skips this many eras, because a peer may have fenced the registers with an era beyond
+ * the roster's. */
+#define ERAS_UNSEEN 1024u
 
-/* A LEARN or an ADOPT. Returns false if there is no room now. */
+/* Steps the core with a LEARN or an ADOPT event. Returns false if there is no room now. */
 static bool survey_step(struct repair *repair, enum decree_event_type type,
                         const struct decree_pvalue *pvalue)
 {
@@ -58,7 +64,8 @@ static int salvaged_votes_compare(const void *left, const void *right)
     return ballot_compare(b->ballot, a->ballot);
 }
 
-/* The vote in the highest ballot of the first slot from this one on that has any; NULL: none. */
+/* Finds the first slot from this one on that has a salvaged vote, and returns its vote with the
+ * highest ballot. Returns NULL if there is no such slot. */
 static const struct decree_pvalue *salvaged_votes_from(const struct salvaged_votes *salvaged,
                                                        decree_slot slot)
 {
@@ -146,8 +153,8 @@ bool repair_can_recover(const struct repair *repair)
     return repair->view->applied > 0 || (first != NULL && first->slot == 1);
 }
 
-/* The first whole configuration after the slot that is not outdated. After the last one, the latest roster
- * stands for it. */
+/* Finds the first intact configuration after the slot that is not outdated. If none is left, it
+ * makes one from the latest roster. */
 static void repair_next_configuration(struct repair *repair, decree_slot slot,
                                       struct decree_members *next)
 {
@@ -377,7 +384,7 @@ static void survey_send(struct repair *repair, struct survey *survey)
                                                               &survey->sendings, DOUBLINGS_MAX);
 }
 
-/* first: 0 for the bounds. */
+/* Starts a new question about the slots from `first` on. With 0, it asks for the bounds. */
 static void survey_put_question(struct repair *repair, struct survey *survey, decree_slot first)
 {
     const struct roster *roster = &repair->view->standing.roster;
@@ -443,7 +450,8 @@ static bool survey_take_next(struct repair *repair, struct survey *survey)
     return survey->missing != survey->next;
 }
 
-/* All have answered. Slots that a member has applied come by catch-up (follow.h). */
+/* Takes over a page of votes, once all members have answered. Slots that a member has applied come
+ * by catch-up (follow.h). */
 static void survey_take_page(struct repair *repair, struct survey *survey)
 {
     struct decree_pvalue promise = {.ballot = survey->promised};
@@ -506,7 +514,7 @@ static bool repair_is_renewed(const struct repair *repair)
 
 /* ---- the end of the doubt ---- */
 
-/* Begins their repair. Returns true when it is complete. */
+/* Begins the repair of the registers, if necessary. Returns true when it is complete. */
 static bool repair_registers(struct repair *repair)
 {
     struct register_core *registers = repair->registers;
@@ -518,7 +526,7 @@ static bool repair_registers(struct repair *repair)
     return registers->core == NULL || registers_are_repaired(registers->core);
 }
 
-/* Returns the event that will report the end; 0: the doubt stays for now. */
+/* Returns the event that will report the end, or 0 while the doubt continues. */
 static enum engine_event_type repair_work(struct repair *repair)
 {
     const struct standing *standing = &repair->view->standing;

@@ -25,13 +25,14 @@
 
 #include "peers.h"
 
-#define SURVEY_SLOTS 1024u /* in one page */
+#define SURVEY_SLOTS 1024u /* one answer covers at most this many slots */
 
-struct salvaged_votes { /* what the whole records of a damaged journal show of the log */
+struct salvaged_votes { /* what the intact records of a damaged journal show */
     struct decree_pvalue *votes;
     size_t count, room;
     struct decree_ballot promised;
-    decree_slot decided; /* all slots up to it are; the deciding votes may be among the lost ones */
+    /* All slots up to this one are decided. The deciding votes may be among the lost ones. */
+    decree_slot decided;
     decree_slot last;
 };
 
@@ -43,19 +44,21 @@ enum survey_state {
 
 struct survey { /* all zero: not begun */
     enum survey_state state;
-    uint64_t epoch; /* of the roster whose members are asked */
+    uint64_t epoch; /* the epoch of the roster whose members are asked */
     struct decree_ballot promised;
     decree_slot decided, last;
-    decree_slot damaged_last[DECREE_MEMBERS_MAX]; /* of each member in doubt; else 0 */
-    decree_slot next;                             /* the first slot that is not taken over yet */
-    decree_slot missing;                          /* it has no vote left; 0: none */
+    /* For each member in doubt, the last slot of its damaged journal. It is 0 for the others. */
+    decree_slot damaged_last[DECREE_MEMBERS_MAX];
+    decree_slot next;    /* the first slot that is not taken over yet */
+    decree_slot missing; /* a slot that has no vote left, or 0 */
 
-    uint64_t question; /* its number; 0: none is open */
+    uint64_t question; /* the number of the open question, or 0 */
     uint32_t waiting;  /* members that have not answered, as a set */
     uint32_t sendings;
     uint64_t again_ns;
-    decree_slot ahead;      /* a member has applied up to here, and reports no votes there */
-    decree_slot first, end; /* of the slots that all answers cover */
+    /* A member has applied the slots up to this one, and reports no votes for them. */
+    decree_slot ahead;
+    decree_slot first, end; /* the range of slots that all answers cover */
     struct decree_pvalue votes[SURVEY_SLOTS];
 };
 
@@ -70,16 +73,20 @@ struct repair {
     struct salvaged_votes salvaged;
     struct survey survey;
     bool repairs_registers;
-    enum engine_event_type
-        end; /* reports how the doubt ends, once that is durable; 0: it stays for now */
+    /* The event that will report the end of the doubt, once that is durable. It is 0 while the
+     * doubt continues. */
+    enum engine_event_type end;
     uint64_t reported_ns;
     struct engine_recovery recovery;
-    uint64_t identity;    /* of a recovered cluster, once its roster is decided */
-    decree_slot searched; /* recovery: no salvaged configuration below it is still to come */
-    struct roster next;   /* of that cluster */
+    /* The identity of a recovered cluster, once its roster is decided. */
+    uint64_t identity;
+    /* In a recovery, the search for salvaged configurations has reached this slot. */
+    decree_slot searched;
+    struct roster next; /* the roster of the recovered cluster */
 };
 
-/* Any member answers a survey. votes has room for SURVEY_SLOTS; the answer borrows it, and the values. */
+/* Answers a survey; every member does that. `votes` has room for SURVEY_SLOTS; the answer borrows
+ * it, and the values. */
 struct survey_answer repair_answer(const struct repair *repair, struct survey_ask ask,
                                    struct decree_pvalue *votes);
 
@@ -88,11 +95,12 @@ void repair_release(struct repair *repair);
 
 /* ---- while the node is in doubt or recovering ---- */
 
-/* Before the first record, and when the end is durable. */
+/* Call the first before the first record is restored, and the second when the end of the doubt is
+ * durable. */
 void repair_begin(struct repair *repair);
 void repair_finish(struct repair *repair);
 
-/* As engine_salvage() and engine_salvage_end(). */
+/* These implement engine_salvage() and engine_salvage_end(). */
 int repair_salvage(struct repair *repair, const struct decree_record *record);
 void repair_salvage_end(struct repair *repair, decree_slot last_slot);
 
@@ -103,7 +111,7 @@ void repair_on_answer(struct repair *repair, decree_node_id from,
                       const struct survey_answer *answer);
 bool repair_wants_renewal(const struct repair *repair);
 
-/* Until the end is known. */
+/* Call this in each turn until repair->end is set. */
 void repair_turn(struct repair *repair);
 
 #endif

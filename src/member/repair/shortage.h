@@ -18,45 +18,48 @@
 
 #include <decree/paxos.h>
 
-/* A shorter pause is usual while a checkpoint frees room. This is also the time between two questions for a state. */
+/* A pause counts as a shortage after this time; a shorter one is usual while a checkpoint frees
+ * room. This is also the time between two requests for a state. */
 #define SHORTAGE_WAIT_NS UINT64_C(2000000000)
 
-/* A peer's state counts as proved for so long after the peer has shown it. */
+/* A peer's state counts as proved for this long after the peer has shown it. */
 #define SHORTAGE_PROOF_NS UINT64_C(10000000000)
 
-/* Commands up to the first size may take the second in all, although there is no room. They may be the deletions that make some. */
+/* Even without room, the member accepts commands of up to SHORTAGE_SMALL_BYTES, until they add up
+ * to SHORTAGE_GRACE_BYTES. They may be the deletions that make room. */
 #define SHORTAGE_SMALL_BYTES (UINT64_C(16) << 10)
 #define SHORTAGE_GRACE_BYTES (UINT64_C(1) << 20)
 
-struct shortage_room {      /* as the owner has measured it, in bytes */
-    uint64_t command_bytes; /* The peers' commands may take so much more. */
+struct shortage_room {      /* the owner's measurement, in bytes */
+    uint64_t command_bytes; /* The peers' commands may take this much more. */
     uint64_t beside_bytes;  /* A stream of this size fits beside the present state. */
-    uint64_t instead_bytes; /* A whole state of this size fits in the place of it. */
-    bool is_tight;          /* Checkpoints come early, to free room. */
-    bool is_stuck;          /* The journal waits for space. */
+    /* A whole state of this size fits if the present one is deleted first. */
+    uint64_t instead_bytes;
+    bool is_tight; /* Checkpoints come early, to free room. */
+    bool is_stuck; /* The journal waits for space. */
 };
 
-/* The sets have a bit for the index of each seat, which is the seat less 1. */
+/* In these sets, the member in seat n has bit n - 1. */
 struct shortage_peers {
     uint32_t able;   /* the other voters that are heard, and can vote */
     uint32_t ahead;  /* the peers that can give a stream, and have applied more than this member */
-    uint32_t level;  /* those that have applied as much */
-    uint32_t quorum; /* so many voters can elect a leader and decide */
-    bool is_needed;  /* This member is a voter, and the able ones are no quorum. */
+    uint32_t level;  /* the peers that can give a stream, and have applied exactly as much */
+    uint32_t quorum; /* this many voters can elect a leader and decide */
+    bool is_needed;  /* This member is a voter, and the `able` ones are not a quorum without it. */
 };
 
 enum shortage_verdict { SHORTAGE_TAKE = 1, SHORTAGE_DECLINE, SHORTAGE_GIVE_UP };
 
-struct shortage { /* begins as all zero, and then bounds nothing */
+struct shortage { /* begins as all zero, and then limits nothing */
     bool is_measured;
     struct shortage_room room;
-    uint64_t admitted_bytes; /* of all commands of peers */
-    uint64_t limit_bytes;    /* for that number */
-    uint64_t grace_bytes;    /* that small commands have taken beyond the limit */
+    uint64_t admitted_bytes; /* the total size of the commands accepted from peers */
+    uint64_t limit_bytes;    /* the limit for admitted_bytes */
+    uint64_t grace_bytes;    /* what small commands have taken beyond the limit */
 
     bool is_paused;
     uint64_t paused_ns;
-    uint64_t lacked_bytes; /* The pause ends when there is room for so many. */
+    uint64_t lacked_bytes; /* The pause ends when there is room for this many bytes. */
 
     uint32_t asked_seat; /* the index of the peer that was asked last */
     uint64_t ask_ns;     /* the earliest time of the next question */
@@ -67,14 +70,15 @@ struct shortage { /* begins as all zero, and then bounds nothing */
     bool gives_up;                                /* step 3 is due */
 };
 
-/* The measurement began when shortage->admitted_bytes had the value `admitted`. */
+/* Reports a measurement. It began when shortage->admitted_bytes had the value `admitted`. */
 void shortage_on_room(struct shortage *shortage, const struct shortage_room *room,
                       uint64_t admitted, uint64_t now_ns);
 
 /* Returns true, and counts the commands, if there is room for them and no pause. Otherwise shortage_admits() decides. */
 bool shortage_admits_at_once(struct shortage *shortage, uint64_t bytes);
 
-/* Returns false if the message must be dropped. is_vote: its commands are not decided yet. */
+/* Returns false if the message must be dropped. is_vote says that its commands are not decided
+ * yet. */
 bool shortage_admits(struct shortage *shortage, const struct shortage_peers *peers, uint64_t bytes,
                      bool is_vote, uint64_t now_ns);
 
@@ -82,18 +86,21 @@ bool shortage_admits(struct shortage *shortage, const struct shortage_peers *pee
  * checkpoint would write the vote again. */
 bool shortage_shuns_gaps(const struct shortage *shortage, const struct shortage_peers *peers);
 
-/* Returns true if the pause lasts, and the cluster goes on without this member. */
+/* Returns true if the pause has lasted for SHORTAGE_WAIT_NS, and the cluster continues without this
+ * member. */
 bool shortage_is_on(const struct shortage *shortage, const struct shortage_peers *peers,
                     uint64_t now_ns);
 
-/* Returns true if the peer in shortage->asked_seat is to be asked for its state now; for all of it if asks_whole is set. */
+/* Returns true if the caller should now ask the peer in shortage->asked_seat for its state. If
+ * asks_whole is set, it must ask for the whole state. */
 bool shortage_asks(struct shortage *shortage, const struct shortage_peers *peers, uint64_t now_ns);
 
-/* The peer with this seat's index has begun a stream of this size. is_whole: it is a whole state that contains this member's. */
+/* Decides about a stream of this size that a peer has begun. `seat` is the peer's seat minus 1.
+ * is_whole says that the stream is a whole state which contains this member's. */
 enum shortage_verdict shortage_judge(struct shortage *shortage, const struct shortage_peers *peers,
                                      uint32_t seat, uint64_t bytes, bool is_whole, uint64_t now_ns);
 
-/* The member has taken a peer's state. */
+/* Call this when the member has taken a peer's state. */
 void shortage_on_state(struct shortage *shortage);
 
 #endif

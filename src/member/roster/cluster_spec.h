@@ -16,7 +16,7 @@
 #include "roster.h"
 #include "sentence.h"
 
-#define CLUSTER_NAME_BYTES 254u /* with the zero at the end */
+#define CLUSTER_NAME_BYTES 254u /* including the terminating zero */
 #define CLUSTER_HOST_BYTES 254u
 #define CLUSTER_IDENTITY_BYTES 128u
 #define CLUSTER_ADDRESS_BYTES (CLUSTER_HOST_BYTES + sizeof("https://[]:65535"))
@@ -29,7 +29,7 @@ struct cluster_member {
     char name[CLUSTER_NAME_BYTES];
     char host[CLUSTER_HOST_BYTES]; /* without brackets */
     uint16_t port;                 /* 0: it has no address */
-    bool is_https;                 /* it is never called without TLS */
+    bool is_https;                 /* the member is never contacted without TLS */
     char more_urls
         [CLUSTER_MORE_URLS_BYTES]; /* further addresses, each behind a comma; mostly empty */
 };
@@ -64,7 +64,7 @@ void cluster_member_contact(const struct cluster_member *member,
 /* Writes "host:port" or "https://host:port" into CLUSTER_ADDRESS_BYTES. */
 void cluster_address_write(const char *host, uint16_t port, bool is_https, char *ret_text);
 
-/* The id of the member with that name; 0: there is none. */
+/* Returns the id of the member with that name, or 0. */
 decree_node_id cluster_spec_find(const struct cluster_spec *spec, const char *name);
 
 /* Returns the member's name for log lines, or "?" for an unknown id. */
@@ -76,7 +76,8 @@ const char *cluster_spec_name(const struct cluster_spec *spec, decree_node_id id
 uint64_t cluster_spec_id(const struct cluster_spec *spec, const char *token,
                          uint32_t prepare_quorum, uint32_t vote_quorum);
 
-/* The same as text, for data directories; returns the number. A quorum of 0 is a majority. ret_text has CLUSTER_IDENTITY_BYTES. */
+/* Writes that id as text for data directories, and returns it as a number. A quorum of 0 means a
+ * majority. ret_text has CLUSTER_IDENTITY_BYTES. */
 uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *token,
                                uint32_t prepare_quorum, uint32_t vote_quorum, char *ret_text);
 

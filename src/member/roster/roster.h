@@ -47,10 +47,12 @@ enum feature_level {
 };
 
 struct roster_contact {           /* texts have no control characters */
-    char name[ROSTER_NAME_BYTES]; /* empty: the member brings it when it starts */
+    char name[ROSTER_NAME_BYTES]; /* if empty, the member supplies it when it starts */
     char host[ROSTER_HOST_BYTES]; /* without brackets */
     uint16_t port;                /* 0: no address */
-    char urls[ROSTER_URLS_BYTES]; /* as an operator gave them, with commas; empty: host and port */
+    /* The URLs as an operator gave them, separated by commas. If this is empty, host and port
+     * apply. */
+    char urls[ROSTER_URLS_BYTES];
 };
 
 enum roster_member_flag {
@@ -113,13 +115,13 @@ static inline uint32_t roster_seat(decree_node_id id)
     return id % ROSTER_SEATS;
 }
 
-/* The member in a set of seats. */
+/* Returns the member's bit in a set of seats. */
 static inline uint32_t roster_seat_bit(decree_node_id id)
 {
     return UINT32_C(1) << roster_seat(id);
 }
 
-/* The epoch that has added the member; 0 for a founder. */
+/* Returns the epoch that has added the member, or 0 for a founder. */
 static inline uint32_t roster_added_in(decree_node_id id)
 {
     return id / ROSTER_SEATS;
@@ -136,11 +138,11 @@ void roster_init(struct roster *roster, uint32_t founders, struct roster_quorums
 /* Copies a roster more cheaply than an assignment does. */
 void roster_copy(struct roster *roster, const struct roster *from);
 
-/* NULL: no such member. The second function does not find removed ones. */
+/* These return NULL if there is no such member. The second function does not find removed ones. */
 const struct roster_member *roster_find(const struct roster *roster, decree_node_id id);
 const struct roster_member *roster_find_public(const struct roster *roster, uint64_t public_id);
 
-/* The members with one of these flags, as a set: bit i stands for members[i]. */
+/* Returns the members with one of these flags as a set, in which bit i stands for members[i]. */
 uint32_t roster_set(const struct roster *roster, uint32_t flags);
 
 /* Returns true if the node was a member, and takes no part any more. */
@@ -156,7 +158,7 @@ struct roster_quorums roster_quorum_sizes(struct roster_quorums quorums, uint32_
 bool roster_quorums_fit(struct roster_quorums quorums, uint32_t voters);
 uint32_t roster_quorums_need(struct roster_quorums quorums, uint32_t voters);
 
-/* The roster as the cores of node self count it. */
+/* Converts the roster to the membership by which the cores of node `self` count. */
 void roster_membership(const struct roster *roster, decree_node_id self,
                        struct membership *ret_membership);
 

@@ -90,7 +90,8 @@ static bool edit_check_running(const struct edit *edit, uint32_t set, uint32_t v
            roster_refuse(edit->outcome, ROSTER_REFUSED_UNHEALTHY);
 }
 
-/* The same for members that have ever run. A founder has its name from the beginning, so it counts. */
+/* Does the same for members that have ever run. A founder has its name from the beginning, so it
+ * counts. */
 static bool edit_check_started(const struct edit *edit, uint32_t set, uint32_t voters)
 {
     uint32_t started = roster_set(edit->next, ROSTER_STARTED);
@@ -283,7 +284,8 @@ static bool edit_replace(struct edit *edit, uint32_t index)
 
 /* ---- all members ---- */
 
-/* The present member that the contact stands for, as a set; 0: it is a new one. */
+/* Returns the present member that the contact refers to, as a set with one bit. Returns 0 for a new
+ * member. */
 static uint32_t edit_match(const struct edit *edit, const struct roster_contact *contact)
 {
     for (uint32_t i = 0; i < edit->next->count; i++) {
@@ -432,8 +434,8 @@ void roster_begin_move(struct roster *next)
             next->members[i].flags |= ROSTER_WAS_VOTER;
 }
 
-/* The voters after the next step, as a set; 0: no step is due. While nothing else changes, a learner does
- * not wait for slower ones. */
+/* Returns the set of voters after the next step, or 0 if no step is due. While nothing else
+ * changes, a learner does not wait for slower ones. */
 static uint32_t roster_due_voters(const struct roster *next, struct roster_health health)
 {
     uint32_t joining = roster_set(next, ROSTER_JOINING), leaving = roster_set(next, ROSTER_LEAVING);

@@ -101,7 +101,7 @@ bool roster_advance(struct roster *next, struct roster_health health);
 /* Returns true if too few of the former voters run for the move to end. */
 bool roster_is_stuck(const struct roster *roster, struct roster_health health);
 
-/* The former voters that a stuck move waits for, as a set; 0: it is not stuck. */
+/* Returns the set of former voters that a stuck move waits for, or 0 if the move is not stuck. */
 uint32_t roster_awaited(const struct roster *roster, struct roster_health health);
 
 void roster_settle(struct roster *next);
@@ -109,7 +109,7 @@ void roster_settle(struct roster *next);
 /* Drops a set of members. */
 void roster_drop(struct roster *next, uint32_t set);
 
-/* The members that have these seats, as a set. */
+/* Returns the members that have these seats, as a set. */
 uint32_t roster_set_of_seats(const struct roster *roster, uint32_t seats);
 
 #endif

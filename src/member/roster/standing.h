@@ -45,13 +45,13 @@ struct standing {
 /* Returns false if the node may have had the only copy of a vote or promise that counted. */
 bool standing_can_repair(const struct standing *standing);
 
-/* The node has lost records. This must be durable before its journal is set aside. */
+/* Records that the node has lost records. This must be durable before its journal is set aside. */
 void standing_doubt(struct standing *standing);
 
 /* Returns true if the doubt leaves the registers too few incarnations. No engine may start then. */
 bool standing_is_spent(const struct standing *standing);
 
-/* NULL without memory. */
+/* Returns NULL without memory. */
 struct decree_value *standing_encode(const struct standing *standing);
 
 /* Errors, after which the standing is undefined: VERSION, CORRUPT. */

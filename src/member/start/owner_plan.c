@@ -22,7 +22,8 @@ static enum owner_verdict take_alone(struct owner_plan *plan, const struct owner
     return exists(&flags->alone) ? OWNER_IS_KNOWN : OWNER_LACKS_ADDRESS;
 }
 
-/* As in etcd, a folder starts under a new name. The name of another member rather shows a start with the wrong folder. */
+/* As in etcd, a folder may start under a new name. But the name of another member more likely means
+ * a start with the wrong folder. */
 static bool is_renamed(const struct owner_flags *flags, const struct folder_members *known)
 {
     decree_node_id namesake = flags->given_name != NULL
@@ -33,7 +34,8 @@ static bool is_renamed(const struct owner_flags *flags, const struct folder_memb
            (flags->forces_new_cluster || (namesake == 0 && !flags->has_own_founder_flags));
 }
 
-/* Only clients see a new name. The start compares any other with that of the folder. */
+/* After a renaming, only clients see the new name. Any other given name is compared with the
+ * folder's by the start. */
 static void take_folder_members(struct owner_plan *plan, const struct owner_flags *flags,
                                 const struct folder_members *known)
 {
@@ -73,7 +75,8 @@ static enum owner_verdict plan_inherited(struct owner_plan *plan, const struct o
 
 /* ---- a restored folder ---- */
 
-/* A restore that was told of no members makes a cluster of one in etcd. A member that once joined still has the flags of that day. */
+/* In etcd, a restore without a list of members makes a cluster of one. But a member that once
+ * joined a cluster may still have the flags for joining. */
 static enum owner_verdict plan_restored_alone(struct owner_plan *plan,
                                               const struct owner_flags *flags,
                                               enum owner_verdict verdict)

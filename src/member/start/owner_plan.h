@@ -20,22 +20,24 @@
 
 struct folder_members {
     struct cluster_spec cluster;
-    decree_node_id self; /* the place of the folder's member in it */
-    bool have_identity;  /* so the other members recognise the folder */
-    bool have_changed;   /* the settings of the founders are outdated */
+    decree_node_id self; /* the place of the folder's own member in `cluster` */
+    /* The cluster has an identity, so the other members recognise the folder. */
+    bool have_identity;
+    /* The members have changed, so the settings of the founders are outdated. */
+    bool have_changed;
 };
 
 /* Each list has self 0 if it cannot be used. */
 struct owner_flags {
-    const char *given_name;       /* NULL: no flag has one */
-    const char *name;             /* the same, or the default; may be NULL */
-    const char *name_for_dns;     /* the same, and never NULL */
+    const char *given_name;       /* NULL if no flag gives a name */
+    const char *name;             /* given_name or the default; may be NULL */
+    const char *name_for_dns;     /* the name for the DNS lookup; never NULL */
     struct folder_members listed; /* the members of the list; without a list, this member alone */
     struct folder_members alone;  /* this member alone */
     bool has_list;
-    bool list_is_exact;     /* `member add` has printed it */
-    bool list_excludes_dns; /* it says more than etcd's default */
-    bool joins;             /* by decree's flag or by etcd's */
+    bool list_is_exact;     /* the list was printed by `member add` */
+    bool list_excludes_dns; /* the list is more than etcd's default */
+    bool joins;             /* decree's or etcd's flag asks to join */
     bool asks_dns, is_replica, forces_new_cluster;
     bool is_offline; /* the caller restores into the folder, and does not start from it */
     /* These are given with decree's own options, and not with etcd's. */
@@ -44,21 +46,22 @@ struct owner_flags {
 
 /* Each list has self 0 if the folder lacks it. */
 struct owner_folder {
-    struct folder_members known;    /* from the journal */
-    struct folder_members founders; /* from a restore */
-    struct folder_members heirs;    /* of an etcd, as they have agreed before their first start */
+    struct folder_members known;    /* the members that the journal names */
+    struct folder_members founders; /* the members that a restore has named */
+    /* The members that take over an etcd cluster, as they agreed before their first start. */
+    struct folder_members heirs;
     bool has_data;
     bool awaits_members;     /* it was restored without a list, and has not started yet */
     bool is_nested;          /* it was made with etcd's flags */
-    bool is_inherited;       /* it was etcd's */
-    bool awaits_inheritance; /* ... and the heirs have not agreed yet */
-    bool heirs_are_running;  /* so this member joins them */
+    bool is_inherited;       /* the folder was etcd's */
+    bool awaits_inheritance; /* it was etcd's, and the heirs have not agreed yet */
+    bool heirs_are_running;  /* the other heirs run, so this member joins them */
 };
 
 enum owner_verdict {
     OWNER_IS_KNOWN = 1,  /* The plan has the members. */
-    OWNER_IS_REPLICA,    /* The flags of --auto-join have them. */
-    OWNER_IS_IN_DNS,     /* The caller looks them up. */
+    OWNER_IS_REPLICA,    /* The flags of --auto-join name the members. */
+    OWNER_IS_IN_DNS,     /* The caller must look the members up in the DNS. */
     OWNER_LACKS_LIST,    /* The start needs flags.listed, which cannot be used. */
     OWNER_LACKS_ADDRESS, /* The start needs flags.alone, which cannot be used. */
     OWNER_IS_AMBIGUOUS   /* The flags name both a list and the DNS. */
@@ -67,8 +70,8 @@ enum owner_verdict {
 struct owner_plan {
     struct cluster_spec cluster;
     decree_node_id self;
-    const char
-        *public_name; /* that clients see; borrowed from the flags; NULL: the name in cluster */
+    /* The name that clients see, borrowed from the flags. NULL means the name in `cluster`. */
+    const char *public_name;
     bool join, join_exactly; /* see host_members.h */
     bool prefers_advertised; /* the cluster may have an earlier address of this member */
     bool has_founders_token; /* the token of the restore counts, and not that of the flags */

@@ -19,7 +19,7 @@ static int replica_expand(const char *pattern, uint32_t number, struct cluster_m
     size_t size = 0;
     int error;
 
-    /* The number is no longer than its mark. */
+    /* The number is not longer than the mark that it replaces. */
     assert(strlen(pattern) < sizeof(text));
     for (const char *at = pattern; *at != '\0';) {
         if (strncmp(at, REPLICA_MARK, strlen(REPLICA_MARK)) == 0) {
@@ -65,7 +65,8 @@ static bool replica_is_at(const struct cluster_member *entry, const struct roste
            strcasecmp(entry->host, member->contact.host) == 0;
 }
 
-/* The replica at the member's address, as a set; 0: there is none. */
+/* Returns the replica at the member's address as a set with one bit, or 0 if no replica is
+ * there. */
 static uint32_t replica_of(const struct replicas *replicas, const struct roster_member *member)
 {
     for (uint32_t i = 0; i < replicas->all.count; i++)
@@ -74,7 +75,8 @@ static uint32_t replica_of(const struct replicas *replicas, const struct roster_
     return 0;
 }
 
-/* The member that has the replica's address. One that has given it up counts only if its successor was called off. */
+/* Returns the member that has the replica's address. A replaced member counts only if its successor
+ * has been removed again. */
 static const struct roster_member *replica_find(const struct cluster_member *entry,
                                                 const struct roster *roster)
 {
@@ -140,7 +142,7 @@ static uint32_t replicas_below(const struct replicas *replicas, uint32_t end)
     return (1u << (end < replicas->all.count ? end : replicas->all.count)) - 1;
 }
 
-/* These must all answer before a founding. */
+/* Returns the replicas that must all answer before a cluster is founded. */
 static uint32_t round_needed(const struct replica_round *round)
 {
     return (replicas_below(round->replicas, round->replicas->count) | round->known) &
@@ -192,7 +194,8 @@ void replica_round_hear(struct replica_round *round, uint32_t number, const uint
     start_hear(&joining, &round->answer, &round->peers);
 }
 
-/* Writes into NAMES_BYTES, and returns them. What does not fit is cut off. */
+/* Writes the names of the set into `text`, which has NAMES_BYTES, and returns it. Names that do not
+ * fit are cut off. */
 static const char *round_names(const struct replica_round *round, uint32_t set, char *text)
 {
     size_t used = 0;
@@ -231,8 +234,8 @@ static enum replica_step round_without_cluster(const struct replica_round *round
     return REPLICA_WAIT;
 }
 
-/* A minority may have an outdated roster, with a place that this replica has used before it lost its data. Voters that
- * are no replicas cannot be asked. */
+/* A minority may have an outdated roster, with a place that this replica has used before it lost
+ * its data. Voters that are not replicas cannot be asked. */
 static bool round_hears_quorum(const struct replica_round *round, char *reason)
 {
     const struct roster *roster = &round->peers.latest;

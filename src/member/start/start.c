@@ -9,7 +9,7 @@
 #include "members_file.h"
 #include "salvage.h"
 
-/* error: 0, or that of a call that has described it in start->failure. */
+/* `error` is 0, or comes from a call that has described it in start->failure. */
 static int check_file(struct start *start, int error)
 {
     start->failure.code = error;
@@ -88,7 +88,8 @@ static int stop_at_record(void *context, const struct decree_record *record)
     return DECREE_FULL;
 }
 
-/* A disk that fails shows nothing: the folder would pass for that of a founder from an earlier release. */
+/* Finds out whether the folder has ever been used. A disk error must refuse the start, or the
+ * folder would pass for that of a founder from an earlier release. */
 static int find_use(struct start *start)
 {
     const struct identity *identity = &start->facts.identity;
@@ -220,7 +221,7 @@ static int load_some(void *context, const uint8_t *data, size_t size, uint64_t b
     return start->load_error;
 }
 
-/* The state of an earlier run, which replaces the beginning of the journal. */
+/* Loads the state of an earlier run, which replaces the beginning of the journal. */
 static int load_checkpoint(struct start *start)
 {
     uint64_t bytes;
@@ -282,7 +283,8 @@ static int keep_members(struct start *start, const struct journal_members *membe
     return check_file(start, error);
 }
 
-/* A recovery is noted only when it is known to be possible. Until then the peers can still repair the member. */
+/* A recovery is stored in the standing only when it is known to be possible. Until then the peers
+ * can still repair the member. */
 static int keep_standing(struct start *start)
 {
     struct standing *standing = &start->plan.standing;
@@ -296,7 +298,8 @@ static int keep_standing(struct start *start)
                                     : keep_members(start, &members);
 }
 
-/* The standing notes this only afterwards, so an interrupted start repeats it. */
+/* Sets all files aside. The standing records that only afterwards, so an interrupted start repeats
+ * it. */
 static int set_all_aside(struct start *start)
 {
     int error;
@@ -310,8 +313,8 @@ static int set_all_aside(struct start *start)
     return error != 0 ? error : lock_disk(start);
 }
 
-/* The doubt is durable first, because the folder looks whole afterwards. A lost standing stays lost: an ordinary
- * start must not find a guess. */
+/* The doubt is made durable first, because the folder looks intact afterwards. A lost standing
+ * stays lost: an ordinary start must not find a guess. */
 static int set_damage_aside(struct start *start)
 {
     int error = start_decide_repair(&start->plan, engine_roster(*start->engine),

@@ -151,7 +151,7 @@ static bool entry_is_at_contact(const struct cluster_member *entry,
     return entry_is_at(entry, contact->host, contact->port);
 }
 
-/* Another member with this name and none of these flags; NULL if none exists. */
+/* Returns another member that has this name and none of these flags, or NULL. */
 static const struct roster_member *find_namesake(const struct roster *roster,
                                                  const struct roster_member *member,
                                                  const char *name, uint32_t flags)
@@ -166,7 +166,8 @@ static const struct roster_member *find_namesake(const struct roster *roster,
     return NULL;
 }
 
-/* If a founder's successor has the same name, the entry may stand for either. */
+/* Returns the entry of the settings that overrides a founder's address, or NULL. If the founder's
+ * successor has the same name, the entry could mean either, so it overrides nothing. */
 const struct cluster_member *start_override(const struct cluster_spec *cluster,
                                             const struct roster *roster,
                                             const struct roster_member *member)
@@ -180,7 +181,7 @@ const struct cluster_member *start_override(const struct cluster_spec *cluster,
     return &cluster->members[place - 1];
 }
 
-/* The present member that an entry of the settings stands for; NULL if none exists. */
+/* Returns the present member that an entry of the settings refers to, or NULL. */
 static const struct roster_member *find_listed(const struct cluster_spec *cluster,
                                                const struct cluster_member *entry,
                                                const struct roster *roster)
@@ -249,7 +250,8 @@ static int plan_founder(const struct start_settings *settings, struct start_plan
 
 /* ---- a member without data ---- */
 
-/* The settings of a member that was added do not yield the wire id. */
+/* Returns true if the roster belongs to the cluster that the settings describe. The wire id is not
+ * enough, because it cannot be derived from the settings of a member that was added later. */
 static bool roster_concerns(const struct start_settings *settings, const struct roster *roster)
 {
     const struct cluster_spec *cluster = settings->cluster;
@@ -418,8 +420,9 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
 
 /* ---- a folder without a standing ---- */
 
-/* A recovery does not know the founders, so every id that one may have had counts as one. The first roster in
- * the checkpoint or the log replaces this guess. A member that was added later is not in it. */
+/* A recovery does not know the founders, so it treats every id that a founder may have had as a
+ * founder. The first roster in the checkpoint or the log replaces this guess. A member that was
+ * added later is not in it. */
 static int plan_survivor(const struct start_settings *settings, const struct start_facts *facts,
                          struct start_plan *plan)
 {
@@ -517,7 +520,8 @@ static int plan_standing(const struct start_settings *settings, const struct sta
                             : plan_founder(settings, plan);
 }
 
-/* The same log leads to another state from another beginning. A later member gets the base from its peers. */
+/* A founder needs its base, because the same log leads to another state if it starts from another
+ * one. A later member gets the base from its peers. */
 static int check_base(const struct start_settings *settings, struct start_plan *plan)
 {
     bool is_needed = (plan->standing.roster.flags & ROSTER_HAS_BASE) != 0;
@@ -563,7 +567,7 @@ int start_decide(const struct start_settings *settings, const struct start_facts
         return 0;
     ret_plan->was_recovering = standing->recovering;
     standing->recovering |= settings->force_new_cluster && !ret_plan->is_new;
-    /* A recovery makes the new cluster of the files as they are. */
+    /* A recovery builds the new cluster from the files as they are. */
     ret_plan->sets_aside = standing->diverged == STANDING_FILES_WRONG && !standing->recovering;
     return check_base(settings, ret_plan);
 }

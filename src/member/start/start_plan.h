@@ -92,16 +92,19 @@ void start_hear(const struct start_settings *settings, const struct roster *answ
 void start_hear_refusal(struct start_peers *peers, decree_node_id peer, const uint8_t *text,
                         size_t size);
 
-/* Reading has found damage; latest is the roster so far. Returns 0 if the journal may be set aside. */
+/* Call this when reading has found damage. `latest` is the roster so far. Returns 0 if the journal
+ * may be set aside. */
 int start_decide_repair(struct start_plan *plan, const struct roster *latest, const char *damage);
 
-/* All is read. Returns 0 unless the member waits for a repair that no peer can give. */
+/* Call this when everything is read. Returns 0 unless the member waits for a repair that no peer
+ * can give. */
 int start_decide_run(struct start_plan *plan, const struct roster *latest);
 
 /* Returns true for the roster that a recovery assumes when the folder does not know its members. */
 bool start_roster_is_guess(const struct roster *roster);
 
-/* The entry of the settings whose address replaces the member's; NULL: the roster's address counts. */
+/* Returns the entry of the settings whose address replaces the member's, or NULL if the roster's
+ * address applies. */
 const struct cluster_member *start_override(const struct cluster_spec *cluster,
                                             const struct roster *roster,
                                             const struct roster_member *member);
@@ -121,7 +124,8 @@ int start_check_place(struct start_refusal *refusal, const struct start_place *p
 int start_refuse_file(struct start_refusal *refusal, const struct store_error *error);
 int start_refuse_fate(struct start_refusal *refusal, enum engine_fate fate, bool is_repaired_next);
 
-/* The same for the trouble of a machine on disk, which is borrowed. Returns 0 if it does not end the node. */
+/* Does the same for the trouble of a machine on disk, which is borrowed. Returns 0 if it does not
+ * end the node. */
 int start_refuse_machine(struct start_refusal *refusal, const struct machine_trouble *trouble);
 
 #endif

@@ -174,7 +174,7 @@ int start_refuse(struct start_refusal *refusal, enum refusal_kind kind);
 int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
                         char *ret_sentence);
 
-/* The command that replaces a member, for other advice. */
+/* Returns the command that replaces a member, for other advice. */
 const char *start_replace_command(enum refusal_wording wording);
 
 #endif

@@ -2,7 +2,8 @@
 /* follow.c -- see follow.h. */
 #include "follow.h"
 
-#define DOUBLINGS_MAX 4u /* of the time between two requests for the same slot */
+/* The time between two requests for the same slot doubles at most this often. */
+#define DOUBLINGS_MAX 4u
 
 void follow_on_decision(struct follow *follow, const struct decree_message *message)
 {
@@ -25,7 +26,8 @@ static bool follow_can_ask(const struct follow *follow, const struct peer *peer)
            peers_progress(follow->peers, peer->id).heard;
 }
 
-/* The same peer while it answers, otherwise the next one. NULL: none is ahead. */
+/* Chooses the same peer as long as it answers, and otherwise the next one. Returns NULL if no peer
+ * is ahead. */
 static const struct peer *follow_choose(struct follow *follow, bool repeats)
 {
     for (uint32_t i = 0; i < follow->peers->count; i++) {

@@ -17,7 +17,7 @@ struct follow {
     struct log_core *log;
 
     decree_slot asked; /* the first slot of the last request */
-    uint32_t turn;     /* the index of the peer that it went to */
+    uint32_t turn;     /* the index of the peer that got that request */
     uint32_t doublings;
     uint64_t again_ns;
     bool answered;
@@ -25,7 +25,7 @@ struct follow {
 
 void follow_on_decision(struct follow *follow, const struct decree_message *message);
 
-/* Not while a checkpoint arrives. */
+/* Do not call this while a checkpoint is arriving. */
 void follow_turn(struct follow *follow);
 
 #endif

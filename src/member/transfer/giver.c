@@ -7,31 +7,34 @@
 #include "arithmetic.h"
 #include "value.h"
 
+/* A stream ends when its peer is silent for this long, because the machine may hold old data for
+ * it. */
 #define SILENCE_NS UINT64_C(30000000000)
+/* A stream handles at most this many pieces in one turn, so that it does not hold up the loop. */
 #define PIECES_PER_TURN 4u
 
 enum giving_state {
     GIVING_REQUESTED = 1,
     GIVING_SENDING,
-    GIVING_OVER /* only the journal is kept */
+    GIVING_OVER /* the stream has ended, but the journal is still kept */
 };
 
 struct giving {
     enum giving_state state;
     decree_node_id to;
-    uint64_t run;                  /* of the peer */
+    uint64_t run;                  /* identifies the peer's run, to detect a restart */
     struct stream_message request; /* without its body */
     struct exchange_hint hint;
     uint64_t making;
-    void *give; /* of the machine; NULL: all pieces are made */
+    void *give; /* the machine's handle; NULL once all pieces are made */
     decree_slot slot;
     uint64_t bytes, estimate;
     /* These are indexes of pieces. */
-    uint64_t confirmed; /* the peer has all pieces before it */
-    uint64_t sent;      /* it is sent next, and goes back after a loss */
-    uint64_t sent_once; /* no piece from it on was ever sent */
-    uint64_t made;      /* the machine makes it next */
-    uint64_t limit;     /* the peer has room for all pieces before it */
+    uint64_t confirmed; /* the peer has all pieces before this one */
+    uint64_t sent;      /* the next piece to send; it moves back after a loss */
+    uint64_t sent_once; /* the first piece that has never been sent */
+    uint64_t made;      /* the next piece that the machine makes */
+    uint64_t limit;     /* the peer has room for all pieces before this one */
     struct decree_value *pieces[STREAM_PIECES_MAX];
     uint64_t heard_ns, next_ns;
 };
@@ -156,7 +159,8 @@ void giver_on_message(struct giver *giver, decree_node_id from,
 
 /* ---- pieces ---- */
 
-/* The piece has so many bytes behind the room for its head. */
+/* Completes a piece and keeps it for sending. Its body has `size` bytes, after the room for its
+ * head. */
 static void giver_keep(struct giver *giver, struct giving *giving, struct decree_value *piece,
                        size_t size)
 {
@@ -176,7 +180,8 @@ static void giver_keep(struct giver *giver, struct giving *giving, struct decree
     giving->pieces[giving->made++ % STREAM_PIECES_MAX] = piece;
 }
 
-/* Machine and core are saved in the same moment. A peer whose machine is as far needs only the core's part. */
+/* Machine and core are saved in the same moment. A peer whose machine has reached the same slot
+ * needs only the core's part. */
 static void giver_begin(struct giver *giver, struct giving *giving, const struct giver_state *state)
 {
     const struct stream_message *request = &giving->request;
@@ -204,7 +209,8 @@ static void giver_begin(struct giver *giver, struct giving *giving, const struct
     giver_keep(giver, giving, piece, size);
 }
 
-/* Returns true if the machine may be asked again in this turn. One that gives little has used its time. */
+/* Returns true if the machine may be asked again in this turn. A machine that returns few bytes has
+ * used up its time. */
 static bool giver_make(struct giver *giver, struct giving *giving)
 {
     struct decree_value *piece = value_new(PIECE_BYTES);
@@ -291,7 +297,7 @@ void giver_turn(struct giver *giver, uint32_t index, const struct giver_state *s
         giver_send_some(giver, giving);
 }
 
-/* The turn of each heartbeat notices a silence. */
+/* A silent peer needs no timer here, because the turn of each heartbeat notices it. */
 uint64_t giver_wake_at(const struct giver *giver)
 {
     uint64_t wake_ns = UINT64_MAX;

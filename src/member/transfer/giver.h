@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* giver.h -- sends streams of the machine's state (machine_exchange.h) to peers; taker.h has the picture.
+/* giver.h -- the sender of a state transfer. It streams the machine's state (machine_exchange.h) to peers; taker.h has
+ * the picture.
  *
  * The machine makes each piece once, and only when the peer has room for it. A piece stays here until the peer has
  * confirmed it, so a stream continues after a break. The machine may hold old data for a stream, so a stream ends when
@@ -24,16 +25,16 @@ struct giver {
 
     struct giving *streams[DECREE_MEMBERS_MAX]; /* by seat; NULL: none */
     uint32_t count;
-    uint64_t makings; /* of streams so far */
+    uint64_t makings; /* the number of streams begun so far */
 };
 
-struct giver_state { /* what a stream can begin with now */
+struct giver_state { /* the state from which a stream could begin now */
     const struct decree_paxos *paxos;
     const struct command_sum *sum; /* may be NULL */
     bool is_whole;                 /* the machine has the state of the applied slot */
 };
 
-/* A request, an ask or a stop. */
+/* Handles STREAM_REQUEST, STREAM_ASK and STREAM_STOP. */
 void giver_on_message(struct giver *giver, decree_node_id from,
                       const struct stream_message *message);
 
@@ -41,7 +42,7 @@ void giver_on_message(struct giver *giver, decree_node_id from,
 void giver_turn(struct giver *giver, uint32_t index, const struct giver_state *state);
 uint64_t giver_wake_at(const struct giver *giver);
 
-/* The bytes of replaced records that the journal should keep for the peers. */
+/* Returns how many bytes of records before its checkpoint the journal should keep for the peers. */
 uint64_t giver_tail_bytes(const struct giver *giver);
 
 void giver_release(struct giver *giver);

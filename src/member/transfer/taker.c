@@ -4,12 +4,18 @@
 
 #include "arithmetic.h"
 
-#define MOVING_NS UINT64_C(3000000000)   /* without a word: other peers may take over */
-#define GIVE_UP_NS UINT64_C(60000000000) /* without a word */
-#define QUICK_NS \
-    UINT64_C(50000000) /* a round that takes little more than the quickest doubles the window */
-#define SLOW_NS UINT64_C(200000000) /* one that takes so much more halves it */
-#define DOUBLINGS_MAX 2u            /* of the time until a question is repeated */
+/* When the sender is silent for this long, another peer may take over. */
+#define MOVING_NS UINT64_C(3000000000)
+/* When the sender is silent for this long, the stream is abandoned. */
+#define GIVE_UP_NS UINT64_C(60000000000)
+/* The window doubles if a round takes less than 5/4 of the quickest one plus QUICK_NS. */
+#define QUICK_NS UINT64_C(50000000)
+/* The window halves if a round takes more than 3/2 of the quickest one plus SLOW_NS. */
+#define SLOW_NS UINT64_C(200000000)
+/* The time until a request is repeated doubles at most this often. */
+#define DOUBLINGS_MAX 2u
+/* The machine gets at most this many pieces in one turn, so that a stream does not hold up the
+ * loop. */
 #define PIECES_PER_TURN 4u
 
 static void *taker_context(const struct taker *taker)
@@ -23,7 +29,7 @@ static bool taking_expects_pieces(const struct taking *taking)
            (taking->end == 0 || taking->received < taking->end);
 }
 
-/* ---- words to the sender ---- */
+/* ---- messages to the sender ---- */
 
 static void taker_say(struct taker *taker, struct stream_message message)
 {
@@ -102,7 +108,7 @@ void taker_abandon(struct taker *taker)
     taker->taking = (struct taking){.state = TAKER_NONE};
 }
 
-/* The machine reports its parts by itself. */
+/* The end of a stream for a part is not reported here, because the machine reports that itself. */
 static void taker_end(struct taker *taker, int error)
 {
     const struct taking *taking = &taker->taking;
@@ -149,8 +155,8 @@ bool taker_yields(struct taker *taker, decree_node_id from)
     return true;
 }
 
-/* is_proof: the member may give up its own state for the answer (shortage.h). The machine's hint might accept a state with
- * damage, so the request has none. */
+/* is_proof says that the member may delete its own state because of the answer (shortage.h). The
+ * machine's hint might accept a state with damage, so the request has none. */
 static void taker_begin_from(struct taker *taker, decree_node_id from, enum taker_need need,
                              decree_slot least, bool is_proof)
 {
@@ -219,7 +225,7 @@ void taker_look_for_losses(struct taker *taker, bool may_replace)
 
 /* ---- pieces ---- */
 
-/* The window fills the link, but makes other messages wait only for a short time. */
+/* Adapts the window, so that it fills the link but delays other messages only briefly. */
 static void taker_adapt(struct taker *taker)
 {
     struct taking *taking = &taker->taking;
@@ -383,7 +389,8 @@ static bool taker_switch(struct taker *taker)
     return true;
 }
 
-/* A hint describes a state, so it is void when a command changes that. */
+/* A hint describes the machine's state, so a command that changes the state makes the stream
+ * useless. */
 bool taker_make_way(struct taker *taker)
 {
     struct taking *taking = &taker->taking;
@@ -404,7 +411,7 @@ void taker_on_saved(struct taker *taker)
     taker->taking.state = TAKER_DURABLE;
 }
 
-/* MISUSE: the slots have come otherwise. */
+/* MISUSE means that the slots have arrived in another way meanwhile, which is no error. */
 void taker_on_followed(struct taker *taker, int error)
 {
     taker->taking.state = TAKER_WAITING;

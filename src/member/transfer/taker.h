@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* taker.h -- gets a peer's state as a stream, for a machine with local checkpoints (machine_exchange.h).
+/* taker.h -- the receiver of a state transfer. It gets a peer's state as a stream, for a machine with local
+ * checkpoints (machine_exchange.h).
  *
  *     this member                                  a peer; see giver.h
  *     catch_up (slot) ---------------------------> its journal no longer has the slot
@@ -10,16 +11,17 @@
  *     <------------------------------------------- piece ..., the last piece
  *     stop -------------------------------------->
  *
- * Then the machine checks the new state and changes over. The saver writes a local checkpoint from piece 0 and from
- * this machine. When that has its name, the core continues after its slot. So a crash finds the old checkpoint with
- * the journal that belongs to it, or the new one. In between, decisions that the state contains are not applied again.
+ * Then the machine checks the new state and switches to it. The saver writes a local checkpoint from piece 0 and from
+ * this machine. When that checkpoint has its final name, the core continues after its slot. So a crash finds the old
+ * checkpoint with the journal that belongs to it, or the new one. In between, decisions that the state contains are
+ * not applied again.
  *
- * A machine may be further than the peer: it has changed over before a crash, or has replayed a journal up to its
- * damage. It then keeps its state, and the checkpoint names both slots (loader.h). To wait for a peer that is further
+ * A machine may be ahead of the peer, because it switched before a crash, or has replayed a journal up to its damage.
+ * It then keeps its state, and the checkpoint names both slots (loader.h). Waiting for a peer that is further ahead
  * could last for ever, because the others may need this member's vote to get there.
  *
- * A peer may begin the same request twice, at different slots. So it gives each making a number of its own, and
- * pieces of two makings are never mixed. A refused stream is followed by one without a hint.
+ * A peer may answer the same request twice, at different slots. So it gives each attempt its own number, called
+ * `making`, and pieces of two attempts are never mixed. A refused stream is followed by one without a hint.
  */
 #ifndef DECREE_MEMBER_TAKER_H
 #define DECREE_MEMBER_TAKER_H
@@ -34,9 +36,12 @@ enum taker_state {
     TAKER_FINISHING,
     TAKER_READY, /* the engine calls taker_accept() or taker_abandon() */
     TAKER_SWITCHING,
-    TAKER_SAVING,  /* the engine has the saver write the checkpoint, and calls taker_on_saved() */
-    TAKER_DURABLE, /* it lets the core follow, and calls taker_on_followed() */
-    TAKER_WAITING  /* the same, but the core is full until the journal has written more */
+    /* The engine has the saver write the checkpoint, and calls taker_on_saved(). */
+    TAKER_SAVING,
+    /* The engine moves the core to the checkpoint, and calls taker_on_followed(). */
+    TAKER_DURABLE,
+    /* Like TAKER_DURABLE, but the core is full until the journal has written more. */
+    TAKER_WAITING
 };
 
 enum taker_need { TAKER_NEEDS_SLOTS = 1, TAKER_NEEDS_STATE, TAKER_NEEDS_PART };
@@ -45,18 +50,21 @@ struct taking { /* one stream */
     enum taker_state state;
     enum taker_need need;
     decree_node_id from;
-    void *take; /* of the machine; NULL: it has ended */
+    void *take; /* the machine's handle; NULL once it has ended */
     uint64_t request, making;
-    decree_slot least; /* of use */
+    decree_slot least; /* a state of an earlier slot is of no use */
     uint64_t bytes, estimate;
-    /* Indexes of pieces: all before them are taken, have come, and were asked for. end is 0 until the last has come. */
+    /* These are indexes of pieces. The machine has taken all pieces before `taken`. All before
+     * `received` have arrived, and all before `limit` were requested. `end` is 0 until the last
+     * piece has arrived. */
     uint64_t taken, received, limit, end;
-    size_t offset; /* in the next piece: so many bytes are taken */
+    size_t offset; /* the bytes of the next piece that are taken already */
     struct decree_value *pieces[STREAM_PIECES_MAX];
     uint32_t window, doublings;
     uint64_t round_end, round_ns, quickest_ns; /* a round is the arrival of one window */
     uint64_t heard_ns, again_ns, next_ns;
-    uint64_t rival_ns; /* of the first offer since the sender is silent; 0: none */
+    /* The time of the first offer since the sender fell silent, or 0. */
+    uint64_t rival_ns;
     struct exchange_hint hint;
 };
 
@@ -70,7 +78,8 @@ struct taker {
     struct loader *loader;
 
     uint64_t requests;
-    uint32_t turn;  /* the index of the peer that was asked last for something lost */
+    /* The index of the peer that was last asked for lost data. */
+    uint32_t turn;
     bool wants_all; /* the last stream was refused */
     struct taking taking;
 };
@@ -78,32 +87,36 @@ struct taker {
 /* Returns true while a state is on its way, so that this node need not ask for slots. */
 bool taker_is_moving(const struct taker *taker);
 
-/* A peer offers its state, in any form. Returns true if there is no stream, or a stalled one was given up for it. */
+/* Call this when a peer offers its state, in any form. Returns true if there is no stream, or a
+ * stalled one was given up for it. */
 bool taker_yields(struct taker *taker, decree_node_id from);
 
-/* These two need that there is no stream. The second is called once in a heartbeat, and asks for what the machine
- * has lost. */
+/* Call these two only while there is no stream. The second is called once in each heartbeat, and
+ * asks a peer for data that the machine has lost. */
 void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need);
 void taker_look_for_losses(struct taker *taker, bool may_replace);
 
-/* As taker_begin(), but it asks for a whole state that contains this member's. Returns the number of the request. */
+/* Works like taker_begin(), but asks for a whole state that contains this member's. Returns the
+ * number of the request. */
 uint64_t taker_begin_whole(struct taker *taker, decree_node_id from);
 
-/* A piece, or word from the sender. bytes are those of the message. */
+/* Handles a piece or another message from the sender. `bytes` is the encoded message. */
 void taker_on_message(struct taker *taker, decree_node_id from,
                       const struct stream_message *message, struct decree_value *bytes);
 
-/* These need a stream. The turn returns true if the machine has changed over to the loader's slot in it. */
+/* Call these only while there is a stream. taker_turn() returns true if the machine has just
+ * switched to the state of the loader's slot. */
 bool taker_turn(struct taker *taker);
 uint64_t taker_wake_at(const struct taker *taker);
 void taker_accept(struct taker *taker);
 void taker_on_saved(struct taker *taker);
 void taker_on_followed(struct taker *taker, int error);
 
-/* Decisions are about to be applied. Returns true as the turn does. */
+/* Call this before decisions are applied. The result is like that of taker_turn(). */
 bool taker_make_way(struct taker *taker);
 
-/* Gives up, if there is a stream. While the machine changes over, only for the end of the engine. */
+/* Abandons the stream, if there is one. While the machine is switching, this is allowed only when
+ * the engine closes. */
 void taker_abandon(struct taker *taker);
 
 #endif

@@ -5,11 +5,15 @@
 #include <stddef.h>
 #include <string.h>
 
-#define RETRY_NS UINT64_C(1000000000)    /* without a piece: ask again */
-#define MOVING_NS UINT64_C(3000000000)   /* without a piece: also take another peer's checkpoint */
-#define GIVE_UP_NS UINT64_C(60000000000) /* without a piece */
-#define QUICK_NS UINT64_C(50000000)      /* a window that arrives within this time may grow */
-#define SLOW_NS UINT64_C(200000000)      /* one that takes longer must shrink */
+/* After this time without a piece, the request is repeated. */
+#define RETRY_NS UINT64_C(1000000000)
+/* After this time without a piece, another peer's checkpoint is accepted too. */
+#define MOVING_NS UINT64_C(3000000000)
+/* After this time without a piece, the transfer is abandoned. */
+#define GIVE_UP_NS UINT64_C(60000000000)
+/* The window doubles if it arrives within QUICK_NS, and halves if it takes longer than SLOW_NS. */
+#define QUICK_NS UINT64_C(50000000)
+#define SLOW_NS UINT64_C(200000000)
 
 void transfer_abandon(struct transfer *transfer)
 {
@@ -20,7 +24,7 @@ void transfer_abandon(struct transfer *transfer)
     memset(&transfer->from, 0, sizeof(*transfer) - offsetof(struct transfer, from));
 }
 
-/* slot: of the loaded state; 0 after an error. */
+/* `slot` is that of the loaded state, or 0 after an error. */
 static void transfer_end(struct transfer *transfer, decree_slot slot, int error)
 {
     effects_add(transfer->out,
@@ -54,7 +58,7 @@ static void transfer_ask(struct transfer *transfer)
     effects_send(transfer->out, piece_ask_pack(transfer->from, ask));
 }
 
-/* All that was asked for has come. */
+/* Adapts the window, once all requested pieces have arrived. */
 static void transfer_adapt(struct transfer *transfer)
 {
     uint64_t took_ns = transfer->view->now_ns - transfer->asked_ns;
@@ -164,7 +168,7 @@ void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error)
 {
     transfer->moved_ns = transfer->view->now_ns;
     if (error != 0)
-        transfer_abandon(transfer); /* the disk is full, say; a peer offers it again */
+        transfer_abandon(transfer); /* for example a full disk; a peer will offer it again */
     else if (transfer->accepted && bytes > 0)
         transfer->durable = true;
 }
@@ -191,7 +195,7 @@ bool transfer_turn(struct transfer *transfer)
         return false;
     if (view->now_ns - transfer->moved_ns > GIVE_UP_NS ||
         (is_written &&
-         transfer->loader->slot <= view->applied)) { /* the slots have come otherwise */
+         transfer->loader->slot <= view->applied)) { /* the slots have arrived in another way */
         transfer_abandon(transfer);
         return false;
     }

@@ -9,12 +9,12 @@
  *     <------------------------- checkpoint ...
  *
  * Each piece goes to the state machine, which builds the new state beside the present one, and to a
- * checkpoint of this member's own. When all have come, the machine changes over, the checkpoint gets its
- * name, which is the one durable step, and the core continues after its slot.
+ * checkpoint of this member's own. When all have come, the machine switches to the new state, the
+ * checkpoint gets its final name, which is the one durable step, and the core continues after its slot.
  *
- * The number of pieces under way adapts to the link. After a break the transfer goes on where it was. If
- * the sender falls silent, a peer with an equal checkpoint continues the transfer. An offer of another
- * checkpoint begins a new one.
+ * The number of pieces under way adapts to the link. After a break the transfer resumes where it
+ * stopped. If the sender falls silent, a peer with an equal checkpoint continues the transfer. An offer
+ * of another checkpoint begins a new one.
  *
  * A crash before the checkpoint has its name leaves the old state, a crash after it the new one. In
  * between, the machine may have the new state and the core the old one: then decisions that the state
@@ -26,6 +26,8 @@
 #include "loader.h"
 #include "part.h"
 
+/* This limits both the window of requested pieces and the queue of those that wait for the
+ * journal. */
 #define TRANSFER_PIECES_MAX 16u
 
 struct transfer {
@@ -35,12 +37,14 @@ struct transfer {
     const struct decree_paxos *paxos;
     struct loader *loader;
 
-    decree_node_id from;      /* 0: no transfer */
-    uint64_t digest, bytes;   /* of the peer's checkpoint */
-    uint64_t received, asked; /* offsets: all before them has come, or was asked for */
+    decree_node_id from;    /* 0: no transfer */
+    uint64_t digest, bytes; /* these identify the peer's checkpoint */
+    /* All bytes before `received` have arrived, and all before `asked` were requested. */
+    uint64_t received, asked;
     uint64_t moved_ns, asked_ns;
-    uint32_t window;                                 /* pieces under way at most */
-    struct decree_value *queue[TRANSFER_PIECES_MAX]; /* have come, and wait for the journal */
+    uint32_t window; /* the limit for pieces in flight */
+    /* These pieces have arrived, and wait for the journal. */
+    struct decree_value *queue[TRANSFER_PIECES_MAX];
     uint32_t queue_first, queue_count;
     bool begun;    /* the journal has the first piece */
     bool accepted; /* the machine has the new state */
@@ -61,9 +65,10 @@ void transfer_on_piece(struct transfer *transfer, decree_node_id from,
 /* The journal has carried out an order of the transfer. */
 void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error);
 
-/* These four need a transfer. When the turn returns true, all pieces are written, and the engine calls
- * transfer_accept(): the machine changes over, or false is returned. Once the checkpoint is durable, the engine lets
- * the core follow, and passes the result of that step. */
+/* Call these four only during a transfer. When transfer_turn() returns true, all pieces are
+ * written, and the engine calls transfer_accept(). That switches the machine to the new state, or
+ * returns false. Once the checkpoint is durable, the engine moves the core to it, and passes the
+ * result of that step to transfer_on_followed(). */
 bool transfer_turn(struct transfer *transfer);
 bool transfer_accept(struct transfer *transfer);
 void transfer_on_followed(struct transfer *transfer, int error);
@@ -72,7 +77,7 @@ uint64_t transfer_wake_at(const struct transfer *transfer);
 /* Returns true while pieces arrive, so that this node need not ask for slots. */
 bool transfer_is_moving(const struct transfer *transfer);
 
-/* Gives up, if there is a transfer. */
+/* Abandons the transfer, if there is one. */
 void transfer_abandon(struct transfer *transfer);
 
 #endif
