@@ -4,8 +4,9 @@
  *     base.log         the bytes of machines/log/log_state.h
  *     base.registers   the bytes of member/cores/register_backup.h; the host reads them
  *
- * A file is missing if the snapshot has nothing for it. Each ends with a checksum of 8 bytes, and shrinks to that after
- * base.snapshot has shrunk. The checksums are a part of the cluster's token, so members that began differently refuse each other.
+ * A file is missing if the snapshot has nothing for it. Each ends with a checksum of 8 bytes, and is truncated to that checksum
+ * once base.snapshot has been shrunk. The checksums are a part of the cluster's token, so members that began differently refuse
+ * each other.
  *
  * Commit 86f3e2fc is the first that writes these files.
  */
@@ -19,18 +20,20 @@
 
 extern const char *const base_annex_names[ANNEX_STREAMS];
 
-/* ---- checks the streams, wherever they come from ---- */
+/* ---- checking the streams, wherever they come from ---- */
 
 struct annex_load { /* all zero at first */
     struct log_load *log_load;
     struct register_seeding *seeding;
-    /* After the end: */
-    struct ordered_log *log; /* NULL: there was none. The owner may take it */
+    /* These are set by annex_load_end(). */
+    /* NULL if the snapshot has no log. The owner may take it. */
+    struct ordered_log *log;
     struct register_totals registers;
-    enum annex_stream stream; /* after an error: the one that has it */
+    enum annex_stream stream; /* after an error, the stream that caused it */
 };
 
-/* As take of struct annex_reader, with the load as context. Errors of both: CORRUPT, VERSION, NOMEM. */
+/* annex_load_add() serves as `take` of struct annex_reader, with the load as context. Errors of
+ * both: CORRUPT, VERSION, NOMEM. */
 int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes bytes);
 int annex_load_end(struct annex_load *load);
 void annex_load_release(struct annex_load *load);
@@ -40,13 +43,13 @@ int annex_load_explain(const struct annex_load *load, int error, const char *pat
 
 /* ---- the files; errors come with a sentence of SENTENCE_BYTES ---- */
 
-/* Combines their checksums with that of base.snapshot. Errors: IO. */
+/* Combines the files' checksums with that of base.snapshot. Errors: IO. */
 int base_annex_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence);
 
-/* Checks both, and replaces *log if there is one. Errors: IO, and those above. */
+/* Checks both files, and replaces *log if base.log exists. Errors: IO, and those above. */
 int base_annex_load(const char *data_dir, struct ordered_log **log, char *sentence);
 
-/* A file that cannot be shrunk stays. */
+/* Shrinks both files to their checksums. A file that cannot be shrunk stays as it is. */
 void base_annex_shrink(const char *data_dir);
 
 #endif

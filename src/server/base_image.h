@@ -4,10 +4,10 @@
  *
  *     an image (image.h): a list of the slab files, or the records themselves if they are few
  *     8 bytes    checksum of the next 32 bytes: XXH3, seed 0, little-endian
- *     32 bytes   the SHA-256 of the snapshot that the store came from, which names the cluster (snapshot_file.h)
+ *     32 bytes   the SHA-256 of the snapshot that the store came from, which identifies the cluster (snapshot_file.h)
  *
- * Commit eadb766e is the first that writes this form.
- * Until release 0.3.0, the file was that snapshot itself. Both forms end with the same sum, so their members share a cluster.
+ * Commit eadb766e is the first that writes this form. Until release 0.3.0, the file was that snapshot itself. Both forms end
+ * with the same sum, so members with either form can share a cluster.
  *
  * A list stands for the member's first checkpoint. Its files may be freed as soon as a later one is durable, so it must not be
  * loaded after that.
@@ -23,7 +23,8 @@
 
 enum base_form { BASE_IS_OTHER = 1, BASE_IS_IMAGE, BASE_IS_LIST };
 
-/* Judges by the first bytes. A file that is missing, unreadable, shrunk or a snapshot is BASE_IS_OTHER. */
+/* Returns the form of base.snapshot, judging by its first bytes. A file that is missing,
+ * unreadable, shrunk or a snapshot is BASE_IS_OTHER. */
 enum base_form base_image_form(const char *data_dir);
 
 /* Returns true if the file begins as an image, whatever its name is. */

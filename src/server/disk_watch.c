@@ -13,22 +13,24 @@
 
 #define MS_NS UINT64_C(1000000)
 
-/* A look begins when the member has taken in so many bytes, or after so much time if it has taken in any. */
+/* The disks are measured again when the member has received LOOK_BYTES, or after LOOK_MS if it has
+ * received anything. */
 #define LOOK_BYTES (UINT64_C(1) << 20)
 #define LOOK_MS 200u
 
-/* While writes wait for room, looks follow each other more quickly. */
+/* While writes wait for room, the disks are measured more often. */
 #define WAITING_LOOK_MS 10u
 
-/* The meters wake nobody, so the watch asks for their answer at this interval. */
+/* The meters do not wake the loop, so the watch polls for their answer at this interval. */
 #define ANSWER_MS 2u
 
+/* While the disk is tight, the store looks for files to rewrite at this interval. */
 #define RETRY_NS (1000 * MS_NS)
 
 /* A disk that has this much room beyond twice the largest possible tombstones is far from tight, so no keys are sampled. */
 #define AMPLE_BYTES (UINT64_C(1) << 30)
 
-/* The keys are sampled again when this part of the store may have changed. */
+/* The keys are sampled again when 1/32 of the store may have changed. */
 #define SAMPLE_PART 32u
 
 int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir)
@@ -50,7 +52,7 @@ void disk_watch_release(struct disk_watch *watch)
     *watch = (struct disk_watch){.data_dir = NULL};
 }
 
-/* All that has arrived since the start, and takes space on the disk. */
+/* Returns the bytes that have arrived since the start and take space on the disk. */
 static uint64_t intake_bytes(const struct kv_backend *backend)
 {
     return backend->stores.applied_bytes + backend->stores.taken_bytes +
@@ -132,7 +134,7 @@ static void begin_look(struct disk_watch *watch, const struct kv_backend *backen
     space_meter_ask(watch->journal_meter);
 }
 
-/* A file system that tells no size sets no bound. */
+/* A file system that reports no size counts as unlimited. */
 static uint64_t room_of(struct space_meter *meter)
 {
     uint64_t bytes, free_bytes;
@@ -140,7 +142,8 @@ static uint64_t room_of(struct space_meter *meter)
     return space_meter_read(meter, &bytes, &free_bytes) ? free_bytes : UINT64_MAX;
 }
 
-/* A deletion frees nothing at a member whose journal cannot take it. */
+/* Logs that the disk has become low, or has recovered. If the disk is full, the hint does not
+ * suggest deleting keys, because the journal could not take the deletion. */
 static void log_change(const struct disk_watch *watch, bool is_full, const struct logger *logger)
 {
     const struct disk_facts *facts = &watch->look.facts;

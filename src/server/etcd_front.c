@@ -15,8 +15,11 @@
 #include "task_loop.h"
 #include "web.h"
 
-#define DESCRIPTORS_AHEAD 32768u /* more than CONNECTIONS_MAX; 8 bytes each */
+/* The table of descriptors is grown to this size in advance. That is more than CONNECTIONS_MAX, and
+ * costs 8 bytes for each. */
+#define DESCRIPTORS_AHEAD 32768u
 #define CONNECTIONS_MAX 20000u
+/* Clients cannot use these descriptors, which are kept for the node's files and its peers. */
 #define RESERVED_DESCRIPTORS 256u
 
 struct etcd_front {
@@ -83,7 +86,7 @@ static void free_services(struct etcd_front *front)
     front_features_release(&front->features);
 }
 
-/* Called for a front that did not open. */
+/* Frees a front that has failed to open. */
 static void on_web_closed(void *context)
 {
     struct etcd_front *front = context;

@@ -11,7 +11,7 @@
  *
  * All calls are on the loop's thread. Responses are written once a turn, before the loop waits for
  * events. An owner that answers calls after that calls etcd_front_flush(). An owner that tidies the
- * store calls etcd_follow() before it.
+ * store calls etcd_follow() first.
  */
 #ifndef DECREE_SERVER_ETCD_FRONT_H
 #define DECREE_SERVER_ETCD_FRONT_H
@@ -29,12 +29,13 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
 int etcd_front_listen(struct etcd_front *front, const char *host, uint16_t port,
                       const struct tls_policy *tls, uint16_t *ret_port);
 
-/* The same for a port that serves only /metrics and the health of the member. Not after
- * etcd_front_close(). */
+/* Works like etcd_front_listen(), for a port that serves only /metrics and the member's health. Do
+ * not call it after etcd_front_close(). */
 int etcd_front_listen_metrics(struct etcd_front *front, const char *host, uint16_t port,
                               const struct tls_policy *tls, uint16_t *ret_port);
 
-/* Valid until etcd_front_free(). The front gives them their turns, and stops them. */
+/* Returns the services, which are valid until etcd_front_free(). The front gives them their turns,
+ * and stops them. */
 struct etcd *etcd_front_services(struct etcd_front *front);
 
 /* Opens the audit file anew, after a rotation. */
@@ -46,13 +47,14 @@ void etcd_front_flush(struct etcd_front *front);
 void etcd_front_close(struct etcd_front *front, uint32_t grace_ms, void (*closed)(void *context),
                       void *context);
 
-/* After closed() was called. Until then the owner's tasks that outlast the stop still get their turns. */
+/* Ends the turns. Call this after closed() was called. Until then, the owner's tasks that outlast
+ * the stop still get their turns. */
 void etcd_front_end_turns(struct etcd_front *front, void (*ended)(void *context), void *context);
 
 void etcd_front_free(struct etcd_front *front);
 
-/* Raises the process's limit of open descriptors as far as it may, and makes room for them. Call it before any
- * thread starts. Returns the limit. */
+/* Raises the process's limit of open descriptors as far as it may, and grows the kernel's table of
+ * descriptors in advance. Call it before any thread starts. Returns the limit. */
 uint64_t etcd_front_raise_descriptors(void);
 
 #endif

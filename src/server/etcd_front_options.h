@@ -12,9 +12,10 @@ struct process_features;
 struct etcd_front_options {
     struct etcd_options etcd; /* the front sets its ports, root_hash and stream_unsent_bytes_max */
     const struct http2_limits *limits; /* copied; NULL: the defaults */
-    uint32_t descriptors_taken;        /* at most, by clients of other ports of this process */
-    const struct page *console;        /* borrowed; NULL: the console is off */
-    const char *data_dir;              /* for the metrics and the features; borrowed, may be NULL */
+    /* The most descriptors that clients of this process's other ports can use. */
+    uint32_t descriptors_taken;
+    const struct page *console; /* borrowed; NULL: the console is off */
+    const char *data_dir;       /* for the metrics and the features; borrowed, may be NULL */
     const struct tls_context *client_tls, *peer_tls; /* for the metrics; borrowed, may be NULL */
     const struct process_features *features;         /* borrowed, may be NULL */
 };

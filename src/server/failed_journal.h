@@ -3,8 +3,8 @@
 #ifndef DECREE_SERVER_FAILED_JOURNAL_H
 #define DECREE_SERVER_FAILED_JOURNAL_H
 
-/* For the option journal_failed of a host: prints the text, and ends the process with 74 at once. An orderly stop
- * could wait for the disk that has failed. */
+/* Serves as a host's option journal_failed. It prints the text, and exits at once with status 74.
+ * An orderly stop could wait for the disk that has failed. */
 _Noreturn void failed_journal_exit(void *context, const char *text);
 
 #endif

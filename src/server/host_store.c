@@ -22,13 +22,15 @@
 #include "start.h"
 
 #define MIB (UINT64_C(1) << 20)
-#define HELD_BYTES_MAX \
-    (96 * MIB) /* more than a restart usually replays, so that it writes nothing */
+/* Slabs up to this size are held in memory. That is more than a restart usually replays, so the
+ * restart writes nothing. */
+#define HELD_BYTES_MAX (96 * MIB)
+/* These four go into struct slab_limits, which explains them (slab_folder.h). */
 #define SLAB_BYTES_MAX (512 * MIB)
 #define FILE_BYTES_MAX (64 * MIB)
 #define SMALL_BYTES (4 * MIB)
 #define SLACK_BYTES (32 * MIB)
-#define KIND_BYTES 32u /* of the name of a file system */
+#define KIND_BYTES 32u /* room for the name of a file system */
 #define MS_NS UINT64_C(1000000)
 
 /* ---- memory and files ---- */
@@ -66,7 +68,8 @@ static struct kv_options options_of_store(void *context)
     return host_store_options(context);
 }
 
-/* The folder of a new member is made later, in the nearest one that exists. */
+/* Finds the nearest existing ancestor of the folder. A new member's folder is created there
+ * later. */
 static void find_existing(const char *folder, char ret_path[static SLAB_FILES_PATH_BYTES])
 {
     char *slash;
@@ -87,8 +90,8 @@ static uint64_t file_bytes_for(const char *folder)
     return disk_guard_file_bytes(data_files_space(existing).bytes);
 }
 
-/* btrfs frees an extent, which may be a whole file, only when no part of it is used. The trial needs a new file, and
- * the name still tells on a full disk. */
+/* btrfs frees an extent, which may be a whole file, only when no part of it is used. The test for
+ * copy-on-write needs a new file, so the name is checked first: that also works on a full disk. */
 static bool holes_free_nothing(const char *folder)
 {
     char existing[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
@@ -98,7 +101,7 @@ static bool holes_free_nothing(const char *folder)
     return strcmp(kind, "btrfs") == 0 || slab_files_are_copied_on_write(existing);
 }
 
-/* Nothing else needs the memory of a scratch store, so its slabs move late. */
+/* Nothing else needs the memory of a scratch store, so its slabs move to files late. */
 static struct slab_limits store_limits(const struct memory_budget *budget, const char *data_dir,
                                        enum host_store_use use)
 {
@@ -148,7 +151,8 @@ static bool flip_value(void *context, const struct kv_change *change)
     return false;
 }
 
-/* A command of one byte names only its machine. */
+/* Applies a command with the fault that a failpoint has planned. To skip a command, it is cut to
+ * its first byte, which only names its machine. */
 static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     struct failpoints *failpoints = list_owner(backend, struct host_store, backend)->failpoints;
@@ -259,7 +263,7 @@ void host_store_attach(struct host_store *store, struct host *host, struct etcd 
                                       .proposal_bytes = node_proposal_bytes,
                                       .describe = node_describe};
 
-    os_trim_heap(); /* the start has sorted the keys in memory that is free now */
+    os_trim_heap(); /* return the memory that the start used for sorting keys */
     store->host = host;
     store->folder.must_sweep |= store->sweeps_later;
     store->backend.apply = store->failpoints != NULL ? apply_with_harm : NULL;
@@ -319,7 +323,8 @@ void host_store_release(struct host_store *store)
     store->files = NULL;
 }
 
-/* The journal takes the lock only later, but the first new file deletes those of earlier runs. */
+/* This takes the folder's lock itself. The journal does so only later, but the first new slab file
+ * already deletes those of earlier runs. */
 int host_store_load_base(struct host_store *store, char *error_text)
 {
     struct kv_stores *stores = &store->backend.stores;
@@ -417,7 +422,8 @@ static bool votes_may_need_damage(const struct kv *kv, const struct engine *engi
     return false;
 }
 
-/* The only member will decide all its votes. An earlier one may replace the damaged value, so only applying them gives certainty. */
+/* A sole member will decide all its votes. An earlier vote may replace the damaged value, so only
+ * applying them gives certainty. */
 int host_store_try_votes(struct host_store *store, const struct engine *engine)
 {
     struct kv_backend *backend = &store->backend;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* member_annex.c -- see member_annex.h. The log is of the same moment as the store, and the registers follow. */
+/* member_annex.c -- see member_annex.h. The log is captured at the same moment as the store, and the registers
+ * afterwards.
+ */
 #include "member_annex.h"
 
 #include <stdlib.h>
@@ -7,7 +9,8 @@
 #include "engine_cores.h"
 #include "register_backup.h"
 
-/* How long a snapshot waits for the peers to confirm the registers, and the same if they probably cannot. */
+/* A snapshot waits this long for the peers to confirm the registers. The shorter time applies if
+ * they probably cannot. */
 #define CONFIRM_NS UINT64_C(5000000000)
 #define CONFIRM_IN_VAIN_NS UINT64_C(500000000)
 

@@ -6,7 +6,8 @@
 #include "annex.h"
 #include "log_backend.h"
 
-/* The backend leads to the member's node too. It is borrowed for as long as the source is used. */
+/* The backend also gives access to the member's node. It is borrowed for as long as the source is
+ * used. */
 struct annex_source member_annex_source(struct log_backend *backend);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_exchange.h -- the port machine_exchange.h for all machines of a server. The store has files of its own; the
- * other machines are saved whole, in checkpoints and in streams.
+/* member_exchange.h -- implements machine_exchange.h for all machines of a server. The store has files of its own;
+ * the other machines are saved whole, in checkpoints and in streams.
  */
 #ifndef DECREE_SERVER_MEMBER_EXCHANGE_H
 #define DECREE_SERVER_MEMBER_EXCHANGE_H
@@ -11,12 +11,12 @@
 
 struct member_exchange {
     const struct machines *all;
-    struct machines local;  /* the same, but the store begins a local checkpoint */
-    struct machines others; /* without the store */
+    struct machines local;  /* like `all`, but the store begins a local checkpoint */
+    struct machines others; /* all machines but the store */
     struct joint_exchange joint;
 };
 
-/* After all machines are added. All three are borrowed. */
+/* Call this after all machines are added. All three arguments are borrowed. */
 struct machine_exchange member_exchange_init(struct member_exchange *exchange,
                                              const struct machines *machines,
                                              struct kv_backend *store);

@@ -26,8 +26,8 @@
 #define POOL_STACK_BYTES_FIXED (8 * MIB) /* from libuv 1.45 on, whatever RLIMIT_STACK says */
 #define LIBUV_1_45 0x012d00u
 #define LOW_LIMIT_BYTES (1024 * MIB)
-#define ADDRESS_BYTES_MAX \
-    (SIZE_MAX > UINT32_MAX ? UINT64_MAX : 3072 * MIB) /* the rest is the kernel's */
+/* A 32-bit process has about 3 GiB of addresses, and the kernel has the rest. */
+#define ADDRESS_BYTES_MAX (SIZE_MAX > UINT32_MAX ? UINT64_MAX : 3072 * MIB)
 
 /* ---- the process ---- */
 
@@ -169,8 +169,9 @@ static void memory_log_change(const struct member_memory *memory, uint64_t mappe
     member_event_tell(memory->logger, &(struct member_event){MEMBER_MEMORY_FULL, .text = effect});
 }
 
-/* Slabs above their part count as state: their files could not be written. A full member takes writes
- * again only when some room is free, so that it does not change its mind with each command. */
+/* Slabs beyond their share count as state, because their files could not be written. A full member
+ * accepts writes again only when some room is free, so that it does not switch back and forth with
+ * each command. */
 void member_memory_follow(struct member_memory *memory, const struct kv_stats *stats)
 {
     const struct memory_budget *budget = &memory->budget;

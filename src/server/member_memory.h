@@ -2,10 +2,10 @@
 /* member_memory.h -- the memory of a member: its limit, the budget that follows from it, and whether the
  * state still fits.
  *
- * A member whose state exceeds its part refuses the writes of its own clients before they are ordered. It
- * applies all that other members order, because replicas must not differ; its stores then continue in files
- * (spill_heap.h). Only if that fails too is the member in danger, and stops the writes of all members with
- * the alarm NOSPACE.
+ * A member whose state exceeds its share of the budget refuses the writes of its own clients before they
+ * are ordered. It applies all that other members order, because replicas must not differ; its stores then
+ * continue in files (spill_heap.h). Only if that fails too is the member in danger, and stops the writes of
+ * all members with the alarm NOSPACE.
  */
 #ifndef DECREE_SERVER_MEMBER_MEMORY_H
 #define DECREE_SERVER_MEMBER_MEMORY_H
@@ -23,7 +23,8 @@
  * starts. */
 void member_memory_prepare_process(const struct memory_limit *limit);
 
-/* request_bytes_max: of a client; 0: the default. logger is borrowed until release. Errors: NOMEM. */
+/* request_bytes_max limits a client's request, and 0 selects the default. logger is borrowed until
+ * release. Errors: NOMEM. */
 int member_memory_init(struct member_memory *memory, const struct memory_limit *limit,
                        size_t request_bytes_max, const char *data_dir, const struct logger *logger);
 void member_memory_release(struct member_memory *memory); /* all zero is fine */
@@ -31,7 +32,8 @@ void member_memory_release(struct member_memory *memory); /* all zero is fine */
 /* Logs the limit, its source and the main parts. */
 void member_memory_log(const struct member_memory *memory);
 
-/* Compares the state with its part, and logs when it exceeds it, or fits again. */
+/* Compares the state with its share of the budget, and logs when the state outgrows it or fits
+ * again. */
 void member_memory_follow(struct member_memory *memory, const struct kv_stats *stats);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* repair_limit.h -- decides whether a server opens its member again after a fate.
+/* repair_limit.h -- decides whether a server reopens its member after the engine has ended for a repair.
  *
  * A member with a faulty program or faulty memory would be repaired for ever, and each repair of a divergence
  * keeps a copy of its files. So the process ends if repairs follow each other closely.
@@ -11,6 +11,8 @@
 
 #include "engine_members.h"
 
+/* This many repairs may follow each other with less than REPAIR_LIMIT_NS between them. The next one
+ * ends the process. */
 #define REPAIR_LIMIT_COUNT 3u
 #define REPAIR_LIMIT_NS (UINT64_C(600) * 1000000000)
 #define REPAIR_LIMIT_TEXT                                                                       \

@@ -42,9 +42,12 @@
 #include "start_report.h"
 #include "store_checks.h"
 
+/* A long start reports its progress to systemd at this interval (start_report.h). */
 #define START_REPORT_MS 5000u
+/* A start waits at most this long until accepted damage is saved. */
 #define ACCEPTING_NS_MAX UINT64_C(60000000000)
-#define REQUEST_TIMEOUT_BASE_MS 5000u /* as etcd: 5 s and two election timeouts */
+/* As in etcd, a request times out after 5 s plus two election timeouts. */
+#define REQUEST_TIMEOUT_BASE_MS 5000u
 #define VALUE_BYTES_DEFAULT ((size_t)2 << 20)
 #define VALUE_OVERHEAD_BYTES ((size_t)512 << 10)
 
@@ -169,7 +172,8 @@ static void start_signals(struct member *member)
     uv_signal_start(&member->signals[1], serve_on_signal, SIGINT);
 }
 
-/* A command may be a little larger than the request that it is made from. 0: the default. */
+/* A command may be a little larger than the request that it is made from. Returns 0 if the default
+ * limit is enough. */
 static uint32_t value_bytes_max(const struct serve_options *options)
 {
     size_t bytes = options->settings.request_bytes_max + VALUE_OVERHEAD_BYTES;
@@ -324,7 +328,7 @@ static int member_listen(struct member *member, char *error_text)
     return sentence_explain(error_text, error);
 }
 
-/* The member may meet its fate meanwhile. */
+/* Listens once the first comparison with the peers is done. The member may be stopped meanwhile. */
 static int member_listen_when_checked(struct member *member, char *error_text)
 {
     while (!member->front_is_closing && !host_comparison(member->host).is_checked)
@@ -337,7 +341,9 @@ static int member_listen_when_checked(struct member *member, char *error_text)
     return member_listen(member, error_text);
 }
 
-/* The flag is given only once, so the member is ready when the next start does without it. On a full disk that takes too long. */
+/* Waits until the accepted damage is saved. The operator gives --accept-damaged-values only once,
+ * so the member is ready only when its next start can do without it. The wait is limited, because
+ * it would take too long on a full disk. */
 static void member_await_accepted_damage(struct member *member)
 {
     uint64_t end_ns = uv_hrtime() + ACCEPTING_NS_MAX;
@@ -439,7 +445,8 @@ static void member_log_console(const struct member *member)
 
 static int open_all(struct member *member, char *error_text)
 {
-    /* The front first: if its port is taken, the member fails before the node sends anything. */
+    /* The front opens first. If its port is taken, the member fails before the node sends
+     * anything. */
     int error = open_front(member, error_text);
 
     if (error == 0 && member->options->failpoints_host != NULL)
@@ -464,7 +471,8 @@ static int open_all(struct member *member, char *error_text)
     return sentence_explain(error_text, error);
 }
 
-/* A list is of no use once a checkpoint has replaced it, even if a repair has set that aside. */
+/* A base that is a list of slab files is useless once a checkpoint has replaced it, even if a
+ * repair has set that checkpoint aside. */
 static bool base_is_obsolete(const struct member *member)
 {
     const char *data_dir = member->options->data_dir;
@@ -579,7 +587,8 @@ static int open_store(struct member *member, char *error_text)
     return error == 0 ? init_machines(member, restored, error_text) : error;
 }
 
-/* *is_outdated: the member has stopped only because its next start repairs it. It may set options->has_tried_votes. */
+/* Runs the member once. *is_outdated is set if it has stopped only because its next start will
+ * repair it. The function may set options->has_tried_votes. */
 static int serve_once(struct serve_options *options, struct process_features *features,
                       bool *is_outdated, char *error_text)
 {

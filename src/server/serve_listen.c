@@ -9,8 +9,8 @@
 
 #define NUMERIC_BYTES 64u
 
-/* Writes the first address of the name in digits; one of IPv4 if it has any, because clients of
- * "localhost" try that first. Returns what getaddrinfo() returns. */
+/* Resolves the name to a numeric address. It prefers IPv4, because clients of "localhost" try that
+ * first. Returns what getaddrinfo() returns. */
 static int resolve(char *numeric, const char *name)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *found = NULL;
@@ -30,7 +30,7 @@ static int resolve(char *numeric, const char *name)
     return error;
 }
 
-/* etcd_front_listen() or etcd_front_listen_metrics(). */
+/* The type of etcd_front_listen() and etcd_front_listen_metrics(). */
 typedef int listen_function(struct etcd_front *front, const char *host, uint16_t port,
                             const struct tls_policy *tls, uint16_t *ret_port);
 
@@ -121,8 +121,8 @@ uint32_t serve_more_peers(const struct serve_options *options,
     return (uint32_t)options->more_peers.count;
 }
 
-/* The addresses that it listens on; in place of "all addresses" the one that the other members
- * use. */
+/* By default these are the addresses that the member listens on. A wildcard address is replaced by
+ * the one that the other members use. */
 void serve_client_urls(const struct serve_options *options, const uint16_t *ports, char *urls)
 {
     const struct cluster_member *self = &options->cluster.members[options->self - 1];

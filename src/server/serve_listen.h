@@ -19,7 +19,7 @@ int serve_listen(struct etcd_front *front, const struct serve_options *options,
 uint32_t serve_more_peers(const struct serve_options *options,
                           struct peer_address ret_addresses[SERVE_ADDRESSES_MAX]);
 
-/* Writes the addresses for clients, "http://host:port,...". urls holds SERVE_URLS_BYTES. */
+/* Writes the addresses for clients as "http://host:port,...". urls holds SERVE_URLS_BYTES. */
 void serve_client_urls(const struct serve_options *options, const uint16_t *ports, char *urls);
 
 /* Writes a URL for each scheme of each address, with commas. urls holds SERVE_URLS_BYTES. */

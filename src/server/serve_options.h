@@ -18,14 +18,14 @@ struct page;
 /* The founders of a cluster that continues another one keep the ids that clients know. */
 struct serve_founding {
     uint64_t cluster_id, member_ids[DECREE_MEMBERS_MAX];
-    /* Comes after each turn of the node, in the founder's first run. */
+    /* Is called after each turn of the node, in the founder's first run. */
     void (*after_turn)(void *context, struct host *host);
     void *context;
 };
 
 struct serve_address {
-    char host[CLUSTER_HOST_BYTES]; /* a name or an address; one of IPv6 without brackets */
-    uint16_t port;                 /* 0: any, see the line 'ready' */
+    char host[CLUSTER_HOST_BYTES]; /* a name or an address; IPv6 without brackets */
+    uint16_t port;                 /* 0 picks a free port, which the line 'ready' shows */
     bool has_tls, has_plain;       /* https:// and http://; an address may have both */
     bool is_bare;                  /* it was given without a scheme */
     bool is_unix;                  /* host is the path of a socket, and port is 0 */
@@ -40,38 +40,43 @@ struct serve_options { /* borrowed until serve_run() returns */
     struct settings settings;
     struct cluster_spec cluster;
     decree_node_id self;
-    const char *public_name; /* that clients see; NULL: the name in cluster */
+    /* The name that clients see. NULL means the name in `cluster`. */
+    const char *public_name;
     const char *cluster_token;
     const char *data_dir;
     bool has_tried_votes;           /* serve_run() sets it; see host_store_try_votes() */
     bool join, join_exactly;        /* see host_members.h */
-    const struct roster *admission; /* likewise */
-    struct replicas replicas;       /* those that this member admits */
-    struct serve_addresses clients; /* one at least */
-    /* What clients are told of these, "http://host:port,..."; NULL: follows from them. */
+    const struct roster *admission; /* see host_members.h */
+    struct replicas replicas;       /* the replicas that this member admits */
+    struct serve_addresses clients; /* at least one */
+    /* The URLs that are published to clients, "http://host:port,...". If NULL, they are derived
+     * from `clients`. */
     const char *client_urls;
-    struct serve_addresses advertised; /* the same, parsed */
-    struct serve_addresses metrics;    /* where only metrics and health are served, if anywhere */
-    /* Where the other members come; count 0: at the address that the cluster has of this one. */
-    struct serve_addresses peers;      /* one at most */
-    struct serve_addresses more_peers; /* where they may come too */
+    struct serve_addresses advertised; /* client_urls, parsed */
+    struct serve_addresses metrics;    /* ports for metrics and health only; may be empty */
+    /* The address on which the member listens for its peers. If the list is empty, it listens on
+     * its own address in `cluster`. */
+    struct serve_addresses peers;      /* at most one */
+    struct serve_addresses more_peers; /* further addresses for peers */
     struct memory_limit memory_limit;  /* see memory_limit_find() */
-    /* Where failpoints are armed, a loopback address; NULL: there are none. */
+    /* The loopback address of the port that arms failpoints, or NULL for no failpoints. */
     const char *failpoints_host;
-    uint16_t failpoints_port;   /* 0: any, see the line 'ready' */
+    uint16_t failpoints_port;   /* 0 picks a free port */
     const char *log_host;       /* where the ordered log is served; NULL: nowhere */
-    uint16_t log_port;          /* 0: any, see the line 'ready' */
-    const struct page *console; /* NULL: it is off */
+    uint16_t log_port;          /* 0 picks a free port */
+    const struct page *console; /* NULL if the console is off */
     struct auto_compaction_options compaction;
     struct serve_tls_options tls;
-    const char *given_dir;   /* as the user has named it; data_dir may be within it */
-    struct fs *fs;           /* of the journal; NULL: the usual one */
+    /* The directory as the user has named it. data_dir may be inside it. */
+    const char *given_dir;
+    struct fs *fs;           /* the journal's file system; NULL: the real one */
     const char *journal_dir; /* NULL: the journal is in data_dir */
-    const struct serve_founding
-        *founding;            /* only for a first start; NULL: the ids follow from the token */
+    /* This is only for a first start. If it is NULL, the ids are derived from the token. */
+    const struct serve_founding *founding;
     const char *shared_flags; /* see etcd.h */
     const struct logger *logger;
-    void (*print_ready)(const char *text); /* gets the line `ready`; NULL: puts() does */
+    /* Prints the line `ready`. If it is NULL, puts() is used. */
+    void (*print_ready)(const char *text);
 };
 
 #endif

@@ -44,7 +44,7 @@ struct member {
     struct start_report start_report;
     const struct serve_options *options;
     struct process_features *features;
-    uint16_t ports[SERVE_ADDRESSES_MAX]; /* for clients */
+    uint16_t ports[SERVE_ADDRESSES_MAX]; /* the ports for clients */
     uint16_t log_port;
     bool stopping, has_signal;
     bool has_seen_auth;
@@ -52,7 +52,7 @@ struct member {
     enum engine_fate fate;
     char fate_text[SENTENCE_BYTES];
     bool begins_with_base; /* the data directory was restored from a snapshot */
-    bool lacks_base;       /* ... which a checkpoint has replaced */
+    bool lacks_base;       /* a checkpoint has replaced that base */
     /* The cluster's token depends on the base that the cluster began with. */
     char token[SNAPSHOT_TOKEN_BYTES];
 };
@@ -70,7 +70,7 @@ void serve_close_front(struct member *member);
 void serve_on_signal(uv_signal_t *handle, int number);
 void serve_on_fate(void *context, enum engine_fate fate, const char *text);
 
-/* Notifies systemd, if it has started this process and asked for it. */
+/* Sends the state to systemd, if that has started this process and asked for notifications. */
 void serve_notify_manager(const struct member *member, const char *state);
 
 /* ---- serve_ready.c ---- */

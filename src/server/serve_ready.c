@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_ready.c -- the line "ready name=...", for which scripts wait. */
+/* serve_ready.c -- prints the line "ready name=...", for which scripts wait. */
 #include <stdio.h>
 #include <stdlib.h>
 

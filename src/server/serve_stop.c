@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_stop.c -- closes the parts of a member, after a signal or when its engine cannot go on.
+/* serve_stop.c -- closes the parts of a member, after a signal or when its engine has ended.
  *
  *     SIGTERM --> front: no more connections, open calls may end --> node: journal synced, open proposals
  *             LOST --> handles closed --> the loop is empty, serve_run() returns
  *
  * A member that is removed closes its front at once, so that clients move while their open calls can
- * still end. Its node goes on until the others do not need it.
+ * still end. Its node keeps running until the others do not need it.
  */
 #include <assert.h>
 #include <signal.h>
@@ -17,10 +17,11 @@
 #include "repair_limit.h"
 #include "serve_parts.h"
 
+/* A stopping member gives open calls this long to end. */
 #define GRACE_MS 2000u
 
-/* For parts that no other part waits for: the loop ends, and serve_run() returns, when all are
- * closed. */
+/* This callback serves parts that no other part waits for. The loop ends, and serve_run() returns,
+ * when all are closed. */
 static void on_member_part_closed(void *context)
 {
     assert(context != NULL);

@@ -12,8 +12,8 @@
 struct serve_tls_options {
     struct tls_settings clients, peers; /* their loggers are not used */
     bool clients_allow_plain, peers_allow_plain;
-    bool clients_are_spare,
-        peers_are_spare; /* no URL asks for TLS, so unusable files only cause a warning */
+    /* No URL asks for TLS on that side, so unusable files only cause a warning. */
+    bool clients_are_spare, peers_are_spare;
 };
 
 struct serve_tls {

@@ -19,27 +19,30 @@ struct web;
 struct front_parts {
     uv_loop_t *loop;
     const char *data_dir; /* may be NULL */
-    struct web *web;      /* It is open by the first turn. */
+    struct web *web;      /* It is open before the first turn. */
 };
 
 struct server_feature { /* Each function may be NULL. */
-    /* Returns the state for the process, or NULL when out of memory. It may put a logger of its own before *logger. */
+    /* Returns the state for the process, or NULL when out of memory. It may replace *logger with
+     * its own, which passes the lines on. */
     void *(*open)(const char *data_dir, const struct logger **logger);
-    /* The member has locked its folder. This comes again after a repair. */
+    /* Is called when the member has locked its folder, and again after each repair. */
     void (*on_folder_locked)(void *process);
     /* The process is about to end without close(). Any thread may call this. */
     void (*on_sudden_end)(void *process, const char *reason);
     /* The reason is NULL after an orderly stop. */
     void (*close)(void *process, const char *reason);
 
-    size_t front_bytes; /* of the state for a client port; they are all zero at first */
+    /* The size of the feature's state for a client port. That state is all zero at first. */
+    size_t front_bytes;
     /* Gives the services the feature's port. process is NULL for a client port without a member around it. */
     void (*front_init)(void *front, void *process, const struct front_parts *parts,
                        struct etcd_options *etcd);
     void (*front_start)(void *front);
-    /* Comes after the services have stopped, while the backend still exists. It calls closed() when it is done. */
+    /* Is called after the services have stopped, while the backend still exists. It calls closed()
+     * when it is done. */
     void (*front_close)(void *front, void (*closed)(void *context), void *context);
-    /* Comes after the loop has ended. */
+    /* Is called after the loop has ended. */
     void (*front_release)(void *front);
 };
 
@@ -51,7 +54,7 @@ struct process_features { /* all zero at first */
     void *states[SERVER_FEATURES_MAX];
 };
 
-/* The caller closes them after an error too. Errors: NOMEM. */
+/* The caller closes the features after an error too. Errors: NOMEM. */
 int process_features_open(struct process_features *features, const char *data_dir,
                           const struct logger **logger);
 void process_features_on_folder_locked(const struct process_features *features);
@@ -65,7 +68,7 @@ struct front_features { /* all zero at first */
     void *closed_context;
 };
 
-/* process may be NULL. The caller releases them after an error too. Errors: NOMEM. */
+/* process may be NULL. The caller releases the features after an error too. Errors: NOMEM. */
 int front_features_init(struct front_features *features, const struct process_features *process,
                         const struct front_parts *parts, struct etcd_options *etcd);
 void front_features_start(const struct front_features *features);

@@ -20,13 +20,14 @@ struct space_meter {
     uv_cond_t wake;
     uv_mutex_t mutex; /* guards the rest */
     bool is_stopping;
-    uint64_t asked, answered;     /* count the calls of space_meter_ask() */
-    void (*chore)(void *context); /* comes before the next measurement; NULL: there is none */
+    uint64_t asked, answered;     /* the requests that were made, and that are answered */
+    void (*chore)(void *context); /* runs before the next measurement; may be NULL */
     void *chore_context;
     struct disk_space space;
 };
 
-/* The caller holds the mutex, which is released meanwhile. Returns when the next measurement is due by itself. */
+/* Measures once. The caller holds the mutex, which is released meanwhile. Returns the time at which
+ * the next measurement is due without a request. */
 static uint64_t meter_measure(struct space_meter *meter)
 {
     uint64_t asked = meter->asked;

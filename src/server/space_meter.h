@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* space_meter.h -- measures the size and the free space of a directory's file system, without ever making its owner wait.
  *
- * statvfs() hangs with its disk, so a thread of its own calls it. In libuv's pool, a hung call would take a thread from the
- * handshakes.
+ * statvfs() hangs when its disk hangs, so a thread of its own calls it. In libuv's pool, a hung call would take a thread
+ * from the handshakes.
  */
 #ifndef DECREE_SERVER_SPACE_METER_H
 #define DECREE_SERVER_SPACE_METER_H
@@ -17,19 +17,20 @@ enum space_meter_pace {
 
 struct space_meter;
 
-/* Borrows the path. Returns NULL without a path, memory or a thread. The other functions take NULL as a meter whose
- * measurements all fail. */
+/* Borrows the path. Returns NULL without a path, memory or a thread. The other functions treat NULL
+ * as a meter whose measurements all fail. */
 struct space_meter *space_meter_start(const char *directory, enum space_meter_pace pace);
 
-/* The meter is busy until a measurement that has begun after this call has ended. */
+/* Requests a measurement. The meter is busy until a measurement that began after this call has
+ * ended. */
 void space_meter_ask(struct space_meter *meter);
 bool space_meter_is_busy(struct space_meter *meter);
 
-/* Asks likewise, and the thread does the chore before it measures. The meter must not be busy. The context belongs to the thread
- * while the meter is busy. */
+/* Works like space_meter_ask(), but the thread calls chore() before it measures. The meter must not
+ * be busy. The context belongs to the thread while the meter is busy. */
 void space_meter_ask_after(struct space_meter *meter, void (*chore)(void *context), void *context);
 
-/* Gives the latest measurement. Returns false if it has failed, or if there is none yet. */
+/* Returns the latest measurement. Returns false if it has failed, or if there is none yet. */
 bool space_meter_read(struct space_meter *meter, uint64_t *ret_bytes, uint64_t *ret_free_bytes);
 
 /* Waits for a running measurement. */

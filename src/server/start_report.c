@@ -9,6 +9,7 @@
 
 #include "notify.h"
 
+/* Each report asks systemd to wait this much longer for the start. */
 #define EXTENSION_USEC 60000000u
 
 /* A failure shows in the log later, when the member reports that it is ready. */

@@ -17,18 +17,18 @@ struct start_report {
     uv_thread_t thread;
     uv_mutex_t mutex;
     uv_cond_t ended;
-    clockid_t clock; /* of the starting thread */
+    clockid_t clock; /* the CPU clock of the starting thread */
     uint64_t interval_ns;
     bool has_thread;
-    /* Under the mutex: */
+    /* The mutex guards these fields. */
     bool has_ended, has_reported;
     char detail[80];
 };
 
-/* All three are for the starting thread. */
+/* Only the starting thread may call these three functions. */
 void start_report_begin(struct start_report *report, uint32_t interval_ms);
 
-/* Reports at once how far the start is. */
+/* Reports the progress of the start at once. */
 void start_report_detail(struct start_report *report, const char *text);
 
 /* Returns true if a status was reported, which the caller should replace. */

@@ -18,7 +18,8 @@ static uint64_t checks_digest(void *context)
     return digest == 0 ? 0 : (digest + ordered_log_digest(checks->log->items)) | 1;
 }
 
-/* The store is asked in each slice, because it may have met rot outside of its scrub. */
+/* The store is asked in each slice, because it may have found corrupt memory outside of its
+ * scrub. */
 static struct scrub_slice checks_scrub(void *context, uint64_t work)
 {
     struct store_checks *checks = context;

@@ -12,7 +12,7 @@ struct store_checks {
     struct host_store *store;
     struct log_backend *log;
     const struct settings *settings;
-    bool scrubs_log; /* the pass has left the store behind */
+    bool scrubs_log; /* the current pass is done with the store */
     int64_t compacted;
     bool is_raising;
 };
@@ -21,7 +21,7 @@ struct store_checks {
 struct engine_checks store_checks_init(struct store_checks *checks, struct host_store *store,
                                        struct log_backend *log, const struct settings *settings);
 
-/* After a turn of the node. */
+/* Call this after each turn of the node. */
 void store_checks_turn(struct store_checks *checks);
 
 #endif

@@ -30,7 +30,8 @@ static bool system_mac(const uint8_t key[SHA256_BYTES], const void *data, size_t
     return HMAC(EVP_sha256(), key, SHA256_BYTES, data, size, ret_mac, NULL) != NULL;
 }
 
-/* Returns the setting of a new hash, or NULL. musl has bcrypt, but makes no salts. */
+/* Returns the crypt() setting for a new hash, or NULL. musl has bcrypt but cannot generate salts,
+ * so the salt is made here. */
 static const char *password_new_setting(unsigned cost, char ret_setting[SETTING_BYTES])
 {
     static const char digits[] = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";

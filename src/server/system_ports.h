@@ -10,7 +10,8 @@
 #include "jwt_keys.h"
 
 struct system_ports {
-    struct auth_workers hashers, signers; /* apart, so that wrong passwords delay no signature */
+    /* These are separate pools, so that wrong passwords delay no signature. */
+    struct auth_workers hashers, signers;
     struct audit_log audit;
     struct jwt_keys jwt; /* all zero for simple tokens */
     char root_hash[PASSWORD_HASH_BYTES + 1];
@@ -22,18 +23,18 @@ extern const struct etcd_crypto system_crypto;
  * INVALID, IO, NOMEM. */
 int system_ports_check(const struct settings *settings, bool is_founding, char *error_text);
 
-/* Reads the files that the settings name. Sets root_hash and all ports but the clock.
- * system is all zero, and is to be released after an error too. Errors: as above. */
+/* Reads the files that the settings name. Sets root_hash and all ports but the clock. `system` must
+ * be all zero, and must be released after an error too. Errors: as above. */
 int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_options *options,
                       char *error_text);
 
-/* The workers hold the owner until they are closed. */
+/* Starts the workers. They keep `owner` open until they are closed. */
 void system_ports_start(struct system_ports *system, uv_loop_t *loop, struct loop_part *owner);
 
-/* Ends all jobs; after the services have stopped. */
+/* Ends all jobs. Call it after the services have stopped. */
 void system_ports_close(struct system_ports *system);
 
-/* After the loop has ended. */
+/* Call this after the loop has ended. */
 void system_ports_release(struct system_ports *system);
 
 #endif

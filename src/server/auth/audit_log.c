@@ -12,8 +12,11 @@
 #include "sentence.h"
 #include "utf8.h"
 
-#define WAITING_BYTES_MAX ((size_t)1 << 20) /* refusals may fill half of it */
+/* This limits the lines that wait for the file. Refusals may fill only half of it. */
+#define WAITING_BYTES_MAX ((size_t)1 << 20)
 #define FIELD_BYTES_MAX AUTH_NAME_BYTES_MAX
+/* Without a file, the ordinary log gets at most PERIOD_LINES_MAX lines in each period. Refusals are
+ * dropped once it has PERIOD_REFUSALS_MAX, so that room is left for changes. */
 #define PERIOD_MS 10000u
 #define PERIOD_LINES_MAX 200u
 #define PERIOD_REFUSALS_MAX 20u
@@ -38,7 +41,8 @@ static void audit_put_name(struct audit_line *line, const char *name)
     audit_put(line, line->is_json ? "\":" : "=");
 }
 
-/* Escapes the control characters from U+0080 on too, which terminals obey. Returns the bytes taken. */
+/* Appends one character, and returns its size in the input. The control characters from U+0080 on
+ * are escaped too, because terminals interpret them. */
 static size_t audit_put_character(struct audit_line *line, const uint8_t *text, size_t left)
 {
     size_t size = utf8_character(text, left);
@@ -121,7 +125,7 @@ static void audit_put_entry(struct audit_line *line, const struct audit_entry *e
 
 /* ---- the file ---- */
 
-/* O_NONBLOCK: a pipe whose reader stalls loses lines, and holds no thread. */
+/* With O_NONBLOCK, a pipe whose reader stalls loses lines instead of blocking a thread. */
 static int audit_open_file(const char *path)
 {
     return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY | O_NONBLOCK, 0600);

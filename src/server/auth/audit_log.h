@@ -4,10 +4,10 @@
  *     {"time":"2025-01-31T12:00:00.123Z","event":"user_add","outcome":"done","client":"10.0.0.9:40312",
  *      "caller":"root","user":"alice"}
  *
- * Empty fields are left out. A byte that is no UTF-8 is written as the character of the same number. Long fields
- * are cut, and end in "...". Lines wait in a bounded buffer, and libuv's pool writes them. The number of lines lost
- * since the start is in all later lines, as "dropped". Without a file, a limited number of lines go to the ordinary log. In both cases
- * a part of the room is reserved for changes that were made, so a flood of refusals cannot hide them.
+ * Empty fields are left out. A byte that is not UTF-8 is written as the character of the same number. Long fields are cut, and
+ * end in "...". Lines wait in a bounded buffer, and libuv's pool writes them. The number of lines lost since the start is in all
+ * later lines, as "dropped". Without a file, a limited number of lines go to the ordinary log. In both cases a part of the room
+ * is reserved for changes that were made, so a flood of refusals cannot hide them.
  */
 #ifndef DECREE_SERVER_AUDIT_LOG_H
 #define DECREE_SERVER_AUDIT_LOG_H
@@ -25,7 +25,7 @@ struct audit_log {
     struct byte_buffer waiting;
     bool is_writing, wants_reopening, is_failing;
     uint64_t dropped;
-    uint64_t period_ends_ms; /* of the limit for the ordinary log */
+    uint64_t period_ends_ms; /* the end of the current period of the rate limit */
     uint32_t period_lines;
     struct audit_batch { /* belongs to the pool while is_writing */
         uv_work_t work;
@@ -42,7 +42,8 @@ struct audit_log {
 int audit_log_init(struct audit_log *log, uv_loop_t *loop, const char *path,
                    const struct logger *logger, char *error_text);
 
-/* After the loop has ended: it runs until all lines are written. Also for a log that is all zero. */
+/* Call this after the loop has ended; the loop runs until all lines are written. The log may be all
+ * zero. */
 void audit_log_release(struct audit_log *log);
 
 void audit_log_add(struct audit_log *log, const struct audit_entry *entry);

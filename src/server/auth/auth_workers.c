@@ -9,17 +9,19 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-/* A third of the loop's weight. With much less, logins time out on a busy machine. */
+/* This nice value gives a worker a third of the loop's scheduling weight. With much less, logins
+ * time out on a busy machine. */
 #define NICE_STEPS 5
+/* With more jobs than this, the queue prefers a lane's newest job (auth_workers.h). */
 #define LONG_QUEUE_JOBS 32u
 
 struct auth_thread {
     pthread_t id;
-    struct auth_job *job; /* for the loop alone; NULL: the thread is free */
+    struct auth_job *job; /* only the loop uses it; NULL if the thread is free */
     uv_async_t *finished;
     pthread_cond_t changed;
     pthread_mutex_t mutex;   /* guards the next three */
-    void (*run)(void *data); /* not NULL: data belongs to the thread */
+    void (*run)(void *data); /* while not NULL, `data` belongs to the thread */
     bool stops;
     bool is_abandoned; /* the thread frees this struct */
     _Alignas(16) uint8_t data[AUTH_JOB_DATA_BYTES];

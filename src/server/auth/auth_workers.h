@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* auth_workers.h -- threads of low priority that hash passwords or sign tokens, and their queue.
  *
- * The queue is served in rounds, and a round has one job of each lane: a client's host is a lane. A full queue
- * drops the job that would run last, so a host that floods it loses only its own jobs. While the queue is
- * long, a lane's newest job takes its turn, so a client behind the same proxy need not wait for the whole flood.
+ * The queue is served in rounds, and a round has one job of each lane. Each client host is one lane. A full
+ * queue drops the job that would run last, so a host that floods it loses only its own jobs. While the queue is
+ * long, a lane's newest job runs first, so a client behind the same proxy need not wait for the whole flood.
  *
  * Threads start when they are first needed. All calls and callbacks except run are on the loop's thread.
  */
@@ -19,12 +19,12 @@
 struct auth_workers {
     uv_async_t finished;
     struct list_link queue; /* sorted by round */
-    uint64_t round;         /* of the job that began last */
+    uint64_t round;         /* the round of the job that began last */
     uint32_t queued, thread_count;
     struct auth_thread *threads[AUTH_WORKERS_MAX];
 };
 
-/* The workers hold the owner until they are closed. */
+/* Starts the workers. They keep `owner` open until they are closed. */
 void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct loop_part *owner,
                         uint32_t thread_count);
 void auth_workers_add(struct auth_workers *workers, struct auth_job *job);

@@ -35,7 +35,7 @@ static const struct jwt_method METHODS[] = {
     {"EdDSA", NULL, "ED25519", JWT_EDDSA, 0},
 };
 
-struct jwt_options { /* NULL: not given */
+struct jwt_options { /* NULL stands for an option that is not given */
     const char *method, *private_file, *public_file, *life, *audience, *short_key;
 };
 
@@ -118,7 +118,7 @@ static const struct jwt_method *jwt_method_named(const char *name)
 
 /* ---- keys ---- */
 
-/* Removes indentation and empty lines, which OpenSSL's reader does not take. */
+/* Removes indentation and empty lines, which OpenSSL's reader does not accept. */
 static int jwt_read_pem(struct secret_file *file, const char *path, char *error_text)
 {
     int error = secret_file_read_text(file, path, FLAG, error_text);
@@ -220,7 +220,8 @@ static int jwt_keys_load(struct jwt_keys *keys, const struct jwt_options *option
     return error;
 }
 
-/* RFC 7518 demands a secret as long as the hash. One token is enough to try secrets offline. */
+/* RFC 7518 demands a secret as long as the hash. One token is enough to guess the secret
+ * offline. */
 static void jwt_keys_judge_secret(struct jwt_keys *keys, const struct jwt_options *options)
 {
     size_t size = 0, wanted = strtoul(keys->method->name + strlen("HS"), NULL, 10) / 8;

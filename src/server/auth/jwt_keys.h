@@ -16,10 +16,10 @@ enum jwt_family { JWT_HMAC = 1, JWT_RSA, JWT_RSA_PSS, JWT_ECDSA, JWT_EDDSA };
 
 struct jwt_method {
     const char *name;
-    const char *digest; /* OpenSSL's name, like the next; NULL: the algorithm has its own */
+    const char *digest; /* OpenSSL's name; NULL if the algorithm has its own */
     const char *key_type;
     enum jwt_family family;
-    int curve; /* of ECDSA: OpenSSL's number */
+    int curve; /* OpenSSL's number of the curve, for ECDSA */
 };
 
 struct jwt_keys { /* constant once read, so any thread may use them */
@@ -27,15 +27,17 @@ struct jwt_keys { /* constant once read, so any thread may use them */
     EVP_PKEY *key;
     bool can_sign;
     uint64_t life_seconds;
-    char audience[JWT_AUDIENCE_BYTES]; /* of the option aud; empty: etcd or decree; "*": any */
-    bool has_short_secret;             /* ... and the options do not allow that */
+    /* The option `aud`. If it is empty, "etcd" and "decree" are accepted, and "*" accepts any. */
+    char audience[JWT_AUDIENCE_BYTES];
+    bool has_short_secret; /* the secret is short, and no option allows that */
     const struct logger *logger;
 };
 
-/* options: "sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m". Unknown names are logged. The keys are to
- * be released after an error too. Errors, with a sentence: INVALID, IO, NOMEM. */
+/* `options` has the form "sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m". Unknown names are
+ * logged. The keys must be released after an error too. Errors, with a sentence: INVALID, IO,
+ * NOMEM. */
 int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logger *logger,
                   char *error_text);
-void jwt_keys_release(struct jwt_keys *keys); /* also of keys that are all zero */
+void jwt_keys_release(struct jwt_keys *keys); /* the keys may be all zero */
 
 #endif

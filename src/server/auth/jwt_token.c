@@ -16,7 +16,7 @@
 
 /* ---- signatures ----
  *
- * Has OpenSSL sign and verify. A JWT holds the two numbers of an ECDSA signature side by
+ * OpenSSL does the signing and verifying. A JWT holds the two numbers of an ECDSA signature side by
  * side, while OpenSSL has them in DER.
  */
 
@@ -148,7 +148,7 @@ static bool jwt_append(char *token, const void *data, size_t size)
     return true;
 }
 
-/* Takes the object over; it may be NULL. */
+/* Takes ownership of `object`, which may be NULL. */
 static bool jwt_append_object(char *token, json_t *object)
 {
     char text[JWT_TOKEN_BYTES];
@@ -207,7 +207,7 @@ bool jwt_token_has_form(struct kv_bytes text)
 }
 
 /* ret_data has JWT_TOKEN_BYTES bytes. Returns the size, or 0. The signature does not cover its own
- * spelling, so only one spelling is accepted. */
+ * encoding, so only one base64 encoding is accepted. */
 static size_t jwt_decode(struct kv_bytes part, uint8_t *ret_data)
 {
     size_t size;
@@ -298,7 +298,7 @@ static bool jwt_is_meant_for_us(const struct jwt_keys *keys, const json_t *objec
     return is_ours;
 }
 
-/* The signature comes last, so an expired token costs little. */
+/* The signature is checked last, so an expired token costs little. */
 bool jwt_token_verify(const struct jwt_keys *keys, struct kv_bytes text, uint64_t now_seconds,
                       struct jwt_claims *ret_claims)
 {

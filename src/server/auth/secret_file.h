@@ -17,7 +17,7 @@ struct secret_file { /* the owner wipes it */
 int secret_file_read(struct secret_file *file, const char *path, const char *flag,
                      char *error_text);
 
-/* The same through text_decoder.h. */
+/* Works like secret_file_read(), but decodes the text with text_decoder.h. */
 int secret_file_read_text(struct secret_file *file, const char *path, const char *flag,
                           char *error_text);
 

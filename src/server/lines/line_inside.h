@@ -12,8 +12,9 @@
 #define LINE_READ_BYTES (64u * 1024)
 
 struct line_server {
-    /* Awake while a connection is dirty. Its timer runs while a connection is finishing, or its
-     * client sends no more. The listener and each connection hold it. */
+    /* The part keeps the loop awake while a connection is dirty. Its timer runs while a connection
+     * is finishing, or its client has stopped sending. The listener and each connection keep the
+     * part open. */
     struct loop_part part;
     uv_loop_t *loop;
     struct line_handler handler;
@@ -26,8 +27,9 @@ struct line_server {
     struct list_link connections;
     struct list_link silent; /* with TLS: connections that have sent no request yet, oldest first */
     struct list_link dirty;  /* connections with something to do at the end of the turn */
-    unsigned accepted_count; /* in this turn */
-    bool owes_accept;        /* libuv reports no other connection until this one is accepted */
+    unsigned accepted_count; /* the connections accepted in this turn */
+    /* A connection is waiting, and libuv reports no other until it is accepted. */
+    bool owes_accept;
     bool is_listening;
     void (*closed)(void *context);
     void *closed_context;
@@ -43,12 +45,13 @@ struct line_connection {
     void *data;
 
     struct byte_buffer in; /* input that could not be handed over at once */
-    size_t in_used;        /* bytes of in that are handed over by now */
-    size_t scanned;        /* bytes behind these that have no newline */
+    size_t in_used;        /* bytes of `in` that the handler has got */
+    size_t scanned;        /* further bytes that are known to have no newline */
     size_t counted_size;   /* if counting: how many bytes the handler asked for */
     bool counting;         /* raw bytes are next, not a line */
     bool skipping;         /* inside a line that is too long */
-    bool handing, turning; /* hand_over_lines(), line_connection_turn() is on the stack */
+    /* Set while hand_over_lines() or line_connection_turn() is running, respectively. */
+    bool handing, turning;
     uint32_t pauses;
 
     struct byte_buffer out;   /* not given to the system yet */
@@ -56,14 +59,15 @@ struct line_connection {
     size_t gone;              /* bytes of going that the system has taken */
     uv_write_t write;
     uv_shutdown_t shutdown;
-    bool writing;   /* write is in use */
+    bool writing;   /* the request `write` is in use */
     bool congested; /* unread output went above the bound */
 
-    bool reading; /* libuv reads */
+    bool reading; /* libuv is reading from the socket */
     bool ended;   /* the client's end of file came */
     bool reported_end;
-    bool finishing; /* hands over nothing any more, and closes when all is written */
-    bool shut;      /* all is written, and so is the end of file */
+    /* The connection delivers no more input, and closes when all output is written. */
+    bool finishing;
+    bool shut; /* all output and the end of file are written */
     bool closing;
     uint64_t finish_at_ms;
 };

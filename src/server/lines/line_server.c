@@ -19,15 +19,16 @@
 
 /* ---- output ----
  *
- * What is written to a client of a line server.
+ * This part buffers the output for a client.
  *
  *     line_write() --> [out] --> [going] --> the system
  *
- * What is written during an iteration of the loop is gathered in one buffer, while the other is on
- * its way; then they change places. The system is asked to take it at once; only what it does not
- * take waits for libuv.
+ * The output of one iteration of the loop is gathered in one buffer while the other is being sent.
+ * Then the two are swapped. The output is written to the socket at once, and only the part that
+ * does not fit waits for libuv.
  */
 
+/* An output buffer keeps this much memory between writes. */
 #define KEPT_OUT_BYTES 16384u
 #define PRINT_BYTES 256u
 
@@ -141,7 +142,7 @@ static void line_connection_write(struct line_connection *connection)
 
 /* ---- a connection ----
  *
- * One client of a line server: bytes in, lines and raw pieces out of them.
+ * This part splits one client's input into lines and raw pieces.
  *
  *     on_bytes_read() --> [in] --> hand_over_lines() --> handler --> [out] --> [going] --> the system
  *
@@ -149,9 +150,10 @@ static void line_connection_write(struct line_connection *connection)
  * yet are copied and kept. All else is done in line_connection_turn(), once a turn of the loop.
  *
  * A connection that is finishing is read until the client closes its side: closing a socket with
- * unread input makes the system throw away the output that is under way.
+ * unread input makes the kernel discard the output that is under way.
  */
 
+/* The input buffer keeps this much memory when it is empty. */
 #define KEPT_IN_BYTES 4096u
 #define KEEP_ALIVE_S 60u
 
@@ -381,8 +383,8 @@ static void on_bytes_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf
     line_server_note_dirty(connection->server, connection);
 }
 
-/* Whether the connection was reset. To be asked after the client's end of file, when nothing is
- * read any more that could show it. */
+/* Returns true if the connection was reset. Ask this after the client's end of file, when no read
+ * could show the reset. */
 static bool line_connection_is_gone(const struct line_connection *connection)
 {
     uv_os_fd_t descriptor;
@@ -515,7 +517,8 @@ void line_resume(struct line_connection *connection)
 
 /* ---- the beginning ---- */
 
-/* Strangers that never finish a handshake must not keep clients out. */
+/* Makes room for a new connection by dropping the oldest silent one. Connections that never finish
+ * a handshake must not keep clients out. */
 static bool line_server_make_room(struct line_server *server)
 {
     if (server->connection_count < server->limits.connections_max)
@@ -565,6 +568,7 @@ static int line_connection_accept(struct line_server *server)
 
 /* ---- the listener ---- */
 
+/* One turn of the loop accepts at most this many connections. */
 #define ACCEPTS_PER_TURN 128u
 #define LISTEN_BACKLOG 1024
 #define WAITING_CHECK_MS 500u

@@ -63,7 +63,8 @@ static uint64_t lowest_needed(const struct log_backend *backend)
     return lowest;
 }
 
-/* The store and the log are applied in one order, so all members come to the same judgement. */
+/* The store and the log are applied in one order, so all members reach the same decision about the
+ * rights. */
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct log_backend *backend = context;

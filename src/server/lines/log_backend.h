@@ -11,25 +11,26 @@
 #include "machines.h"
 
 #define LOG_NAME_BYTES CLUSTER_NAME_BYTES
-#define LOG_RIGHTS_KEY "/decree/log" /* rights for this key are rights for the log */
+#define LOG_RIGHTS_KEY "/decree/log" /* a user's rights on this key apply to the log */
 
 struct log_backend {
-    struct host *host;     /* NULL: not yet, no more, or just being opened again */
-    struct backend *store; /* that holds the users; NULL: this member has no store */
+    struct host *host;     /* NULL while the node is not open */
+    struct backend *store; /* the store with the users; NULL if the member has none */
     struct ordered_log *items;
-    struct list_link readings;        /* of checkpoints, streams and snapshots */
-    struct log_limits limits;         /* that this member wants; 0: those of the others */
-    bool limits_due;                  /* they are still to be compared and proposed */
-    struct ordered_log_result result; /* of the last command applied */
-    const struct machines *machines;  /* of which it is one, for the status */
-    struct roster roster;             /* counts while there is no host */
+    struct list_link readings; /* the running saves for checkpoints, streams and snapshots */
+    /* The limits that this member wants. With 0 it accepts those of the others. */
+    struct log_limits limits;
+    bool limits_due;                  /* `limits` must still be compared and proposed */
+    struct ordered_log_result result; /* the result of the last applied command */
+    const struct machines *machines;  /* all machines of the member, for the status */
+    struct roster roster;             /* is used while there is no host */
     decree_node_id self;
     bool takes_changes;      /* clients may change the members */
-    uint32_t item_bytes_max; /* of a whole command */
+    uint32_t item_bytes_max; /* the limit for a whole command */
 };
 
-/* cluster and self count until a host is attached. machines is borrowed, and gets this one.
- * Errors: NOMEM. */
+/* cluster and self are used until a host is attached. `machines` is borrowed, and the log's machine
+ * is added to it. Errors: NOMEM. */
 int log_backend_init(struct log_backend *backend, const struct cluster_spec *cluster,
                      decree_node_id self, struct machines *machines);
 void log_backend_release(struct log_backend *backend);
@@ -38,7 +39,8 @@ void log_backend_release(struct log_backend *backend);
 void log_backend_attach(struct log_backend *backend, struct host *host);
 void log_backend_detach(struct log_backend *backend);
 
-/* One of any number of saves. Dropped items stay in memory until it has passed them. */
+/* One running save of the log; there may be any number. Dropped items stay in memory until the save
+ * has passed them. */
 struct log_reading {
     struct list_link link;
     struct log_save *save; /* NULL: it has not begun, or has ended */
@@ -49,8 +51,8 @@ bool log_reading_begin(struct log_reading *reading,
                        struct log_backend *backend); /* false: no memory */
 void log_reading_end(struct log_reading *reading);
 
-/* Returns the member's name, or "#" and its id if it has left or has no name yet. The result is text,
- * or borrowed until the next turn. */
+/* Returns the member's name, or "#" and its id if it has left or has no name yet. The result is
+ * either `text` or a string that is borrowed until the next turn. */
 const char *log_backend_name(const struct log_backend *backend, decree_node_id id,
                              char text[static LOG_NAME_BYTES]);
 
@@ -61,16 +63,17 @@ int log_backend_restart(struct log_backend *backend);
  * that was just opened has no room for a proposal yet. */
 void log_backend_limit(struct log_backend *backend);
 
-/* The store with the users, as of now, or NULL. */
+/* Returns the current store with the users, or NULL. */
 const struct kv *log_backend_users(const struct log_backend *backend);
 
 enum kv_error log_backend_permits(const struct log_backend *backend,
                                   const struct command_caller *caller, enum auth_access access);
 
-/* Whether the state has reached its part of the member's memory; then no item is made. */
+/* Returns true if the state has used up its share of the member's memory. No item is accepted
+ * then. */
 bool log_backend_is_full(const struct log_backend *backend);
 
-/* A command of these values, to be proposed; one reference. Errors: TOO_LARGE, NOMEM. */
+/* Makes a command of these values. The caller gets one reference. Errors: TOO_LARGE, NOMEM. */
 int log_backend_make(const struct log_backend *backend, const struct command_caller *caller,
                      uint64_t request_id, const struct decree_log_value *values,
                      uint32_t value_count, struct decree_value **ret_command);

@@ -23,6 +23,7 @@
 #include "machines.h"
 #include "repair_limit.h"
 
+/* A stopping member gives open requests this long to end. */
 #define GRACE_MS 2000u
 #define REOPEN_MS 1000u
 #define SIGNAL_COUNT 3u
@@ -41,7 +42,7 @@ struct log_member {
     bool stopping;
     bool host_closing;
     struct repair_limit repairs;
-    enum engine_fate fate; /* that stops the member */
+    enum engine_fate fate; /* the fate that stops the member */
     char fate_text[SENTENCE_BYTES];
 };
 
@@ -56,7 +57,7 @@ static void flush_service(void *context)
         log_service_flush(member->service);
 }
 
-/* The timer closes the node. It is opened again if that repairs it. */
+/* The timer will close the node, and reopen it if a restart repairs it. */
 static void log_member_on_fate(void *context, enum engine_fate fate, const char *text)
 {
     struct log_member *member = context;
@@ -309,7 +310,7 @@ static int log_member_serve(struct log_member *member, char *error_text)
 {
     int error = log_member_open_tls(member, error_text);
 
-    if (error == 0) /* before the node: a busy port is to be known early */
+    if (error == 0) /* before the node, to find a busy port early */
         error = open_service(member, error_text);
     if (error == 0)
         error = log_member_open_node(member, error_text);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_member.h -- a member that serves the ordered log alone, on one loop. */
+/* log_member.h -- a member that serves only the ordered log, on one loop. */
 #ifndef DECREE_SERVER_LOG_MEMBER_H
 #define DECREE_SERVER_LOG_MEMBER_H
 
@@ -19,11 +19,11 @@ struct log_member_options { /* borrowed until log_member_run() returns; 0 takes 
     const char *cluster_token;
     const char *data_dir;
     const char *listen_host; /* a name or an address */
-    uint16_t listen_port;    /* 0: any, see the line 'ready' */
+    uint16_t listen_port;    /* 0 picks a free port, which the line 'ready' shows */
     struct serve_tls_options tls;
     uint32_t heartbeat_ms, election_ms;
     uint64_t keep_items, keep_bytes; /* see struct decree_log_options */
-    struct fs *fs;                   /* of the journal; NULL: the system's */
+    struct fs *fs;                   /* the journal's file system; NULL: the real one */
     const struct logger *logger;
 };
 

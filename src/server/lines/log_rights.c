@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* log_rights.c -- the user of a session of the log service, and the right that each request needs.
  *
- * A proposal is judged when it comes, and again when it is applied (log_backend.c). All other requests
- * are judged whenever a part of their answer is written. Users and items change in one order, so even a
- * member that lags writes no item that was decided after a right was lost.
+ * A proposal is checked when it arrives, and again when it is applied (log_backend.c). All other
+ * requests are checked whenever a part of their answer is written. Users and items change in one order,
+ * so even a member that lags writes no item that was decided after a right was lost.
  */
 #include "auth_state.h"
 #include "log_service_inside.h"
@@ -81,8 +81,10 @@ void log_rights_complain(struct log_complaint *complaint, enum log_verb verb, en
                      log_rights_needed(verb, error));
 }
 
-/* With a user root, authentication may have been switched on without this member, and a member that rebuilds
- * its store may not know root yet. Other members answer GET even if they have no majority. */
+/* Returns true if a GET must wait for a linearizable read before its rights are checked. If a user
+ * root exists, authentication may have been switched on without this member's knowledge. And a
+ * member that is rebuilding its store may not know root yet. In all other cases the member answers
+ * GET even without a majority. */
 bool log_rights_need_read(const struct log_service *service)
 {
     static const struct kv_bytes root = {(const uint8_t *)"root", 4};

@@ -32,7 +32,7 @@ void log_roster_write(const struct log_backend *backend, struct line_connection 
     line_printf(connection, "MEMBERS %u %s\n", list.count, list.changing ? "changing" : "stable");
     for (uint32_t i = 0; i < list.count; i++) {
         const struct decree_member *member = &list.members[i];
-        /* The list cuts long names. */
+        /* The name comes from the roster, because the list truncates long names. */
         const char *name = host_roster(backend->host)->members[i].contact.name;
 
         line_printf(connection, "MEMBER #%u %s %s %s %s\n", member->id,
@@ -47,7 +47,8 @@ static bool log_roster_word_is(struct log_form word, const char *text)
     return word.size > 0 && word.size == strlen(text) && memcmp(word.data, text, word.size) == 0;
 }
 
-/* Finds a name, or "#" and an id. Of two members with one name it returns the newer; 0: none. */
+/* Finds a member by its name, or by "#" and its id. Of two members with the same name it returns
+ * the newer. Returns 0 if none matches. */
 static decree_node_id log_roster_find(const struct roster *roster, struct log_form word)
 {
     for (uint32_t i = roster->count; i-- > 0;) {

@@ -20,7 +20,8 @@
 struct auth_state;
 struct log_service;
 
-/* All is borrowed. auth is NULL if the backend has no store; logger may be NULL. Errors: NOMEM. */
+/* All arguments are borrowed. auth is NULL if the backend has no store; logger may be NULL. Errors:
+ * NOMEM. */
 int log_service_open(struct log_service **ret_service, uv_loop_t *loop, struct log_backend *backend,
                      struct auth_state *auth, const struct logger *logger);
 

@@ -18,16 +18,16 @@
 /* A txn within a txn takes three levels: the list, the operation and the txn. */
 #define JSON_DEPTH_MAX (3 * COMMAND_DEPTH_MAX + 1)
 
-/* A request while its method is asked. */
+/* The state of an HTTP request while its gRPC method runs. */
 struct gateway_question {
     struct gateway *gateway;
     struct http_call *call;
     const ProtobufCMessageDescriptor *output;
-    struct byte_buffer answer;  /* has the message, when the method is done */
-    char hint[GRPC_HINT_BYTES]; /* of an error; may be empty */
+    struct byte_buffer answer;  /* holds the response when the method is done */
+    char hint[GRPC_HINT_BYTES]; /* the hint of an error; may be empty */
     struct gateway_pieces pieces;
-    struct grpc_call
-        *sender; /* not NULL: the answer comes in pieces; call is NULL if its client is gone */
+    /* This is set if the answer comes in pieces. `call` is then NULL once its client is gone. */
+    struct grpc_call *sender;
 };
 
 unsigned gateway_http_status(enum grpc_status status)
@@ -156,7 +156,8 @@ static int on_piece(void *context, struct grpc_call *sender, const struct grpc_p
     return gateway_pieces_write(&question->pieces, question->gateway, question->call, piece);
 }
 
-/* The status was sent, so only a broken connection can show that the answer is not whole. */
+/* The HTTP status has been sent already, so only a broken connection can show that the answer is
+ * incomplete. */
 static void end_pieces(struct gateway_question *question, enum grpc_status status)
 {
     if (question->call != NULL && status != GRPC_OK)
@@ -205,7 +206,8 @@ static void wipe_password(const struct http_request *request, ProtobufCMessage *
     explicit_bzero((void *)(uintptr_t)request->body, request->body_size);
 }
 
-/* The body as a message on the wire, which is the caller's to free. NULL: it was answered. */
+/* Converts the JSON body to an encoded message, which the caller frees. Returns NULL if the call
+ * has been answered with an error. */
 static uint8_t *read_body(struct gateway *gateway, struct http_call *call,
                           const ProtobufCMessageDescriptor *input, size_t *ret_size)
 {
@@ -234,7 +236,8 @@ static uint8_t *read_body(struct gateway *gateway, struct http_call *call,
     return packed;
 }
 
-/* etcd's gateway also passes on gRPC metadata. NULL: the request has no token. */
+/* Returns the request's token, or NULL. Like etcd's gateway, it also accepts the token as gRPC
+ * metadata. */
 static const char *gateway_token(const struct http_call *call)
 {
     const char *token = http_call_header(call, "grpc-metadata-token");
@@ -281,7 +284,7 @@ static void ask(struct gateway *gateway, struct http_call *call, const char *met
         gateway_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a request");
 }
 
-/* NULL: no method has this path. */
+/* Returns NULL if no method has this path. */
 static const struct method *find_route(const char *path)
 {
     if (strncmp(path, "/v3/", 4) == 0)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway_large.c -- large answers: a million keys make a hundred megabytes of JSON, which take a
- * second.
+/* gateway_large.c -- converts large answers on other threads. A million keys make a hundred megabytes of
+ * JSON, which take a second.
  *
  *     message --> a thread of libuv's pool: message to JSON --> the loop: chunks as the client reads
  *             --> a thread: frees the JSON
@@ -17,18 +17,21 @@
 
 #define CHUNK_BYTES ((size_t)64 * 1024)
 #define CHUNKS_PER_TURN 16u
-#define CONVERSIONS_MAX \
-    2u /* half of the pool: the handshakes of members must not queue behind them */
+/* Conversions use at most half of libuv's pool, so that the members' handshakes do not queue
+ * behind them. */
+#define CONVERSIONS_MAX 2u
 
 struct gateway_large {
     uv_work_t work;
-    struct loop_part part; /* while chunks are sent; awake while the client takes more */
+    /* This is open while chunks are sent, and keeps the loop awake while the client accepts
+     * more. */
+    struct loop_part part;
     struct gateway *gateway;
-    struct list_link link; /* in its large_waiting */
+    struct list_link link; /* in gateway->large_waiting */
     struct http_call *call;
     const ProtobufCMessageDescriptor *output;
     struct byte_buffer answer;
-    const uint8_t *message; /* in answer */
+    const uint8_t *message; /* points into `answer` */
     size_t message_size;
     struct byte_buffer json;
     size_t at; /* bytes of json that were sent */
@@ -36,7 +39,7 @@ struct gateway_large {
 
 /* ---- the end ---- */
 
-/* In a thread. */
+/* This runs on a thread of the pool. */
 static void large_release(uv_work_t *work)
 {
     struct gateway_large *large = work->data;
@@ -122,7 +125,7 @@ static void large_begin(struct gateway_large *large)
 
 static void large_convert_next(struct gateway *gateway);
 
-/* In a thread. */
+/* This runs on a thread of the pool. */
 static void large_convert(uv_work_t *work)
 {
     struct gateway_large *large = work->data;

@@ -8,7 +8,7 @@
  *                      both take ?verbose and ?exclude=NAME, and have their checks as sub-paths:
  *                      /readyz/linearizable_read
  *
- * A check that reads does so as a client would, by the method that clients call. No counter of calls includes it.
+ * A check that reads calls the same method as a client would, but the metrics do not count that call.
  */
 #ifndef DECREE_SERVER_HEALTH_H
 #define DECREE_SERVER_HEALTH_H
@@ -21,7 +21,7 @@
 /* The outcomes of one check of /livez or /readyz. */
 struct health_tally {
     uint64_t successes, failures;
-    bool has_passed; /* the last time */
+    bool has_passed; /* the result of the latest check */
 };
 
 /* The outcomes of all checks. It is all zero at first. */
@@ -32,7 +32,7 @@ struct health_tallies {
 /* Writes etcd's metrics of the checks that have been made. */
 void health_put_metrics(const struct health_tallies *tallies, struct byte_buffer *out);
 
-/* Handlers; the context is a struct web. */
+/* These are HTTP handlers, whose context is a struct web. */
 void health(struct http_call *call);
 void livez(struct http_call *call);
 void readyz(struct http_call *call);

@@ -8,6 +8,8 @@
 #include "base64.h"
 #include "protobuf_json.h"
 
+/* A field up to this size is gathered and converted whole. Larger messages and bytes are converted
+ * as they arrive. */
 #define SMALL_FIELD_BYTES ((size_t)4 << 10)
 #define HEAD_BYTES_MAX 20u /* a tag and a number */
 #define WIRE_VARINT 0u
@@ -40,7 +42,7 @@ static bool pieces_is_list(const ProtobufCFieldDescriptor *field)
     return field != NULL && field->label == PROTOBUF_C_LABEL_REPEATED;
 }
 
-/* Writes all that stands before a value of this field. */
+/* Writes the punctuation and the name that precede a value of this field. */
 static void pieces_put_name(struct json_level *level, const ProtobufCFieldDescriptor *field,
                             struct byte_buffer *out)
 {

@@ -18,13 +18,14 @@ struct json_level;
 struct json_pieces {
     struct json_level *levels; /* the open messages, the outermost first */
     size_t depth, level_capacity;
-    struct byte_buffer field; /* what has come of the next field, or of three bytes for base64 */
+    /* The bytes so far of the next field, or of a group of three for base64. */
+    struct byte_buffer field;
     struct byte_buffer text;
-    size_t bytes_left; /* of a large field of bytes */
+    size_t bytes_left; /* the remaining bytes of a large `bytes` field */
     bool failed;
 };
 
-/* pieces is all zero, or its last message was complete. size is above 0. */
+/* `pieces` must be all zero, or have completed its last message. `size` must not be 0. */
 void json_pieces_begin(struct json_pieces *pieces, const ProtobufCMessageDescriptor *descriptor,
                        size_t size, struct byte_buffer *out);
 

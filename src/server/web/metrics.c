@@ -76,7 +76,7 @@ static void put_known_peers(const struct roster *roster, uint64_t member_id,
     }
 }
 
-/* The id follows from the flags of the first members, so two clusters can share it. */
+/* The id is derived from the flags of the first members, so two clusters can share it. */
 static void put_cluster_info(const struct roster *roster, struct byte_buffer *out)
 {
     char labels[METRICS_LABELS_BYTES];
@@ -126,7 +126,7 @@ static void metrics_alarms_put(struct backend *backend, struct byte_buffer *out)
     }
 }
 
-/* ---- the member's limit of memory, and how much of its part the state takes ---- */
+/* ---- the member's memory limit, and how much of its share the state takes ---- */
 
 static void metrics_memory_put(const struct member_memory *memory, struct byte_buffer *out)
 {
@@ -223,7 +223,7 @@ static void metrics_tls_put(const struct tls_context *clients, const struct tls_
 #define METRICS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 #define SLOW_READ_MS 1000u
 
-/* Read once for each response. */
+/* The values that are read once for each response. */
 struct sample {
     struct backend_status status;
     struct kv_stats store;

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics_node.c -- what the node below counts: its roles under the paper's names, its disk, its
- * peers and its loop. A table has the plain numbers; on a backend that counts nothing all are left
- * out.
+/* metrics_node.c -- the metrics of the node: its roles under the paper's names, its disk, its peers
+ * and its loop. A table has the plain numbers; on a backend that counts nothing all are left out.
  *
- * etcd's names stand where the meaning is the same. Its wal is the journal here; what it commits to
- * its backend apart from the wal, by a file, a batch of the journal does at once, written and
- * synced.
+ * A metric has etcd's name where the meaning is the same. etcd's WAL is the journal here. A commit
+ * of etcd's backend corresponds to one batch of the journal, written and synced.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,7 +12,8 @@
 #include "host_metrics.h"
 #include "metrics_inside.h"
 
-#define SLOW_TURN_NS (UINT64_C(10000) << 14) /* 164 ms, a bound of the histogram of turns */
+/* A turn counts as slow from 164 ms on, which is a bucket bound of the histogram of turns. */
+#define SLOW_TURN_NS (UINT64_C(10000) << 14)
 #define NS_PER_SECOND 1e9
 
 #define TRACED(what) node->traces[DECREE_TRACE_##what]
@@ -151,7 +150,7 @@ static void put_disk(const struct journal_metrics *journal, struct byte_buffer *
 
 /* ---- peers ---- */
 
-/* The members but this one, by the ids that clients see. */
+/* Another member, labelled with the id that clients see. */
 struct peer {
     char to[METRICS_LABELS_BYTES], from[METRICS_LABELS_BYTES], both[METRICS_LABELS_BYTES];
     const struct peer_traffic *traffic;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* metrics_requests.c -- the durations of requests, under the names of etcd's histograms.
  *
- * All are views of the durations that each method of gRPC has anyway. The store has no clock, and to read one for each command
- * would slow every write down. So the time to apply a request includes the time to decide it.
+ * All are derived from the durations that are recorded for each gRPC method anyway. The store has no clock, and reading one
+ * for each command would slow every write down. So the time to apply a request includes the time to decide it.
  */
 #include <stdio.h>
 

@@ -22,7 +22,7 @@
 struct page_file {
     const char *name; /* has no slash */
     const char *type;
-    const char *etag; /* weak, so it fits both encodings: W/"..." */
+    const char *etag; /* a weak tag, W/"...", so that it fits both encodings */
     uint32_t size, gzip_size;
     const char *gzip;
 };

@@ -84,8 +84,8 @@ static const struct http_route METRICS_ROUTES[] = {
     {NULL, NULL, NULL},
 };
 
-/* As in etcd. A browser shows its certificate for any page's request, so the gateway takes no user
- * from it. */
+/* A browser presents its certificate for the requests of any page. So, as in etcd, the gateway
+ * takes no user from a certificate. */
 static bool web_refuses_common_name(const struct web *web, struct http_call *call)
 {
     const char *path = http_call_request(call)->path;
