@@ -7,10 +7,12 @@
 #include "host_inside.h"
 #include "store_error.h"
 
-#define ROUNDS_PER_TURN_MAX \
-    16u /* completions that ask for more are served at once, but not for ever */
+/* Completions that make new requests are served in the same turn, but only for this many
+ * rounds. */
+#define ROUNDS_PER_TURN_MAX 16u
 
-/* The first commands of a long queue then travel and are written while the engine takes the next. */
+/* A round moves at most this many requests into the engine. The first commands of a long queue are
+ * then sent and written while the engine takes the next ones. */
 #define REQUESTS_PER_ROUND_MAX 512u
 
 static int ask(struct engine *engine, struct request *request)
@@ -154,7 +156,8 @@ void host_turn(struct host *host)
         histogram_add(&host->turn_ns, uv_hrtime() - began_ns);
     if (host->writes_on_loop)
         journal_at_ns = journal_thread_work(host->common.journal_thread);
-    /* Even if nothing was due: the loop's clock is coarse, so a timer may fire early. */
+    /* The timer is set even if nothing was due, because the loop's clock is coarse and a timer may
+     * fire early. */
     set_timer(host, journal_at_ns);
 }
 

@@ -8,11 +8,12 @@
  *            engine_turn
  *            status for other threads, timer, after_turn
  *
- * The turn hangs on a uv_prepare handle, so it runs once, after all callbacks of an iteration and
+ * The turn runs from a uv_prepare handle, so it runs once, after all callbacks of an iteration and
  * just before the loop would sleep: many steps, one take, one write to the disk and one to each
  * peer.
  *
- * All on the loop's thread unless said otherwise. The loop's thread must ignore or block SIGPIPE.
+ * All functions are for the loop's thread, unless their comment says otherwise. The loop's thread
+ * must ignore or block SIGPIPE.
  */
 #ifndef DECREE_NODE_HOST_H
 #define DECREE_NODE_HOST_H
@@ -37,11 +38,12 @@ struct machine_threads;
 struct spill_heap;
 struct spinner;
 
-struct host_memory {                    /* bounds; 0 and NULL take the defaults */
+struct host_memory {                    /* limits; 0 and NULL select the defaults */
     uint64_t proposal_bytes, log_bytes; /* as in decree_config */
     uint64_t vote_bytes;                /* as in engine_config */
-    uint64_t link_bytes;                /* of the messages that wait for one peer */
-    struct spill_heap *salvage; /* borrowed; its files take the votes of a damaged journal */
+    uint64_t link_bytes;                /* the limit for the messages that wait for one peer */
+    /* This heap is borrowed. It keeps the votes of a damaged journal in its files. */
+    struct spill_heap *salvage;
 };
 
 struct host_options { /* copied, strings too; 0 and NULL take the defaults */
@@ -49,33 +51,37 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     decree_node_id self;
     struct host_member_options members;
     const char *cluster_token; /* default "decree" */
-    const char *data_dir;      /* NULL: nothing is kept */
+    const char *data_dir;      /* NULL: nothing is stored on disk */
     enum peer_network network; /* between members that have an address; default tcp */
-    const char *listen_host;   /* for the other members; NULL: at this one's own address */
+    /* The address on which to listen for peers. NULL means this member's address in `cluster`. */
+    const char *listen_host;
     uint16_t listen_port;
     const struct peer_address *more_listen; /* as in peer_links.h */
     uint32_t more_listen_count;
-    /* While the name to listen on is no address of this machine, the host runs without a network and looks it up again.
-     * Not with more_listen. */
+    /* If set, the host runs without a network until the name to listen on resolves to an address of
+     * this machine. It cannot be combined with more_listen. */
     bool waits_for_name;
     struct tls_policy tls;  /* between the members; the owner keeps the context current */
-    struct decree_hub *hub; /* talk through memory instead */
-    struct decree_transport *transport; /* talk over this instead */
+    struct decree_hub *hub; /* if set, replaces the network with a hub in memory */
+    struct decree_transport *transport; /* if set, replaces the network */
     struct decree_machine machine;
-    struct machine_exchange exchange; /* of the machine; used if the members can change */
-    const struct decree_disk_machine *disk_machine; /* in its place; see engine_copy_machine() */
-    struct machine_threads *machine_threads; /* for that; borrowed. NULL: the loop calls it */
-    struct engine_versions versions;         /* of either machine; see engine_copy_versions() */
-    struct engine_checks checks;             /* of the machine; used if the members can change */
+    struct machine_exchange exchange; /* the machine's port; used if the members can change */
+    /* Replaces `machine`; see engine_copy_machine(). */
+    const struct decree_disk_machine *disk_machine;
+    /* The threads that run disk_machine, which are borrowed. If NULL, the loop runs it. */
+    struct machine_threads *machine_threads;
+    struct engine_versions versions; /* of either machine; see engine_copy_versions() */
+    struct engine_checks checks;     /* the machine's checks; used if the members can change */
     uint32_t prepare_quorum, vote_quorum;
     uint32_t heartbeat_ms, election_ms;
     uint32_t value_bytes_max;
     bool without_registers;
-    uint64_t register_versions; /* kept of each key; default: all */
+    uint64_t register_versions; /* versions kept of each key; default: all */
     bool scout_on_demand;       /* as in decree_config */
     uint64_t
         journal_bytes; /* size at which a checkpoint replaces the journal; default: 64 to 192 MiB */
-    uint64_t segment_bytes_max; /* of the journal, unless a record needs more; 0: no bound */
+    /* The limit for a journal segment, unless a record needs more. 0 means no limit. */
+    uint64_t segment_bytes_max;
     bool announces_promptly, peers_poll; /* as in engine_config */
     bool cached_writes;  /* the journal uses the page cache, and only its thread writes */
     bool writes_on_loop; /* the journal has no threads, so a turn may wait for the disk */
@@ -83,24 +89,26 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct host_memory memory;
     struct host_carrier *carrier;  /* see host_carrier.h; borrowed; NULL: none */
     const struct pages *pages;     /* as in engine_config */
-    struct failpoints *failpoints; /* borrowed; NULL: none; not with a hub */
+    struct failpoints *failpoints; /* borrowed; may be NULL; not allowed with a hub */
     struct fs *fs;                 /* of the journal; borrowed; default: fs_system() */
     const struct logger *logger;   /* borrowed; may be NULL */
-    /* The journal has failed; called on its thread, for an owner that ends its process at once. May be NULL.
-     * If it returns, the host ends with ENGINE_FATE_FAILED. */
+    /* Called on the journal's thread when the journal has failed, so that the owner can end its
+     * process at once. May be NULL. If it returns, the host ends with ENGINE_FATE_FAILED. */
     void (*journal_failed)(void *context, const char *sentence);
     void *journal_failed_context;
-    /* Called about once a second while the data directory is read; text: what is being done, and how far
-     * it is. May be NULL. */
+    /* Called about once a second while the data directory is read. `text` describes the step and
+     * its progress. May be NULL. */
     void (*loading)(void *context, const char *text);
     void *loading_context;
-    /* Called with that context when the journal is read, and no file is changed yet. An error ends the start. May be NULL. */
+    /* Called with loading_context when the journal is read, and no file is changed yet. An error
+     * ends the start. May be NULL. */
     int (*check_replay)(void *context, const struct engine *engine);
-    /* After completions were called; may be NULL. May ask more of the engine: another turn
-     * follows. */
+    /* Called after the completions of a turn; may be NULL. It may give the engine more work, and
+     * another turn then follows. */
     void (*after_turn)(void *context);
     void *after_turn_context;
-    struct spinner *spinner; /* of the loop, for this host alone; borrowed; may be NULL */
+    /* The loop's spinner, which only this host may use. It is borrowed, and may be NULL. */
+    struct spinner *spinner;
 };
 
 /* Opens the data directory, replays it, listens and starts; does not run the loop, except to clean
@@ -108,55 +116,60 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
 int host_open(struct host **ret_host, uv_loop_t *loop, const struct host_options *options,
               char *sentence);
 
-/* Any thread. As request_new(), but quicker for a thread that proposes much. */
+/* Works like request_new(), but is quicker for a thread that proposes much. Any thread may call
+ * it. */
 struct request *host_new_proposal(struct host *host, uint32_t size, decree_done *done,
                                   void *argument);
 
-/* Any thread. Takes a request on its way; it is completed with 0 or LOST, or, of a
- * register, with its answer. Errors, and the request is still the caller's: FULL, TOO_LARGE,
- * INVALID, MISUSE, CLOSED. */
+/* Submits a request; any thread may call this. The request completes with 0 or LOST, and that of a
+ * register with its answer. After an error the caller still owns the request. Errors: FULL,
+ * TOO_LARGE, INVALID, MISUSE, CLOSED. */
 int host_submit(struct host *host, struct request *request);
 
-/* The same for the loop's thread while the loop does not run: this wakes it. */
+/* Works like host_submit(), for the loop's own thread while the loop is not running. It wakes the
+ * loop. */
 int host_submit_waking(struct host *host, struct request *request);
 
-/* The engine, its clock set, for engine_propose() and engine_read() outside of completions: what is
- * asked of it is handed out when this iteration of the loop ends. NULL: the host is closing, or
- * has met its fate (host_members.h). */
+/* Returns the engine with its clock set, for engine_propose() and engine_read() outside of
+ * completions. The requests are processed when this iteration of the loop ends. Returns NULL if the
+ * host is closing or its node has ended (host_members.h). */
 struct engine *host_engine(struct host *host);
 
-/* As engine_version(). */
+/* Works like engine_version(). */
 uint32_t host_machine_version(const struct host *host);
 
-/* About the size of all registers. Unlike host_engine(), it causes no further iteration of the loop. */
+/* Returns the approximate size of all registers. Unlike host_engine(), it causes no further
+ * iteration of the loop. */
 uint64_t host_kept_register_bytes(const struct host *host);
 
-/* After host_engine(): what was asked found no room, so the loop need not stay awake for it. */
+/* Call this after host_engine() if the engine had no room for the request. The loop then need not
+ * stay awake for it. */
 void host_not_taken(struct host *host);
 
-/* Any thread. The status as of the last turn. */
+/* Copies the status as of the last turn. Any thread may call this. */
 void host_status(struct host *host, struct decree_status *ret_status);
 
-/* The same for the loop's thread, without a copy; borrowed until the next turn. */
+/* Returns the status without a copy, for the loop's thread. It is borrowed until the next turn. */
 const struct decree_status *host_latest_status(const struct host *host);
 
 /* Writes the names of the members that this one has no connection to, "n2, n3"; an empty text if there are
  * none. */
 void host_unconnected_members(const struct host *host, char *ret_text, size_t size);
 
-/* Writes how far this member is with a checkpoint that it gets from another one, "receiving a checkpoint
- * from n2: 41 %". A member that joins or repairs itself reports that too.
- * Returns false otherwise. */
+/* Describes the progress of a checkpoint that this member is receiving, such as "receiving a
+ * checkpoint from n2: 41 %". A member that joins or repairs itself reports that too. Returns false
+ * otherwise. */
 bool host_catching_up(const struct host *host, char *ret_text, size_t size);
 
-/* The fate, a complaint of the journal, a dispute, or the state of a repair; NULL when all is well.
- * Borrowed until the next turn. */
+/* Returns a text about the node's end, an error of the journal, a dispute, or a running repair. It
+ * is NULL when all is well, and borrowed until the next turn. */
 const char *host_trouble(const struct host *host);
 
-/* Whether the journal waits for space, so that this member votes for nothing. */
+/* Returns true if the journal waits for space, so that this member votes for nothing. */
 bool host_disk_is_full(const struct host *host);
 
-/* For the guard of the disk's room. All but the first pass on to journal_thread.h or engine.h, and cause no turn. */
+/* These serve the disk guard. All but the first only forward to journal_thread.h or engine.h, and
+ * cause no turn. */
 uint64_t host_segment_bytes(const struct host *host);
 struct journal_growth host_journal_growth(const struct host *host);
 void host_trim_journal(struct host *host);
@@ -169,9 +182,9 @@ void host_note_room(struct host *host, const struct shortage_room *room, uint64_
 struct engine_comparison host_comparison(const struct host *host);
 bool host_is_disputed(const struct host *host);
 
-/* Begins to close: no more turns; the disk gets what is queued; everything open completes with
- * LOST; then closed(context) is called, from the loop, and the host is gone. Not from a
- * completion. */
+/* Begins to close the host. No more turns run, the queued records are written, and all open
+ * requests complete with LOST. Then the host is freed, and the loop calls closed(context). Do not
+ * call this from a completion. */
 void host_close(struct host *host, void (*closed)(void *context), void *context);
 
 #endif

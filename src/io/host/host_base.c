@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* host_base.c -- the registers with which a restored member begins.
+/* host_base.c -- loads the registers with which a restored member begins.
  *
  * They are read at each start, before the journal, until a checkpoint has replaced the base. The journal has them from then on,
  * because each checkpoint appends all registers again.

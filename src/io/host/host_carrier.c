@@ -29,7 +29,7 @@ bool host_carried_has_ended(const struct host *host)
 
 static void on_closed(void *context)
 {
-    (void)context; /* without a loop, that is before host_close() returns */
+    (void)context; /* without a loop, this runs before host_close() returns */
 }
 
 bool host_carried_close(struct host *host)

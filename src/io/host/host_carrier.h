@@ -11,7 +11,7 @@
 
 struct host;
 
-struct host_carried { /* the host has read its directory */
+struct host_carried { /* what the carrier gets once the host has read its directory */
     struct engine *engine;
     decree_node_id self;
     struct disk_journal *disk; /* the carrier takes it over, unless it returns an error */
@@ -19,28 +19,30 @@ struct host_carried { /* the host has read its directory */
 };
 
 struct host_carrier {
-    /* Any thread: asks for a turn. calls: the host's owner has work in it; stirs: the engine has. */
+    /* Requests a turn; any thread may call this. `calls` says that the host's owner has work for
+     * that turn, and `stirs` that the engine has. */
     void (*wake)(struct host_carrier *carrier, bool calls, bool stirs);
-    /* The host closes neither of the two. Errors: NOMEM. */
+    /* Supplies the journal and the transport. The host closes neither of them. Errors: NOMEM. */
     int (*start)(struct host_carrier *carrier, const struct host_carried *carried,
                  struct journal **ret_journal, struct transport **ret_transport);
-    /* As peer_links_set(), with the name of each peer. */
+    /* Works like peer_links_set(), with the name of each peer. */
     int (*route)(struct host_carrier *carrier, const struct peer_address *peers,
                  const char *const *names, uint32_t count);
     void (*measure)(struct host_carrier *carrier, struct journal_metrics *ret_metrics);
     uint32_t first_segment_bytes, log_slots_max;
 };
 
-/* The carrier calls these of the host's owner. */
-struct host_owner_calls {                         /* the first three on the thread of a turn */
-    void (*on_thread)(void *context, bool is_on); /* around each turn */
-    /* After the carrier's call(), before the host's turn. While the host is asleep, it may only read. */
+/* The functions of the host's owner that the carrier calls. */
+struct host_owner_calls {                         /* the first three run on the thread of a turn */
+    void (*on_thread)(void *context, bool is_on); /* called before and after each turn */
+    /* Called after the carrier's call() and before the host's turn. While the host is asleep, this
+     * function may only read. */
     void (*on_call)(void *context, bool is_awake);
     void (*on_stop)(void *context); /* the host is about to close */
-    void (*close)(void *context);   /* the carrier closes; the owner closes its host */
+    void (*close)(void *context);   /* the carrier closes, so the owner must close its host */
 };
 
-/* NULL: the host has a loop. */
+/* Returns NULL if the host has a loop of its own. */
 struct host_carrier *host_carrier(const struct host *host);
 
 /* Returns true if another turn is due at once. The carrier has set the engine's time, and has polled the journal. */

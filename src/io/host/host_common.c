@@ -66,7 +66,7 @@ void host_common_set_timer(struct host_common *common, uint64_t at_ns)
     uint64_t now_ns = uv_hrtime();
     uint64_t delay_ms = at_ns <= now_ns ? 0 : (at_ns - now_ns + MS_NS - 1) / MS_NS;
 
-    if (common->carrier != NULL) /* it asks the engine itself */
+    if (common->carrier != NULL) /* the carrier asks the engine for its deadline */
         return;
     uv_update_time(common->loop); /* the delay counts from the loop's own time */
     loop_part_set_timer(&common->part, delay_ms, 0);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* host_common.h -- what all nodes on a libuv loop have in common: the host of the log (host.h) and
- * that of a synod open, run and close with it.
+/* host_common.h -- what all nodes on a libuv loop have in common: the host of the log (host.h) and the
+ * host of a synod both use it to open, run and close.
  *
  *     init             a way for other threads to wake the loop
  *                      (the owner locks its data directory, opens its transport, and reads the journal)
@@ -23,12 +23,12 @@
 
 struct host_common {
     uv_loop_t *loop;
-    struct host_carrier *carrier; /* instead of the loop; the owner sets it before init */
+    struct host_carrier *carrier; /* replaces the loop; the owner sets it before init */
     struct loop_part part;
     struct waker waker;
     bool has_waker;
-    bool is_running;                       /* from start to close */
-    struct disk_journal *disk;             /* set by the owner; until the journal has a thread */
+    bool is_running;           /* from start to close */
+    struct disk_journal *disk; /* set by the owner; valid until the journal has a thread */
     struct journal_thread *journal_thread; /* NULL without a data directory */
     struct journal *journal;               /* set by start_journal(), or by the owner */
     struct transport *transport;           /* set by the owner */
@@ -38,20 +38,22 @@ struct host_common {
     void *closed_context;
 };
 
-/* common is all zero and a part of its owner, which free_owner() frees when all else is closed; it
- * calls host_common_release(). Errors, each with a text: IO. */
+/* `common` must be all zero, and is a part of its owner. When everything else is closed,
+ * free_owner() calls host_common_release() and frees the owner. Errors, each with a text: IO. */
 int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_owner)(void *owner),
                      void *owner, char *sentence);
 
-/* Any thread. Makes the loop run a turn. context is the struct host_common. */
+/* Makes the loop run a turn; any thread may call this. context is the struct host_common. */
 void host_common_wake(void *context);
 
-/* given needs no wake. Errors, each with a text: as journal_thread_start(). */
+/* Starts the journal's thread. The wake function in `given` need not be set. Errors, each with a
+ * text: as journal_thread_start(). */
 int host_common_start_journal(struct host_common *common,
                               const struct journal_thread_options *given, char *sentence);
 
-/* The last step, because libuv calls the newest prepare handle first: so the node's turn comes
- * before those of its transport, which write in the same iteration what the node has sent. */
+/* This must be the last step, because libuv calls the newest prepare handle first. The node's turn
+ * then comes before those of its transport, which write in the same iteration what the node has
+ * sent. */
 void host_common_start(struct host_common *common, const struct loop_part_calls *calls,
                        void *context);
 

@@ -8,8 +8,9 @@
 #include "user_transport.h"
 
 #define MS_NS UINT64_C(1000000)
-#define VOLATILE_LOG_BYTES_MAX \
-    (64u << 20) /* without a disk, peers can catch up from memory alone */
+/* A node without a disk keeps this much of the log, because its peers can catch up only from
+ * its memory. */
+#define VOLATILE_LOG_BYTES_MAX (64u << 20)
 #define REGISTER_VALUE_BYTES_MAX (1u << 20)
 /* The key and some numbers, which a register's records and messages have beside the value. */
 #define REGISTER_OVERHEAD_BYTES (DECREE_REGISTER_KEY_BYTES_MAX + 1024u)
@@ -19,7 +20,8 @@ static uint32_t smaller(uint32_t a, uint32_t b)
     return a < b ? a : b;
 }
 
-/* The largest frame of a user's own transport; 0: unlimited, and for all other transports. */
+/* Returns the largest frame of a user's own transport. The result is 0 if it has no limit, and for
+ * all other transports. */
 static uint32_t frame_bytes_max(const struct host_options *options)
 {
     return options->transport == NULL ? 0 : user_transport_frame_bytes_max(options->transport);
@@ -44,7 +46,8 @@ uint32_t host_record_bytes_max(const struct host *host, const struct host_option
     return options->value_bytes_max > of_register ? options->value_bytes_max : of_register;
 }
 
-/* The receiver may be waiting for this very core. */
+/* Offers the processor core to others, because the receiver of the messages may be waiting for this
+ * very core. */
 static void host_on_passed_on(void *context)
 {
     (void)spinner_offer(((struct host *)context)->spinner);
@@ -97,7 +100,8 @@ static int open_engine(struct host *host, const struct host_options *options,
     config.pages = options->pages;
     config.announces_promptly = options->announces_promptly;
     config.peers_poll = options->peers_poll;
-    /* Without a bound from its owner, a node uses the same few pages again, instead of 16 MiB of new ones. */
+    /* Unless its owner sets a limit, the node reuses a few pages for its log instead of touching 16
+     * MiB of new ones. */
     config.keeps_recent = options->data_dir != NULL && options->memory.log_bytes == 0;
     if (options->carrier != NULL)
         config.core.log_slots_max = options->carrier->log_slots_max;

@@ -11,7 +11,7 @@
 
 #define NAMES_BYTES (DECREE_MEMBERS_MAX * ROSTER_NAME_BYTES)
 
-/* Writes the names of a set of members into NAMES_BYTES, and returns them. */
+/* Writes the names of a set of members into `text`, which has NAMES_BYTES, and returns it. */
 static const char *names_of_set(const struct host *host, uint32_t set, char *text)
 {
     const struct roster *roster = host_roster(host);
@@ -142,7 +142,7 @@ static void note_unread_state(struct host *host)
                                                            .node = host->name, .text = host->fate});
 }
 
-/* witness: the peer that has shown it. */
+/* Describes and logs the node's fate. `witness` is the peer that has revealed it. */
 static void note_fate(struct host *host, const char *witness)
 {
     struct engine_comparison comparison = host_comparison(host);

@@ -23,12 +23,14 @@ struct host_start {              /* needed only while the host opens */
     struct host_options options; /* with defaults */
     struct host *host;
     struct start run;
-    struct roster_contact contact; /* of this node */
-    uint64_t began_ns;             /* the present step */
-    uint64_t done, reported_ns;    /* bytes or records of that step; when they were last reported */
-    struct roster answer;          /* of a peer */
-    const char *other_kind;        /* why the checkpoint is not for this kind of machine */
-    struct roster other_order;     /* an answer with the founders in another order; count 0: none */
+    struct roster_contact contact; /* this node's contact */
+    uint64_t began_ns;             /* when the present step began */
+    /* The bytes or records that this step has done, and when they were last reported. */
+    uint64_t done, reported_ns;
+    struct roster answer;   /* a peer's answer */
+    const char *other_kind; /* why the checkpoint is not for this kind of machine */
+    /* An answer that has the founders in another order. Its count is 0 if none came. */
+    struct roster other_order;
     char tls_reason[PEER_LINKS_ERROR_BYTES];
 };
 
@@ -42,11 +44,13 @@ struct host {
     bool writes_on_loop;
 
     struct engine *engine;
-    struct machine_lane lane; /* of a machine on disk */
-    struct transport *peers;  /* the transport over a network, without failpoints; else NULL */
-    struct transport solo;    /* for a cluster of one without an address */
+    struct machine_lane lane; /* runs a machine on disk */
+    /* The network transport without its failpoints, or NULL if the host uses no network. */
+    struct transport *peers;
+    struct transport solo; /* for a cluster of one without an address */
     bool is_tls_only;
-    bool links_due; /* they differ from the engine's peers, for lack of memory */
+    /* The links differ from the engine's peers, because memory was lacking. */
+    bool links_due;
     bool (*poll_transport)(struct transport *transport); /* NULL if the transport needs no polls */
 
     struct request_queue requests;
@@ -60,27 +64,28 @@ struct host {
     struct host_member_options members;
     struct roster *roster; /* a cache; read it with host_roster() */
     struct value_source roster_source;
-    struct decree_value *roster_bytes; /* of the last answer to GET /roster */
+    struct decree_value *roster_bytes; /* the encoded roster of the last answer to GET /roster */
     bool roster_due;                   /* on_roster() must be called */
     bool is_recovering;
-    bool has_ended;                   /* the owner has been notified of the fate */
-    char fate[SENTENCE_BYTES];        /* its text; empty: none */
-    char repair[HOST_TROUBLE_BYTES];  /* how the repair is doing; empty: none is needed */
+    bool has_ended;            /* the owner has been notified of the fate */
+    char fate[SENTENCE_BYTES]; /* the text of the fate; empty if there is none */
+    /* The progress of the repair. It is empty if no repair is needed. */
+    char repair[HOST_TROUBLE_BYTES];
     char dispute[HOST_TROUBLE_BYTES]; /* see engine_compare.h; empty: none */
     int failure;                      /* see host_failure() */
     struct fs *fs;
     const struct pages *pages;
     char *data_dir;     /* NULL: none */
-    bool erases_folder; /* when the host is closed */
+    bool erases_folder; /* the folder is erased when the host closes */
 
-    struct cluster_spec cluster; /* of the options */
+    struct cluster_spec cluster; /* a copy from the options */
     decree_node_id self;
     char name[ROSTER_NAME_BYTES];
     const struct logger *logger;
     struct failpoints *failpoints; /* NULL: none */
     char trouble[HOST_TROUBLE_BYTES];
     int trouble_errno;
-    uint64_t segment_bytes; /* of the journal */
+    uint64_t segment_bytes; /* the size of a journal segment */
     struct histogram turn_ns;
     uint64_t traces[HOST_TRACES], votes, leader_changes;
     void (*after_turn)(void *context);
@@ -91,7 +96,7 @@ struct host {
 /* Hooks that log events; context is the host. */
 void host_on_trace(void *context, const struct decree_trace *trace);
 void host_on_trouble(void *context, int system_errno, const char *what);
-/* With failpoints only. */
+/* This hook is set only with failpoints. */
 void host_on_decision(void *context, decree_slot slot, const struct decree_command *command);
 
 /* host_metrics.c */
@@ -110,8 +115,9 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
 /* Locks and reads the data directory, and opens transport, engine and journal. */
 int host_start_parts(struct host *host, struct host_start *start, char *error_text);
 
-/* These reorder the founders in the options and in the host; see adopts_order. The first comes before all other steps.
- * The second returns true if the roster has the same founders in another order, and the third takes that order. */
+/* These reorder the founders in the options and in the host; see adopts_order. The first is called
+ * before all other steps. The second returns true if the roster has the same founders in another
+ * order, and the third takes that order. */
 int host_choose_order(struct host *host, struct host_options *options);
 bool host_has_other_order(const struct host_options *options, const struct roster *roster);
 void host_adopt_order(struct host *host, struct host_options *options, const struct roster *roster);
@@ -119,22 +125,23 @@ void host_adopt_order(struct host *host, struct host_options *options, const str
 /* Takes over id and roster of the standing, and sets start->contact. */
 void host_take_standing(struct host *host, struct host_start *start);
 
-int host_open_engine(struct host *host, const struct host_start *start); /* without a text */
+int host_open_engine(struct host *host, const struct host_start *start); /* writes no error text */
 int host_open_transport(struct host *host, const struct host_start *start, char *error_text);
 
-/* The journal of a node without a data directory. Errors, without a text: NOMEM. */
+/* Opens the journal of a node without a data directory. Errors, without a text: NOMEM. */
 int host_open_volatile_journal(struct host *host);
 
 /* Runs the started engine, without the loop, until the new cluster is durable. */
 int host_await_recovery(struct host *host, char *error_text);
 
-/* The sizes of the largest value of a register, 0 without registers, and of the largest record. */
+/* These return the size of a register's largest value, which is 0 without registers, and the size
+ * of the largest record. */
 uint32_t host_register_bytes_max(const struct host_options *options);
 uint32_t host_record_bytes_max(const struct host *host, const struct host_options *options);
 
 /* ---- while it runs ---- */
 
-/* For log lines; "?" if the node is unknown. */
+/* Returns a member's name for log lines, or "?" if the node is unknown. */
 const char *host_name_of(const struct host *host, decree_node_id id);
 
 void host_on_event(void *context, const struct engine_event *event);
@@ -148,12 +155,13 @@ void host_lose_requests(struct host *host);
 
 void host_turn(struct host *host);
 
-/* The timer fired; the turn of this iteration sets it again. */
+/* Called when the timer fires. The turn of this iteration sets the timer again. */
 void host_on_timer(void *context);
 
 /* ---- host_base.c ---- */
 
-/* After the engine is opened. Errors: IO, NOMEM, CORRUPT, VERSION. */
+/* Loads the registers of the base, after the engine is opened. Errors: IO, NOMEM, CORRUPT,
+ * VERSION. */
 int host_seed_registers(struct host *host, const struct host_options *options);
 
 #endif

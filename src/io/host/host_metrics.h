@@ -21,22 +21,22 @@ struct host_metrics {
     struct engine_counters engine;
     struct engine_comparison comparison;
     struct decree_status status;
-    uint64_t traces[HOST_TRACES]; /* number of events, by decree_trace_type */
+    uint64_t traces[HOST_TRACES]; /* the number of events, by decree_trace_type */
     uint64_t votes;               /* slots in which the acceptor has voted */
     uint64_t leader_changes;      /* new leaders that this node noticed, itself included */
-    uint64_t registers_behind;    /* versions; see struct engine_progress */
+    uint64_t registers_behind;    /* a number of versions; see struct engine_progress */
     uint64_t registers_lost;
     struct histogram turn_ns; /* durations of turns that did something */
-    bool receiving;           /* a checkpoint from a peer */
-    bool has_journal;         /* else journal is not set */
+    bool receiving;           /* a checkpoint is arriving from a peer */
+    bool has_journal;         /* if false, `journal` is not set */
     struct journal_metrics journal;
     uint32_t member_count;
     uint64_t public_ids[DECREE_MEMBERS_MAX];          /* in the order of host_roster() */
-    struct peer_traffic traffic[DECREE_MEMBERS_MAX];  /* the same */
-    struct histogram round_trips[DECREE_MEMBERS_MAX]; /* the same, in nanoseconds */
+    struct peer_traffic traffic[DECREE_MEMBERS_MAX];  /* in the same order */
+    struct histogram round_trips[DECREE_MEMBERS_MAX]; /* in the same order, in nanoseconds */
 };
 
-/* The sizes of the journal and of the latest checkpoint; 0 without a data directory. */
+/* Returns the sizes of the journal and of the latest checkpoint; 0 without a data directory. */
 void host_disk_bytes(const struct host *host, uint64_t *ret_journal, uint64_t *ret_checkpoint);
 
 /* Copies the counters, which are large. Call it on the loop's thread. */

@@ -14,11 +14,14 @@
 #include "peer_certificates.h"
 #include "spinner.h"
 
-#define VALUE_MIB_LIMIT 64u              /* the size of the largest segment of a journal */
-#define SENT_VALUE_BYTES_MAX (63u << 20) /* fits into a message of every transport */
+/* A value is limited by the size of the largest journal segment. */
+#define VALUE_MIB_LIMIT 64u
+/* A value of this size fits into a message of every transport. */
+#define SENT_VALUE_BYTES_MAX (63u << 20)
 #define VALUE_BYTES_MAX_DEFAULT (2u << 20)
 #define HEARTBEAT_MS_DEFAULT 100u
 #define ELECTION_MS_DEFAULT 1000u
+/* This limits the requests that wait for the engine. */
 #define QUEUE_BYTES_MAX (64u << 20)
 
 /* ---- closing ---- */
@@ -166,7 +169,8 @@ static void on_turn(void *context)
     host_notify(context);
 }
 
-/* The end of a direct write shows in shared memory, three system calls before the loop would have its event. */
+/* Polls the journal while the loop spins. The completion of a direct write shows in shared memory
+ * three system calls before the loop would get its event. */
 static bool look_at_journal(void *context)
 {
     struct host *host = context;
@@ -181,7 +185,7 @@ static bool look_at_journal(void *context)
     return true;
 }
 
-/* Without memory, the host, its roster or its data_dir is NULL. */
+/* If memory runs out, the result is NULL, or its roster or data_dir is. */
 static struct host *new_host(const struct host_options *options)
 {
     struct host *host = pages_take(options->pages, sizeof(*host));

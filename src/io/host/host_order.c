@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* host_order.c -- lets founders work together whose settings list them in different orders.
+/* host_order.c -- lets founders work together although their settings list them in different orders.
  *
  * The order gives the ids, and is a part of the cluster's wire id. So members with different orders never count each
  * other's votes, and no choice of this file affects safety.
@@ -74,7 +74,7 @@ static bool folder_has_given_order(const struct host *host, const struct host_op
                order_wire_id(options, &options->cluster);
 }
 
-/* The start reads the files again, and reports what is wrong with them. */
+/* Errors are ignored here, because the start reads the files again and reports them. */
 int host_choose_order(struct host *host, struct host_options *options)
 {
     struct store_error failure = {.code = DECREE_NOT_FOUND};

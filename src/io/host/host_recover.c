@@ -9,7 +9,9 @@
 #include "host_inside.h"
 
 #define BASE_NAME "base.snapshot"
-#define SHRUNK_BASE_BYTES 32u /* only its SHA-256 stays when a checkpoint has replaced it */
+/* Once a checkpoint has replaced the base, only its SHA-256 stays in the file. */
+#define SHRUNK_BASE_BYTES 32u
+/* A recovery fails if it makes no progress for this long. */
 #define STALL_NS UINT64_C(60000000000)
 
 /* ---- at the start of a host ---- */
@@ -65,7 +67,7 @@ static int ignore_load_end(void *context, void *load, bool accept)
     return 0;
 }
 
-/* ---- of a stopped member ---- */
+/* ---- the recovery of a stopped member ---- */
 
 static int read_former_roster(struct fs *fs, const char *data_dir, struct roster *roster,
                               char *error_text)
@@ -204,7 +206,8 @@ int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_m
     return error;
 }
 
-/* Only after the damaged files are set aside is it known whether enough is left. So a trial comes first. */
+/* A real recovery learns only after it has set the damaged files aside whether enough is left. So a
+ * trial run comes first. */
 static int try_and_recover(const struct survivor *survivor, struct host_recovery *recovery,
                            char *error_text)
 {

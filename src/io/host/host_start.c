@@ -16,17 +16,23 @@
 
 #define MS_NS UINT64_C(1000000)
 #define REPORT_EVERY_NS UINT64_C(1000000000)
-#define RECORDS_PER_CHECK 16384u /* of the clock */
+/* The clock is read once for this many records. */
+#define RECORDS_PER_CHECK 16384u
+/* A founder waits this long for its peers' rosters. */
 #define FOUNDER_TIMEOUT_MS 500u
-#define FOUNDER_TLS_TIMEOUT_MS 1500u /* for the round trips of a handshake */
-#define JOIN_TIMEOUT_MS 1000u /* of the first attempt; later ones have more, for a slow resolver */
+/* This is longer, to leave time for the round trips of a handshake. */
+#define FOUNDER_TLS_TIMEOUT_MS 1500u
+/* This is the timeout of the first attempt. Later ones wait longer, in case the resolver is
+ * slow. */
+#define JOIN_TIMEOUT_MS 1000u
+/* A joining node asks its peers again after JOIN_AGAIN_MS, and gives up after JOIN_NS. */
 #define JOIN_AGAIN_MS 200u
 #define JOIN_NS UINT64_C(4000000000)
 /* Small segments reuse memory sooner, and a new node writes less before it serves. Measured with
  * 1000 proposals outstanding: 16 MiB is a third faster than 64, and 4 is no faster than 16. */
 #define SEGMENT_BYTES (16u << 20)
-#define LARGE_SEGMENT_BYTES (64u << 20) /* where records may be large */
-#define SEGMENT_SPARE_BYTES (1u << 20)  /* beside the largest record */
+#define LARGE_SEGMENT_BYTES (64u << 20) /* for hosts whose records may be large */
+#define SEGMENT_SPARE_BYTES (1u << 20)  /* the room in a segment besides the largest record */
 
 /* ---- asking the peers ---- */
 
@@ -41,7 +47,8 @@ static void on_peer_answer(void *context, const uint8_t *data, size_t size)
     start_hear(&start->run.settings, &start->answer, &start->run.facts.peers);
 }
 
-/* A peer with this member's own order comes first, unless only the other one's cluster has begun. */
+/* Adopts another order of the founders from a peer. An answer with this member's own order is
+ * preferred, unless only the other peer's cluster has begun. */
 static void follow_other_order(struct host_start *start, struct start_peers *peers)
 {
     if (start->other_order.count == 0 || start->options.members.join ||
@@ -140,7 +147,8 @@ static int host_begin_replay(void *context)
     return error;
 }
 
-/* The engine keeps all votes until the repair ends, and these may be hundreds of MiB. */
+/* The engine keeps all votes until the repair ends. These may be hundreds of MiB, so their values
+ * go to the spill heap. */
 static int host_salvage(void *context, const struct decree_record *record)
 {
     const struct host_start *start = context;
@@ -156,7 +164,9 @@ static int host_salvage(void *context, const struct decree_record *record)
     return error;
 }
 
-/* A user's machine in memory might take the position of one on disk for a whole state. Returns NULL if all is well. */
+/* Explains why the checkpoint belongs to another kind of machine, or returns NULL. Without this
+ * check, a user's machine in memory might mistake the position of a machine on disk for a whole
+ * state. */
 static const char *explain_other_kind(const struct host_options *options, bool is_local)
 {
     enum refusal_wording wording = options->members.wording;

@@ -140,7 +140,8 @@ static const struct transport_ops solo_ops = {
 
 /* ---- opening ---- */
 
-/* Debian gives the name of a machine the address 127.0.1.1. */
+/* Warns if the node listens on loopback although its peers are elsewhere. That happens easily,
+ * because Debian resolves a machine's own name to 127.0.1.1. */
 static void check_own_address(const struct host *host, const char *name, const char *address)
 {
     const struct roster *roster = host_roster(host);

@@ -11,11 +11,12 @@
 #include "loop_part.h"
 #include "name_lookup.h"
 
+/* The name is looked up again at this interval, and the wait is logged once in LOG_EVERY_MS. */
 #define AGAIN_MS 250u
 #define LOG_EVERY_MS 30000u
 
 struct late_network {
-    struct transport transport; /* first */
+    struct transport transport; /* must be the first field */
     struct transport *network;  /* NULL: not open yet */
     uv_loop_t *loop;
     struct loop_part part;
@@ -79,7 +80,8 @@ static void late_send(struct transport *transport, const struct peer_message *me
         network->ops->send(network, message);
 }
 
-/* http and grpc write in their turns, which come before that of the older host. The timer adds an iteration for them. */
+/* The http and grpc networks write in their own turns, which come before the host's turn because
+ * they were opened later. The timer adds an iteration of the loop for them. */
 static void late_flush(struct transport *transport)
 {
     struct late_network *late = (struct late_network *)transport;

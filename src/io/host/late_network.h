@@ -9,7 +9,8 @@
 
 #include "peer_network.h"
 
-/* The network is open, and listens on this numeric address. The transport of late_network_open() closes it. */
+/* Called when the network is open, and listens on this numeric address. The transport of
+ * late_network_open() closes it. */
 typedef void late_network_opened(void *context, struct transport *network, const char *name,
                                  const char *address);
 

@@ -6,11 +6,12 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#define LINE_BYTES 64u /* of the processor's cache */
+#define LINE_BYTES 64u /* the size of a cache line */
 #define BLOCK_BYTES (16u << 10)
 
 struct request_block {
-    /* An open block counts as if each of its bytes were a piece. So a new piece changes nothing in this line. */
+    /* The reference count. An open block counts as if each of its bytes were a piece, so taking a
+     * piece does not write to this cache line. */
     atomic_uint_least32_t pieces;
     uint8_t apart[LINE_BYTES];
     uint32_t used, taken;

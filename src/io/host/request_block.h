@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* request_block.h -- memory for small requests, one behind the other.
+/* request_block.h -- allocates small requests next to each other in blocks.
  *
- * One thread fills a request, the loop reads it, and the journal's thread reads it again. If each comes from malloc(), they lie
- * anywhere, and each step waits for the cache of another core. The processor fetches neighbours ahead.
+ * One thread fills a request, the loop reads it, and the journal's thread reads it again. If each comes from malloc(), they are
+ * scattered, and each step waits for the cache of another core. In a block, the processor prefetches the next ones.
  *
  * A block is freed with the last of its pieces. So it suits only pieces that live about equally long. Any thread may call all
  * functions.
@@ -19,14 +19,14 @@ struct request_block;
 
 struct request_blocks { /* begins as all zero */
     _Atomic(struct request_block *)
-        open; /* NULL: there is none, or a thread is taking a piece of it */
+        open; /* NULL if there is none, or while a thread takes a piece of it */
 };
 
 /* Returns NULL when out of memory. */
 void *request_blocks_take(struct request_blocks *blocks, size_t size,
                           struct request_block **ret_block);
 
-/* Once for each piece. */
+/* Call this once for each piece. */
 void request_block_give_back(struct request_block *block);
 
 /* The pieces stay valid. */

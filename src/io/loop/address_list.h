@@ -12,7 +12,7 @@
 #define ADDRESS_LIST_MAX 8u
 #define ADDRESS_TEXT_BYTES 64u
 
-struct address_list { /* of one host, in the order to try them */
+struct address_list { /* the addresses of one host, in the order to try them */
     uint32_t count;
     struct sockaddr_storage list[ADDRESS_LIST_MAX];
 };
@@ -24,10 +24,12 @@ bool address_list_parse(struct address_list *ret_addresses, const char *host, ui
  * Returns 0, or libuv's error and an empty list. */
 int address_list_look_up(struct address_list *ret_addresses, const char *host, uint16_t port);
 
-/* Writes "address:port" of the other end of a connection, into ADDRESS_TEXT_BYTES. */
+/* Writes "address:port" of the other end of a connection, into ret_text, which has
+ * ADDRESS_TEXT_BYTES. */
 void address_of_peer(const uv_tcp_t *socket, char *ret_text);
 
-/* A peer on IPv4 has an address of IPv4, also at a socket for both families. 0 or libuv's error. */
+/* Gets the peer's address. An IPv4 peer gets an IPv4 address, even on a socket for both families.
+ * Returns 0 or libuv's error. */
 int address_get_peer(const uv_tcp_t *socket, struct sockaddr_storage *ret_address);
 
 #endif

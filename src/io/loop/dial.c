@@ -32,8 +32,8 @@ struct dial {
     struct address_list addresses;
     struct address_list *known; /* the caller's, or NULL */
     struct attempt attempts[ADDRESS_LIST_MAX];
-    uint32_t begun;   /* attempts, and addresses, so far */
-    uint32_t pending; /* of these, without an outcome */
+    uint32_t begun;   /* the attempts begun so far, one for each address */
+    uint32_t pending; /* the attempts that have no outcome yet */
     uint32_t holds;   /* handles that are not closed yet */
     bool is_over;
     int error;
@@ -92,7 +92,8 @@ static void dial_finish(struct dial *dial, int error)
     uv_close((uv_handle_t *)&dial->next_address, on_timer_closed);
 }
 
-/* Silence says most about why a host was not reached, a refusal second most. */
+/* Keeps the most informative error. A timeout says most about why a host was not reached, and a
+ * refusal comes second. */
 static void note_error(struct dial *dial, int error)
 {
     if (dial->error == UV_ETIMEDOUT || (dial->error == UV_ECONNREFUSED && error != UV_ETIMEDOUT))
@@ -154,7 +155,7 @@ static void begin_attempt(struct dial *dial)
 
 static void on_next_address(uv_timer_t *timer);
 
-/* Begins with addresses until one does not fail at once. */
+/* Starts attempts until one of them does not fail at once. */
 static void try_more(struct dial *dial)
 {
     uint32_t before = dial->pending;

@@ -22,21 +22,20 @@
 
 struct dial;
 
-/* Called once, never from within dial_start() or dial_cancel(), when the handles of the dial are closed;
- * the dial has then freed itself.
- * error 0: socket is connected and belongs to the callee, for uv_tcp_open(). Otherwise an error of libuv,
- * and socket is -1: ECONNREFUSED if an address refused and none was silent, ECANCELED after
- * dial_cancel(). */
+/* Called once, never from within dial_start() or dial_cancel(), when the handles of the dial are
+ * closed; the dial has then freed itself. If error is 0, the socket is connected and belongs to the
+ * callee, for uv_tcp_open(). Otherwise error comes from libuv, and the socket is -1. It is
+ * ECONNREFUSED if an address refused and none was silent, and ECANCELED after dial_cancel(). */
 typedef void dial_done(void *context, int error, uv_os_sock_t socket);
 
-/* host is a name, or an address of IPv4 or IPv6 without brackets. known, which may be NULL and must live
- * until done: addresses that an earlier dial found, tried without a lookup; if there are none, those that
- * the lookup finds are stored there. The caller empties it when these lead nowhere. Returns NULL when out
- * of memory. */
+/* host is a name, or an address of IPv4 or IPv6 without brackets. `known` is a cache of addresses,
+ * which may be NULL and must live until done() is called. Its addresses are tried without a lookup.
+ * If it is empty, the result of the lookup is stored in it. The caller empties it when its
+ * addresses fail. Returns NULL when out of memory. */
 struct dial *dial_start(uv_loop_t *loop, const char *host, uint16_t port,
                         struct address_list *known, dial_done *done, void *context);
 
-/* The same for a unix socket. */
+/* Works like dial_start(), for a unix socket. */
 struct dial *dial_start_unix(uv_loop_t *loop, const char *path, dial_done *done, void *context);
 
 void dial_cancel(struct dial *dial);

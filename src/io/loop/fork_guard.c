@@ -40,7 +40,8 @@ static bool guard_has(int descriptor)
            status.st_ino == file->inode;
 }
 
-/* The numbers stay taken, so the parent's structs in the child name none of the child's own files. */
+/* The descriptors stay in use, so that the structs inherited from the parent never refer to the
+ * child's own files. */
 static void guard_in_child(void)
 {
     int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);

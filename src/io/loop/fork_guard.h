@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fork_guard.h -- takes the sockets and locks of nodes away from a forked child.
+/* fork_guard.h -- keeps a forked child from holding the sockets and locks of nodes.
  *
  * A child that only serves requests, as in a preforking server, would keep them open. Then the parent could not open its
  * node again, and peers would send to a connection that nobody reads. So the child gets /dev/null in their place.
@@ -13,11 +13,13 @@
 /* Switches the guard on for this process. Until then, the other functions do nothing. */
 void fork_guard_start(void);
 
-/* The guard remembers the identity of the file, so the owner closes a socket as usual. Without memory, a child keeps it. */
+/* Guards a descriptor. The guard remembers the identity of the file, so the owner closes a socket
+ * as usual. If memory runs out, the descriptor stays unguarded. */
 void fork_guard_add(int descriptor);
 void fork_guard_add_socket(const uv_tcp_t *socket);
 
-/* Call this before the close of a file. Unlike a socket's, its identity may go to a later file of the program. */
+/* Call this before closing a file. Unlike a socket's inode, a file's may be reused for a later file
+ * of the program. */
 void fork_guard_remove(int descriptor);
 
 #endif

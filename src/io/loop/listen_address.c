@@ -13,7 +13,7 @@
 #include "fork_guard.h"
 #include "os.h"
 
-/* The addresses to listen on, to be tried in turn. */
+/* Finds the addresses to listen on, to be tried in turn. */
 static int find_all(const char *host, uint16_t port, struct address_list *ret_addresses)
 {
     struct address_list second;
@@ -29,8 +29,8 @@ static int find_all(const char *host, uint16_t port, struct address_list *ret_ad
     return address_list_look_up(ret_addresses, host, port);
 }
 
-/* Whether this machine has the address. Asked with a socket of its own, since the first address
- * that libuv is given decides about IPv4 or IPv6 for good. */
+/* Returns true if this machine has the address. The test uses a socket of its own, because the
+ * first address that libuv is given fixes its socket to IPv4 or IPv6. */
 static bool is_ours(const struct sockaddr_storage *address)
 {
     socklen_t size = address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)

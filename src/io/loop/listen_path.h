@@ -6,10 +6,10 @@
 
 #include <uv.h>
 
-#define LISTEN_PATH_BYTES 108u /* with the zero at the end */
+#define LISTEN_PATH_BYTES 108u /* including the terminating zero */
 
-/* Makes the socket's file, which the caller removes later. Replaces the socket of a dead process, and no other
- * file. 0 or libuv's error. */
+/* Makes the socket's file, which the caller removes later. Replaces the socket of a dead process,
+ * and no other file. Returns 0 or libuv's error. */
 int listen_path_bind(uv_tcp_t *listener, const char *path);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* loop_part.h -- the life of a part of a program on a libuv loop: its turns, its timer, and its end.
+/* loop_part.h -- runs one component of a program on a libuv loop. It gives the component its turns and
+ * a timer, and reports when it has closed.
  *
  *     loop_part_start(&part, loop, &calls, context)
  *         calls.turn    before the loop waits for events, in every turn of it
@@ -7,8 +8,9 @@
  *     loop_part_close(&part, closed, context)
  *         closed        when the part's handles are closed and every hold is released
  *
- * A part with work left calls loop_part_stay_awake(), and the loop polls without waiting. A handle that
- * the owner has beside the part holds it, so that closed comes when that handle has closed too:
+ * A part with work left calls loop_part_stay_awake(), and the loop polls without waiting. If the owner
+ * has further handles, each takes a hold on the part, so that closed() is called only when they have
+ * closed too:
  *
  *     loop_part_hold(&part);  ...  uv_close(handle, loop_part_handle_closed);    (handle->data = &part)
  *
@@ -27,7 +29,7 @@ struct loop_part_calls { /* each may be NULL */
     void (*timer)(void *context);
 };
 
-struct loop_part { /* the owner's memory, until closed was called */
+struct loop_part { /* the owner keeps this memory until closed() is called */
     uv_prepare_t prepare;
     uv_idle_t awake;
     uv_timer_t timer;
@@ -35,13 +37,14 @@ struct loop_part { /* the owner's memory, until closed was called */
     void *context;
     uint32_t holds; /* handles that are not closed yet, and the owner's holds */
     bool is_closing;
-    bool wants_turn; /* stands for awake in a part that is all zero, and so on no loop */
+    /* This replaces `awake` in a part that is all zero, which is on no loop. */
+    bool wants_turn;
     void (*closed)(void *context);
     void *closed_context;
-    struct loop_part *older; /* during loop_part_turn_all() */
+    struct loop_part *older; /* used only during loop_part_turn_all() */
 };
 
-/* calls are borrowed until closed was called. Cannot fail. */
+/* `calls` is borrowed until closed() is called. This cannot fail. */
 void loop_part_start(struct loop_part *part, uv_loop_t *loop, const struct loop_part_calls *calls,
                      void *context);
 
@@ -50,18 +53,19 @@ void loop_part_start(struct loop_part *part, uv_loop_t *loop, const struct loop_
  * prepare handles of the loop must be those of parts. */
 void loop_part_turn_all(uv_loop_t *loop);
 
-/* Whether the loop polls without waiting, until this is called with false. */
+/* While `awake` is set, the loop polls without waiting. */
 void loop_part_stay_awake(struct loop_part *part, bool awake);
 bool loop_part_is_awake(const struct loop_part *part);
 
-/* Sets the timer, also anew; repeat_ms 0: once. */
+/* Sets or resets the timer. If repeat_ms is 0, it fires once. */
 void loop_part_set_timer(struct loop_part *part, uint64_t delay_ms, uint64_t repeat_ms);
 void loop_part_stop_timer(struct loop_part *part);
 bool loop_part_has_timer(const struct loop_part *part);
 
 void loop_part_hold(struct loop_part *part);
 
-/* Releases one hold; with the last one of a closing part closed is called, which may free the part. */
+/* Releases one hold. If that was the last hold of a closing part, closed() is called, which may
+ * free the part. */
 void loop_part_let_go(struct loop_part *part);
 
 /* A uv_close_cb for a handle that holds a part: handle->data is the part. */

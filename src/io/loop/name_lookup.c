@@ -15,7 +15,8 @@ struct name_lookup {
     uv_async_t ended;
     pthread_t thread;
     bool has_thread;
-    atomic_uint holders;  /* the thread and the handle; the last one frees the lookup */
+    /* Counts the thread and the handle. The last of them frees the lookup. */
+    atomic_uint holders;
     pthread_mutex_t lock; /* keeps the thread from waking a handle that is being closed */
     bool is_cancelled;
     name_lookup_done *done;

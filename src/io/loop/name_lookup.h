@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* name_lookup.h -- finds the addresses of a name beside the loop, so that neither the loop nor its end waits for a name server.
+/* name_lookup.h -- resolves a name on another thread, so that neither the loop nor its end waits for a name server.
  *
  * The system cannot stop a lookup, and a silent name server keeps it for many seconds. So each lookup has a thread and memory
  * of its own. A cancelled one leaves the loop at once, and its thread frees it later.
@@ -15,15 +15,15 @@
 
 struct name_lookup;
 
-/* Called once and later, unless the lookup is cancelled; the lookup then frees itself. error: 0 or an error of libuv. found is
- * borrowed for the call. */
+/* Called once and later, unless the lookup is cancelled; the lookup then frees itself. `error` is 0
+ * or an error of libuv. found is borrowed for the call. */
 typedef void name_lookup_done(void *context, int error, const struct address_list *found);
 
 /* Returns NULL when out of memory. */
 struct name_lookup *name_lookup_start(uv_loop_t *loop, const char *host, uint16_t port,
                                       name_lookup_done *done, void *context);
 
-/* Not after done was called. The loop must run once more. */
+/* Do not call this after done() was called. The loop must run once more afterwards. */
 void name_lookup_cancel(struct name_lookup *lookup);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* pipe_signal.h -- keeps the SIGPIPE of a closed connection from a thread that belongs to the program. */
+/* pipe_signal.h -- keeps the SIGPIPE of a closed connection from reaching a thread of the user's program. */
 #ifndef DECREE_LOOP_PIPE_SIGNAL_H
 #define DECREE_LOOP_PIPE_SIGNAL_H
 

@@ -12,13 +12,13 @@
 
 #include <uv.h>
 
-struct side_work { /* the owner's memory, until done is called */
+struct side_work { /* the owner keeps this memory until done() is called */
     uv_async_t ended;
     pthread_t thread;
     bool has_thread;
     void (*run)(struct side_work *work);
     void (*done)(struct side_work *work);
-    void *data; /* the owner's */
+    void *data; /* for the owner's use */
 };
 
 /* Calls run on a new thread that blocks all signals, or at once if no thread can be started. The loop stays alive until

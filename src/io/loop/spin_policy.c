@@ -2,15 +2,21 @@
 /* spin_policy.c -- see spin_policy.h. */
 #include "spin_policy.h"
 
+/* A short wait earns one credit, and a long one costs LONG_WAIT_COST. The loop polls while it has
+ * at least CREDIT_TO_SPIN. */
 #define CREDIT_TO_SPIN 16u
 #define CREDIT_MAX 32u
 #define LONG_WAIT_COST 3u
-#define IDLE_NS UINT64_C(10000000) /* such a wait takes all credit */
-#define CONTENDED_NS \
-    UINT64_C(600000) /* more than other members need for a request; less than a time slice */
+#define IDLE_NS UINT64_C(10000000) /* a wait of this length removes all credit */
+/* The core counts as contended if a yield lasts this long. That is more than other members need
+ * for a request, and less than a time slice. */
+#define CONTENDED_NS UINT64_C(600000)
+/* After contention, polling stops for PAUSE_MIN_NS at first. The pause doubles up to
+ * PAUSE_MAX_NS. */
 #define PAUSE_MIN_NS UINT64_C(1000000)
 #define PAUSE_MAX_NS UINT64_C(1000000000)
-#define FREE_NS UINT64_C(10000000) /* without contention after a pause: the core was free */
+/* The core counts as free if there is no contention for this long after a pause. */
+#define FREE_NS UINT64_C(10000000)
 
 bool spin_policy_spins(const struct spin_policy *policy, uint64_t now_ns)
 {

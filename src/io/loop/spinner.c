@@ -12,7 +12,7 @@ static uint64_t spinner_limit_ns(const struct spinner *spinner)
     return atomic_load_explicit(&spinner->limit_ns, memory_order_relaxed);
 }
 
-/* Returns the time after it. */
+/* Yields the core, and returns the time afterwards. */
 static uint64_t spinner_yield(struct spinner *spinner, uint64_t before_ns)
 {
     uint64_t now_ns;
@@ -34,7 +34,7 @@ static void spinner_poll(struct spinner *spinner, uv_loop_t *loop, uint64_t limi
         if (spinner->look != NULL && spinner->look(spinner->look_context))
             break;
     }
-    uv_update_time(loop); /* the next timer is so much nearer */
+    uv_update_time(loop); /* the spin has brought the next timer nearer */
 }
 
 static void spinner_before_wait(uv_prepare_t *handle)

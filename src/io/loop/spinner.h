@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* spinner.h -- makes a busy loop poll for a short time before it sleeps.
  *
- * To wake an idle core takes longer than a message over loopback, above all in a virtual machine. So
- * the loop polls while spin_policy.h expects an event soon. It offers its core to other threads between
- * two polls, and when its owner has just passed work to another process.
+ * Waking an idle core takes longer than a message over loopback, above all in a virtual machine. So the
+ * loop polls while spin_policy.h expects an event soon. It offers its core to other threads between two
+ * polls, and when its owner has just passed work to another process.
  */
 #ifndef DECREE_LOOP_SPINNER_H
 #define DECREE_LOOP_SPINNER_H
@@ -16,7 +16,7 @@
 
 #define SPIN_US_MAX 10000u
 
-struct spinner { /* the owner's memory, until the loop has ended */
+struct spinner { /* the owner keeps this memory until the loop has ended */
     uv_prepare_t before_wait;
     uv_check_t after_wait;
     struct spin_policy policy;
@@ -30,11 +30,12 @@ struct spinner { /* the owner's memory, until the loop has ended */
  * not keep the loop alive. */
 void spinner_start(struct spinner *spinner, uv_loop_t *loop);
 
-/* Sets the longest spin; at first it is 0, and the loop never polls. Any thread. */
+/* Sets the longest spin; at first it is 0, and the loop never polls. Any thread may call this. */
 void spinner_set_limit(struct spinner *spinner, uint64_t limit_ns);
 
-/* look() is called between two polls, for news that need no system call. It handles them and returns true, which ends
- * the spin. These news must raise an event too, because the loop may sleep. NULL: none. */
+/* look() is called between two polls, to check for work that needs no system call. If it has
+ * handled any, it returns true, which ends the spin. Such work must also raise an event, because
+ * the loop may be asleep. look may be NULL. */
 void spinner_set_look(struct spinner *spinner, bool (*look)(void *context), void *context);
 
 /* Offers the core to other threads, unless the loop would sleep without polling now. Returns true if it has. */

@@ -4,7 +4,7 @@
 
 #include <time.h>
 
-#define PAUSE_NS 20000 /* the kernel adds about 50 us */
+#define PAUSE_NS 20000 /* the length of a pause; the kernel adds about 50 us */
 
 static uint64_t task_loop_now_ms(void *context)
 {

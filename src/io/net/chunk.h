@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* chunk.h -- memory for received bytes, in which values can stay.
+/* chunk.h -- reference-counted buffers for received bytes, which values can point into.
  *
  * The receiver has a reference on a chunk, and so has each message with values in it. So bytes go from the socket to
  * the journal, the peers and the state machine without another copy. But a value keeps its whole chunk in memory, so
@@ -28,7 +28,7 @@
 
 #define CHUNK_BYTES (64u << 10)
 
-struct chunk { /* the count is not atomic: one thread */
+struct chunk { /* the count is not atomic, because one thread owns it */
     uint32_t refs;
     size_t capacity;
     uint8_t *data;
@@ -41,9 +41,9 @@ void chunk_unref(struct chunk *chunk); /* NULL is fine */
 
 struct inbox {
     struct chunk *chunk; /* NULL before the first read */
-    size_t start, used;  /* in chunk */
-    size_t expected;     /* bytes of the frame at start; 0: unknown */
-    size_t largest;      /* of the frames that were taken */
+    size_t start, used;  /* offsets in the chunk */
+    size_t expected;     /* the size of the frame at `start`, or 0 if unknown */
+    size_t largest;      /* the size of the largest frame taken so far */
 };
 
 void inbox_init(struct inbox *inbox);

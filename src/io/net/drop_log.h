@@ -22,8 +22,8 @@ enum drop_reason {
 };
 
 struct drop_count {
-    uint64_t frames;     /* since the last line */
-    decree_node_id peer; /* of the last one; 0: unknown */
+    uint64_t frames;     /* the frames dropped since the last line */
+    decree_node_id peer; /* the peer of the last frame; 0: unknown */
 };
 
 struct drop_lines { /* by reason */

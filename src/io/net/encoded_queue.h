@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* encoded_queue.h -- queues of encoded messages between threads, each message in a chunk of its own. The owner of a
- * queue has the lock for it.
+ * queue must lock it.
  */
 #ifndef DECREE_NET_ENCODED_QUEUE_H
 #define DECREE_NET_ENCODED_QUEUE_H
@@ -9,7 +9,7 @@
 
 #include "chunk.h"
 
-struct encoded_message { /* or a piece of one */
+struct encoded_message { /* a message, or a piece of one */
     struct encoded_message *next;
     decree_node_id from, to;
     size_t size;
@@ -28,7 +28,8 @@ void encoded_message_free(struct encoded_message *message); /* NULL is fine */
 void encoded_queue_push(struct encoded_queue *queue, struct encoded_message *message);
 struct encoded_message *encoded_queue_pop(struct encoded_queue *queue); /* the oldest, or NULL */
 
-/* Frees the oldest messages until no more than bytes_max are left, but not the newest. Returns how many. */
+/* Frees the oldest messages until no more than bytes_max are left, but not the newest. Returns how
+ * many it has freed. */
 uint32_t encoded_queue_trim(struct encoded_queue *queue, uint64_t bytes_max);
 void encoded_queue_release(struct encoded_queue *queue);
 

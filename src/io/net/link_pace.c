@@ -4,6 +4,7 @@
 
 #include "arithmetic.h"
 
+/* A link first expects a line of this speed, about 1 MB a second. */
 #define FAST_BYTES_PER_MS 1024u
 
 /* The time of a smaller call says more about the peer and the distance than about the line. */

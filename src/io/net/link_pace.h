@@ -16,7 +16,7 @@
 
 #include <stdint.h>
 
-/* A new link has all zero. */
+/* A new link starts with all zero. */
 struct link_pace {
     /* The line may be slower than a fast one by 2 to the power of this number. */
     uint32_t slowness;

@@ -17,12 +17,16 @@
 #include "peer_links_parts.h"
 #include "socket_progress.h"
 
+/* The backoff between failed attempts to connect doubles from the first value up to the last. */
 #define BACKOFF_FIRST_MS 10u
 #define BACKOFF_LAST_MS 500u
-#define STABLE_MS 500u          /* a connection that was UP for so long is made again at once */
-#define SILENCES_MAX 3u         /* in a row, before they are logged */
-#define READ_BYTES_PER_MS 1024u /* a slow peer parses so much */
-#define BACKLOG_BYTES 4096u     /* see has_answers in struct peer_wire */
+/* A connection that was UP for this long is reopened at once, without a backoff. */
+#define STABLE_MS 500u
+/* Unanswered attempts are logged after this many in a row. */
+#define SILENCES_MAX 3u
+/* A slow peer parses this many bytes in a millisecond. */
+#define READ_BYTES_PER_MS 1024u
+#define BACKLOG_BYTES 4096u /* see has_answers in struct peer_wire */
 
 static void on_link_timer(uv_timer_t *timer);
 
@@ -39,7 +43,7 @@ static void set_link_host(struct peer_link *link, const char *host)
 
 /* ---- addresses ---- */
 
-/* url: "http://host:port" or "https://[host]:port", up to a comma. */
+/* `url` has the form "http://host:port" or "https://[host]:port", and ends at a comma. */
 static bool peer_url_read(const char *url, char *ret_host, struct peer_address *address)
 {
     const char *end = url + strcspn(url, ","), *host = strstr(url, "://"), *colon = end;
@@ -87,7 +91,7 @@ static bool link_has_more_urls(const struct peer_link *link)
     return link->more_urls[0] != '\0';
 }
 
-/* The first address follows the last. */
+/* Switches to the address with this index. After the last address it wraps around to the first. */
 static void link_take_url(struct peer_link *link, uint32_t index)
 {
     struct peer_address address = link->address;
@@ -102,7 +106,8 @@ static void link_take_url(struct peer_link *link, uint32_t index)
     link->endpoint.tls_host = link->host;
 }
 
-/* The present address has failed. A name is looked up again. */
+/* Moves to the next address after a failure. If the only address is a name, it is looked up
+ * again. */
 static void link_move_on(struct peer_link *link)
 {
     if (link_has_more_urls(link))
@@ -218,7 +223,8 @@ void peer_link_fail(struct peer_link *link, const char *reason)
     link->links->wire->disconnect(link, reason);
 }
 
-/* The urgent link stands for both in the log. A renewal counts as the end of a link only if it fails. */
+/* Only the urgent link logs its end, on behalf of both. A renewal counts as the end of a link only
+ * if it fails. */
 static void log_end(const struct peer_link *link, bool was_up, const char *reason)
 {
     const struct logger *logger = link->links->config.logger;
@@ -287,7 +293,7 @@ void peer_link_closed(struct peer_link *link, bool is_refused, const char *reaso
 
 /* ---- timeouts ---- */
 
-/* Whether something that was sent has arrived since the last check. */
+/* Returns true if something that was sent has arrived since the last check. */
 static bool is_arriving(struct peer_link *link)
 {
     const struct peer_wire *wire = link->links->wire;
@@ -300,7 +306,8 @@ static bool is_arriving(struct peer_link *link)
     return !wire->has_answers || socket_waiting(socket) >= BACKLOG_BYTES;
 }
 
-/* A peer answers only when it has parsed a message, which takes seconds for 60 MB of JSON. */
+/* Returns the time that the peer may need for parsing. It answers only when it has parsed a
+ * message, which takes seconds for 60 MB of JSON. */
 static uint64_t reading_ms(struct peer_link *link)
 {
     const struct peer_wire *wire = link->links->wire;
@@ -341,8 +348,9 @@ static void check_connecting(struct peer_link *link)
         peer_link_fail(link, "no connection in time");
 }
 
-/* Whether the bytes or calls that are under way have made no progress within the timeout. The time by which this
- * check is late does not count, because the answer may wait unread after a stall of this process. */
+/* Returns true if the bytes or calls that are under way have made no progress within the timeout.
+ * If this check itself comes late, that delay does not count, because the answer may wait unread
+ * after a stall of this process. */
 static bool is_stuck(struct peer_link *link)
 {
     const struct peer_links *links = link->links;

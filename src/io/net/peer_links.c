@@ -13,7 +13,8 @@
 #define CONNECT_TIMEOUT_DEFAULT_MS 1500u
 #define DELIVERY_TIMEOUT_DEFAULT_MS 3000u
 #define STRANGERS_DEFAULT 64u
-#define STRANGERS_WITH_TLS_DEFAULT 512u /* a member is a stranger during its handshake */
+/* This limit is higher, because a member counts as a stranger during its handshake. */
+#define STRANGERS_WITH_TLS_DEFAULT 512u
 #define HELLO_TIMEOUT_DEFAULT_MS 3000u
 
 static struct peer_links *links_of(struct transport *transport)
@@ -77,7 +78,7 @@ void peer_links_deliver(struct peer_links *links, const struct peer_message *mes
 
     if (peer_links_is_probe(message))
         return;
-    if (greeter != NULL) { /* it may have just started, and waits for the answer */
+    if (greeter != NULL) { /* it may have just started and be waiting for the answer */
         peer_link_hurry(greeter->ordinary);
         peer_link_hurry(greeter->urgent);
     }

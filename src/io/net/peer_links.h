@@ -50,19 +50,21 @@
 #include "transport.h"
 #include "value_source.h"
 
-#define PEER_LINKS_MAX (2 * DECREE_MEMBERS_MAX) /* members, and nodes that join or have left */
+/* Members, and nodes that are joining or have left. */
+#define PEER_LINKS_MAX (2 * DECREE_MEMBERS_MAX)
 #define PEER_LISTENERS_MAX 8u
 #define PEER_MORE_URLS_BYTES 512u
 
 struct peer_address {
     decree_node_id peer;
-    const char *host; /* as listen_host below */
+    const char *host; /* has the same form as listen_host below */
     uint16_t port;
-    bool is_https;         /* it is never called without TLS */
+    bool is_https;         /* the peer is never contacted without TLS */
     const char *more_urls; /* further addresses: ",http://b:1,https://c:2"; may be NULL */
 };
 
-/* The owner learns that the ordinary link to a peer has lost its connection, or has failed to connect. */
+/* Through this, the owner learns that the ordinary link to a peer has lost its connection, or has
+ * failed to connect. */
 struct link_watch {
     void (*on_failure)(void *context, decree_node_id peer); /* may be NULL */
     void *context;
@@ -72,52 +74,60 @@ struct peer_links_config { /* 0 takes the default; strings are copied */
     decree_node_id self;
     uint64_t cluster_id;     /* messages of another cluster are refused */
     const char *listen_host; /* a name, or an address of IPv4 or IPv6 without brackets; NULL: all */
-    uint16_t listen_port;    /* 0: any, see peer_links_port() */
+    uint16_t listen_port;    /* 0 picks a free port; see peer_links_port() */
     /* Further addresses, borrowed while the transport opens. One that cannot be used causes a warning. One with
      * is_https admits no connection without TLS. */
     const struct peer_address *more_listen;
     uint32_t more_listen_count; /* below PEER_LISTENERS_MAX */
-    uint32_t
-        message_bytes_max;    /* as encoded, both ways; default 64 MiB, 96 MiB over http and grpc */
-    uint64_t queue_bytes_max; /* of a link; default 64 MiB */
-    uint32_t connect_timeout_ms;  /* without the lookup of a name; default 1500 */
+    /* The limit for an encoded message in either direction. The default is 64 MiB, or 96 MiB
+     * over http and grpc. */
+    uint32_t message_bytes_max;
+    uint64_t queue_bytes_max;     /* for each link; default 64 MiB */
+    uint32_t connect_timeout_ms;  /* not counting the lookup of a name; default 1500 */
     uint32_t delivery_timeout_ms; /* default 3000 */
-    uint32_t
-        strangers_max; /* tcp: accepted connections without a hello; default 64, with TLS 512 */
-    uint32_t hello_timeout_ms;        /* tcp: then such a connection is closed; default 3000 */
-    uint64_t seed;                    /* for the random part of the back-off */
-    const struct logger *logger;      /* may be NULL; borrowed */
-    const struct value_source *value; /* what anybody may get; NULL: nothing; borrowed */
-    /* Likewise. With a roster the members can change, so the sink also gets the greetings of guests: nodes of this
-     * cluster that are not connected peers. */
+    /* For tcp, the limit for accepted connections that have sent no hello. The default is 64,
+     * or 512 with TLS. */
+    uint32_t strangers_max;
+    /* For tcp, a connection without a hello is closed after this time. The default is 3000. */
+    uint32_t hello_timeout_ms;
+    uint64_t seed;               /* for the random part of the back-off */
+    const struct logger *logger; /* may be NULL; borrowed */
+    /* Supplies the answer to GET /value. It is borrowed, and may be NULL. */
+    const struct value_source *value;
+    /* Supplies the answer to GET /roster in the same way. With a roster the members can change, so
+     * the sink also gets the greetings of guests: nodes of this cluster that are not connected
+     * peers. */
     const struct value_source *roster;
     struct tls_policy tls;
     struct link_watch watch;
 };
 
 struct peer_links_counters {
-    uint64_t messages_sent; /* tcp: written to the kernel; http and grpc: the peer has taken them */
+    /* Over tcp, these are written to the kernel. Over http and grpc, the peer has accepted them. */
+    uint64_t messages_sent;
     uint64_t messages_received;
     uint64_t
         messages_dropped; /* no room in a queue, too large, refused, or lost with a connection */
     uint64_t writes;      /* system calls that wrote; over http and grpc: calls */
-    uint64_t connects;    /* begun */
+    uint64_t connects;    /* attempts to connect */
     uint64_t refused;     /* times that a peer was reported as unreachable */
-    uint64_t accepted;    /* connections, over tcp */
-    uint64_t rejected; /* of these, or calls: closed or refused for their content, or for silence */
+    uint64_t accepted;    /* accepted connections, over tcp */
+    /* Connections or calls that were closed or refused for their content, or for silence. */
+    uint64_t rejected;
 };
 
 #define PEER_LINKS_ERROR_BYTES 512u /* room for the text of any error */
 
-/* How each of the transports opens. Listens; sink is copied. On failure error_text, which holds
- * PEER_LINKS_ERROR_BYTES, has the reason, and the loop must run once more to close what is open. Errors: IO, NOMEM. */
+/* The type of each transport's open function. It starts to listen, and copies `sink`. On failure
+ * error_text, which holds PEER_LINKS_ERROR_BYTES, has the reason, and the loop must run once more
+ * to close what is open. Errors: IO, NOMEM. */
 typedef int peer_links_open(struct transport **ret_transport, uv_loop_t *loop,
                             const struct peer_links_config *config,
                             const struct transport_sink *sink, char *error_text);
 
-/* Makes peer a member: connects to it, and takes messages for it and from it. host as in listen_host. Not for
- * a peer that is connected already. Errors: NOMEM; INVALID: more than PEER_LINKS_MAX, this node itself, or a
- * host that is too long. */
+/* Makes peer a member: connects to it, and takes messages for it and from it. `host` has the same
+ * form as listen_host. The peer must not be connected already. Errors: NOMEM; INVALID: more than
+ * PEER_LINKS_MAX, this node itself, or a host that is too long. */
 int peer_links_connect(struct transport *transport, decree_node_id peer, const char *host,
                        uint16_t port);
 
@@ -125,18 +135,18 @@ int peer_links_connect(struct transport *transport, decree_node_id peer, const c
  * peer_links_connect(). Connections that the peer has made to this node are not closed. */
 void peer_links_disconnect(struct transport *transport, decree_node_id peer);
 
-/* Connects and disconnects until these are the peers. Links whose address is the same stay. The sink may call this.
- * Errors: as peer_links_connect(); another call does the rest. */
+/* Connects and disconnects until these are the peers. Links whose address is the same stay. The
+ * sink may call this. Errors: as peer_links_connect(); calling it again completes the work. */
 int peer_links_set(struct transport *transport, const struct peer_address *peers, uint32_t count);
 
-/* The port that the transport listens on. */
+/* Returns the port that the transport listens on. */
 uint16_t peer_links_port(const struct transport *transport);
 
-/* All zero if peer is not connected. */
+/* The result is all zero if the peer is not connected. */
 void peer_links_traffic(const struct transport *transport, decree_node_id peer,
                         struct peer_traffic *ret_traffic);
 
-/* The bytes of ordinary messages that have not reached the peer yet. */
+/* Returns the bytes of ordinary messages that have not reached the peer yet. */
 uint64_t peer_links_waiting_bytes(struct transport *transport, decree_node_id peer);
 
 void peer_links_counters(const struct transport *transport,

@@ -71,6 +71,6 @@ int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
 int peer_network_connect(struct transport *transport, enum peer_network network,
                          decree_node_id peer, const char *host, uint16_t port)
 {
-    (void)network; /* each has the same links */
+    (void)network; /* all networks use the same links */
     return peer_links_connect(transport, peer, host, port);
 }

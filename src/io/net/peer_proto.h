@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* peer_proto.h -- between the messages of base/port/peer_message.h and those of proto/decree.proto.
+/* peer_proto.h -- converts between the messages of base/port/peer_message.h and those of proto/decree.proto.
  *
  *     send:     wrap   -> protobuf or JSON -> wire
  *     receive:  wire -> protobuf or JSON ->  unwrap -> judge -> sink
@@ -19,9 +19,9 @@
 Decree__V1__Message *peer_proto_wrap(struct arena *arena, uint64_t cluster_id,
                                      const struct peer_message *message);
 
-/* Makes the message. Its pvalues are in the arena, and it borrows the key of message. Each value has its own memory
- * and one reference, which peer_proto_drop() drops. Returns NULL, or a static error text; then there is nothing to
- * drop. */
+/* Converts from the protobuf form. Its pvalues are in the arena, and it borrows the key of message.
+ * Each value has its own memory and one reference, which peer_proto_drop() drops. Returns NULL, or
+ * a static error text; then there is nothing to drop. */
 const char *peer_proto_unwrap(struct arena *arena, const Decree__V1__Message *message,
                               struct peer_letter *ret_decoded);
 void peer_proto_drop(const struct peer_letter *decoded);

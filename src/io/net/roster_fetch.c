@@ -13,9 +13,10 @@
 
 struct fetch_call {
     struct fetch *fetch;
-    struct peer_address peer; /* one of its addresses */
+    struct peer_address peer; /* one of the peer's addresses */
     char host[ENDPOINT_HOST_BYTES];
-    char tls_reason[PEER_LINKS_ERROR_BYTES]; /* of the first failure; empty: none */
+    /* The reason of the first TLS failure, or empty. */
+    char tls_reason[PEER_LINKS_ERROR_BYTES];
 };
 
 struct fetch {
@@ -72,7 +73,7 @@ static void fetch_begin_call(struct fetch_call *call, struct tls_context *tls)
     (void)http1_call_begin(&fetch->loop, &endpoint, &options);
 }
 
-/* Asks at all of its addresses at once. */
+/* Asks the peer at all of its addresses at once. */
 static void fetch_ask_peer(struct fetch *fetch, const struct peer_address *peer)
 {
     struct tls_context *tls = fetch->options.tls.context;

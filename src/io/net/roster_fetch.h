@@ -8,12 +8,12 @@
 struct roster_fetch_options { /* arguments of the callbacks are borrowed for the call */
     uint32_t timeout_ms;
     struct tls_policy tls; /* as for links; the context must have no open connection */
-    /* For each answer with status 200. The bytes are untrusted. */
+    /* Is called for each answer with status 200. The bytes are untrusted. */
     void (*fetched)(void *context, const uint8_t *data, size_t size);
-    /* The peer cannot be asked because of TLS. */
+    /* Is called if the peer cannot be asked because of TLS. */
     void (*tls_failed)(void *context, decree_node_id peer, const char *reason);
     void *context;
-    /* For each answer with another status. May be NULL. */
+    /* Is called for each answer with another status. May be NULL. */
     void (*refused)(void *context, decree_node_id peer, const uint8_t *text, size_t size);
 };
 

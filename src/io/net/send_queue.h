@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* send_queue.h -- encoded messages, that is frames, that wait for a connection; bounded by bytes.
+/* send_queue.h -- a queue of frames (encoded messages) that wait for a connection. Its size is limited in bytes.
  *
  * Only the first frame can be written in part. The queue knows how much of it is written, and does not drop it to
  * make room.
@@ -12,7 +12,7 @@
 struct send_queue {
     struct frame *first, *last;
     uint64_t bytes; /* still to be written */
-    size_t written; /* bytes of first */
+    size_t written; /* the bytes of `first` that are written */
 };
 
 static inline bool send_queue_is_empty(const struct send_queue *queue)
@@ -20,14 +20,15 @@ static inline bool send_queue_is_empty(const struct send_queue *queue)
     return queue->first == NULL;
 }
 
-/* Takes the frame, as the newest. */
+/* Appends the frame, and takes ownership of it. */
 void send_queue_push(struct send_queue *queue, struct frame *frame);
 
 /* Frees the oldest frames until no more than bytes_max are left, but neither one that is written in part nor the
  * newest. Returns how many. */
 uint32_t send_queue_trim(struct send_queue *queue, uint64_t bytes_max);
 
-/* Takes out the oldest frame, of which nothing is written; NULL: the queue is empty. */
+/* Removes and returns the oldest frame, which must not be partly written. Returns NULL if the queue
+ * is empty. */
 struct frame *send_queue_pop(struct send_queue *queue);
 
 /* Frees the oldest frame if a part of it is written: the rest is of no use on another connection. Returns how many:
@@ -42,7 +43,8 @@ uint32_t send_queue_clear(struct send_queue *queue);
 uint32_t send_queue_gather(const struct send_queue *queue, struct iovec *ret_pieces,
                            uint32_t pieces_max, size_t *ret_bytes);
 
-/* So many bytes, from the oldest on, are written. Frees the frames that are complete, and returns how many. */
+/* Reports that this many bytes from the front are written. Frees the frames that are complete, and
+ * returns how many. */
 uint32_t send_queue_written(struct send_queue *queue, size_t bytes);
 
 /* Moves the oldest frames to an empty queue: at least one, and more while they have no more than bytes_max in all. */

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_admit.c -- see replica_admit.h. A replica asks again and again, so nothing here is repeated or stored. */
+/* replica_admit.c -- see replica_admit.h. A replica asks again and again, so this file needs no retries and stores
+ * nothing.
+ */
 #include "replica_admit.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 #define CHANGE_TIMEOUT_NS UINT64_C(5000000000)
+/* After an attempt to admit a replica has ended, its queries are ignored for this long. */
 #define AGAIN_MS 100u
 #define REFUSAL_EVERY_MS 10000u
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_admit.h -- the leader's side of replica_plan.h: it calls a replica that has asked, and proposes the change. */
+/* replica_admit.h -- the leader's side of replica_plan.h: it calls back a replica that has asked to join, and proposes
+ * the change.
+ */
 #ifndef DECREE_IO_REPLICA_ADMIT_H
 #define DECREE_IO_REPLICA_ADMIT_H
 
@@ -9,8 +11,8 @@
 struct replica_admission {
     struct replica_admitter *admitter;
     struct roster_change *change; /* NULL: neither a call nor a change is under way */
-    uint64_t due_ms;              /* earlier queries are ignored */
-    uint64_t logged_ms;           /* of the last refusal; 0: none */
+    uint64_t due_ms;              /* queries before this time are ignored */
+    uint64_t logged_ms;           /* when the last refusal was logged, or 0 */
 };
 
 struct replica_admitter { /* all zero: it admits nobody */
@@ -20,7 +22,7 @@ struct replica_admitter { /* all zero: it admits nobody */
     struct replica_admission admissions[DECREE_MEMBERS_MAX];
 };
 
-/* All is borrowed. The struct must stay until the host has closed. */
+/* All arguments are borrowed. The struct must stay until the host has closed. */
 void replica_admitter_open(struct replica_admitter *admitter, uv_loop_t *loop, struct host *host,
                            const struct replicas *replicas, struct tls_context *tls,
                            const struct logger *logger);

@@ -17,17 +17,18 @@ struct replica_caller { /* borrowed by its calls */
     uv_loop_t *loop;
     const struct replicas *replicas;
     struct tls_context *tls; /* NULL: none */
-    /* Comes once for each call, from the loop. failure is NULL if the replica has answered with these bytes. */
+    /* Is called once for each call, from the loop. failure is NULL if the replica has answered with
+     * these bytes. */
     void (*done)(void *context, uint32_t number, const char *failure, const uint8_t *data,
                  size_t size);
     void *context;
     struct replica_call calls[DECREE_MEMBERS_MAX];
 };
 
-/* The replica must have no open call. Returns false, and nothing follows, without memory. */
+/* The replica must have no open call. Without memory it returns false, and done() is not called. */
 bool replica_call_begin(struct replica_caller *caller, uint32_t number, const char *path);
 
-/* Ends all open calls without done(). The loop must go on until they have closed. */
+/* Ends all open calls without done(). The loop must keep running until they have closed. */
 void replica_calls_cancel(struct replica_caller *caller);
 
 #endif

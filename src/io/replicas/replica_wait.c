@@ -13,8 +13,10 @@
 #include "replica_call.h"
 #include "tls_watch.h"
 
-#define PAUSE_STEP_MS 50u /* each pause between two rounds is so much longer than the last */
+/* Each pause between two rounds is this much longer than the last. */
+#define PAUSE_STEP_MS 50u
 #define PAUSE_MS_MAX 1000u
+/* A reason for waiting that lasts is logged again, as a warning, at this interval. */
 #define REMINDER_MS 30000u
 
 struct waiting {
@@ -23,10 +25,11 @@ struct waiting {
     uv_signal_t signals[2];
     const struct replica_wait_options *options;
     const char *name;
-    struct tls_watch *watch;          /* NULL: none */
-    struct transport *port;           /* NULL: not open yet */
-    struct name_lookup *lookup;       /* of the name to listen on; NULL: none is under way */
-    char address[ADDRESS_TEXT_BYTES]; /* that it has found */
+    struct tls_watch *watch; /* NULL: none */
+    struct transport *port;  /* NULL: not open yet */
+    /* Resolves the name to listen on. It is NULL unless a lookup is running. */
+    struct name_lookup *lookup;
+    char address[ADDRESS_TEXT_BYTES]; /* the result of that lookup */
     struct decree_value *notice;
     struct value_source source;
     struct replica_caller caller;
@@ -59,7 +62,8 @@ static void waiting_end(struct waiting *waiting, enum replica_step step)
         uv_close((uv_handle_t *)&waiting->signals[i], NULL);
 }
 
-/* The first process of a container ignores a signal that it does not handle. */
+/* A handler is needed, because the first process of a container ignores a signal that it does not
+ * handle. */
 static void waiting_on_signal(uv_signal_t *handle, int number)
 {
     struct waiting *waiting = handle->data;
@@ -203,7 +207,7 @@ static void waiting_on_timer(uv_timer_t *timer)
     }
 }
 
-/* ---- the whole ---- */
+/* ---- running the wait ---- */
 
 static int waiting_run(struct waiting *waiting)
 {

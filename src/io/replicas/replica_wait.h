@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_wait.h -- a replica without data, before it is a member: it answers on its peer port that it has none, and
- * asks the others until replica_plan.h lets it start. It stores nothing, so a kill leaves nothing behind. */
+/* replica_wait.h -- runs a replica without data until it can become a member. It answers on its peer port that it
+ * has no data, and asks the others until replica_plan.h lets it start. It stores nothing, so a kill leaves nothing
+ * behind.
+ */
 #ifndef DECREE_IO_REPLICA_WAIT_H
 #define DECREE_IO_REPLICA_WAIT_H
 
@@ -18,8 +20,9 @@ struct replica_wait_options { /* all borrowed */
     const struct logger *logger;
 };
 
-/* Blocks without a limit of time, on a loop of its own. *ret_step is WAIT after SIGTERM or SIGINT. With JOIN,
- * ret_roster has the replica's place. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM. */
+/* Blocks without a timeout, on a loop of its own. *ret_step is WAIT after SIGTERM or SIGINT. With
+ * JOIN, ret_roster has the replica's place. Errors, with a text of SENTENCE_BYTES: INVALID, IO,
+ * NOMEM. */
 int replica_wait(const struct replica_wait_options *options, enum replica_step *ret_step,
                  struct roster *ret_roster, char *error_text);
 

@@ -7,8 +7,8 @@
  *
  * If the endpoint has a TLS context, connected is called after the handshake.
  *
- * The part of the loop that comes with it has a turn and a timer for the protocol above it. All calls and
- * callbacks are on the loop's thread.
+ * Its loop_part provides a turn and a timer for the protocol above it. All calls and callbacks are on the
+ * loop's thread.
  */
 #ifndef DECREE_RPC_CLIENT_SOCKET_H
 #define DECREE_RPC_CLIENT_SOCKET_H
@@ -26,11 +26,12 @@
 #include "loop_part.h"
 
 #define CLIENT_SOCKET_READ_BYTES 65536u
-#define CLIENT_SOCKET_KEPT_BYTES (256u * 1024) /* of out, from one write to the next */
+/* The buffer `out` keeps this much memory from one write to the next. */
+#define CLIENT_SOCKET_KEPT_BYTES (256u * 1024)
 #define CLIENT_SOCKET_REASON_BYTES 512u
 
 struct client_socket_calls {
-    struct loop_part_calls part; /* turn is also called before the socket is connected */
+    struct loop_part_calls part; /* turn() is also called before the socket is connected */
     void (*connected)(void *context);
     void (*received)(void *context, const uint8_t *bytes, size_t size);
     void (*received_all)(void *context); /* the server has closed the connection; may be NULL */
@@ -39,7 +40,7 @@ struct client_socket_calls {
     bool wants_http2;                    /* the protocol that a TLS handshake asks for */
 };
 
-struct client_socket { /* the owner's memory, until closed was called */
+struct client_socket { /* the owner keeps this memory until closed() is called */
     struct loop_part part;
     const struct client_socket_calls *calls;
     void *context;
@@ -47,10 +48,13 @@ struct client_socket { /* the owner's memory, until closed was called */
     struct endpoint endpoint;
     struct channel channel;
     uv_write_t write;
-    struct byte_buffer out; /* filled by the owner; not to be touched from write to written */
+    /* The owner fills this, and must not touch it between client_socket_write() and written(). */
+    struct byte_buffer out;
     bool has_received, has_ended;
-    bool handshake_failed; /* the cause of the end; also if only the server wants TLS */
-    char reason[CLIENT_SOCKET_REASON_BYTES]; /* of the end */
+    /* A failed handshake has ended the connection. This is also set if only the server wants
+     * TLS. */
+    bool handshake_failed;
+    char reason[CLIENT_SOCKET_REASON_BYTES]; /* why the connection has ended */
     char input[CLIENT_SOCKET_READ_BYTES];
 };
 
@@ -60,13 +64,13 @@ bool client_socket_open(struct client_socket *socket, uv_loop_t *loop,
                         const struct endpoint *endpoint, const struct client_socket_calls *calls,
                         void *context);
 
-/* Writes out, from this byte on, as soon as the kernel takes it. */
+/* Writes the buffer `out` from this offset on, as soon as the kernel takes it. */
 void client_socket_write(struct client_socket *socket, size_t from);
 
 /* Begins to close. Only the first reason counts. */
 void client_socket_end(struct client_socket *socket, const char *reason);
 
-/* Likewise, for an error that the channel has reported. */
+/* Works like client_socket_end(), for an error that the channel has reported. */
 void client_socket_fail(struct client_socket *socket, int error);
 
 #endif

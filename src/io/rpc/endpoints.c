@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* endpoints.c -- reading of a list of servers. */
+/* endpoints.c -- see endpoints.h. */
 #include "endpoints.h"
 
 #include <assert.h>
@@ -35,7 +35,8 @@ static bool is_port(const char *text, size_t size)
     return number > 0 && number <= 65535;
 }
 
-/* Splits host and port of one item, brackets taken off; false when it is not of that form. */
+/* Splits one item into host and port, and removes the brackets. Returns false if the item does not
+ * have that form. */
 static bool split(const char *item, size_t size, struct endpoint *endpoint)
 {
     const char *end = item + size, *colon, *host = item;
@@ -55,14 +56,14 @@ static bool split(const char *item, size_t size, struct endpoint *endpoint)
         host++;
         host_size -= 2;
     } else if (memchr(host, ':', host_size) != NULL) {
-        return false; /* an IPv6 address without brackets: where does the port begin? */
+        return false; /* in an IPv6 address without brackets, the port is ambiguous */
     }
     return strcspn(host, "/@" BLANKS) >= host_size &&
            copy_text(endpoint->host, sizeof(endpoint->host), host, host_size) &&
            copy_text(endpoint->port, sizeof(endpoint->port), colon + 1, (size_t)(end - colon - 1));
 }
 
-/* "unix:2379" is a host with a port. */
+/* "unix:2379" is not a socket, but a host with a port. */
 static bool is_socket(const char *item, size_t size)
 {
     size_t scheme_size = strcspn(item, ":") + 1;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* endpoints.h -- the list "host:port,..." that says where the servers are.
+/* endpoints.h -- parses a list of servers, "host:port,...".
  *
  * Each item may begin with http:// or https:// and end with a slash, as etcdctl's users write it; an IPv6
  * address stands in brackets. Blanks around items, and empty items, are skipped. A list has 1 to ENDPOINTS_MAX items.
@@ -25,10 +25,11 @@ enum endpoint_scheme { ENDPOINT_HTTP = 1, ENDPOINT_HTTPS };
 struct endpoint {
     char host[ENDPOINT_HOST_BYTES];
     char port[6];
-    char path[ENDPOINT_PATH_BYTES]; /* of a unix socket; empty for TCP */
+    char path[ENDPOINT_PATH_BYTES]; /* the path of a unix socket; empty for TCP */
     char name[ENDPOINT_NAME_BYTES]; /* "host:port", for messages and for the :authority header */
     struct tls_context *tls; /* NULL: without TLS; borrowed until the connection has closed */
-    const char *tls_host;    /* the certificate must be for it; NULL: for host; borrowed likewise */
+    /* The name that the certificate must have; NULL means `host`. It is borrowed like `tls`. */
+    const char *tls_host;
     enum endpoint_scheme scheme;    /* 0: the item has none */
     char url[ENDPOINT_URL_BYTES];   /* the name, after https:// if the item has that scheme */
     char given[ENDPOINT_URL_BYTES]; /* the item as it was written */
@@ -39,7 +40,8 @@ struct endpoints {
     struct endpoint items[ENDPOINTS_MAX];
 };
 
-/* Reads a list, and leaves each tls NULL. 0, or INVALID with a static sentence in ret_reason. */
+/* Reads a list, and leaves each tls NULL. Returns 0, or INVALID with a static sentence in
+ * ret_reason. */
 int endpoints_parse(const char *text, struct endpoints *ret_endpoints, const char **ret_reason);
 
 #endif

@@ -18,20 +18,23 @@
 #define TIMER_MS 1000u
 #define KEEPALIVE_SECONDS 30u
 #define SNIFFED_BYTES 4u
-/* So that ten thousand clients at once do not stop the others. */
+/* These limits for one turn keep ten thousand new clients from stalling the existing ones. */
 #define ACCEPTS_PER_TURN 128u
 #define GREETINGS_PER_TURN 128u
 
 static const char PREFACE[SNIFFED_BYTES + 1] = "PRI ";
 
 struct newcomer {
-    struct channel channel; /* first: the sink frees the memory by this address */
+    struct channel channel; /* must be first, because the sink frees this address */
     struct http_port *port;
     struct list_link link;
     uint64_t accepted_ms;
-    size_t size;      /* of the bytes that came, which are the preface's first */
-    uint8_t *waiting; /* not NULL: so many bytes, of a newcomer that is to be handed on later */
-    bool is_http2;    /* likewise */
+    /* The number of bytes received so far. They are the first bytes of the preface, unless
+     * `waiting` is set. */
+    size_t size;
+    /* If not NULL, this holds the `size` received bytes of a newcomer that is handed on later. */
+    uint8_t *waiting;
+    bool is_http2; /* valid while `waiting` is set */
 };
 
 static struct newcomer *newcomer_of(void *handle)
@@ -109,7 +112,8 @@ static void newcomer_on_allocate(uv_handle_t *handle, size_t suggested, uv_buf_t
                               (unsigned)(sizeof(port->read_bytes) - newcomer->size));
 }
 
-/* The port's buffer has all bytes that came: the earlier ones were the preface's first. */
+/* Hands the connection to the sink. The port's buffer has all bytes received so far, since earlier
+ * reads can only have brought the beginning of the preface. */
 static void newcomer_hand_on(struct newcomer *newcomer, size_t size, bool is_http2)
 {
     struct http_port *port = newcomer->port;
@@ -247,7 +251,8 @@ static int listener_accept(struct http_port_listener *listener)
     return 0;
 }
 
-/* libuv reports no other connection before this one is accepted: the timer tries again. */
+/* If accepting fails, the timer tries again, because libuv reports no other connection until this
+ * one is accepted. */
 static void accept_or_owe(struct http_port_listener *listener)
 {
     int error = listener_accept(listener);

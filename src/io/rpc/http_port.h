@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http_port.h -- where a server listens: on one address or a few, to clients that speak HTTP/1.1 or
- * HTTP/2, which their first bytes show.
+/* http_port.h -- a server's listening port, on one or a few addresses. The first bytes of a connection
+ * show whether it speaks HTTP/1.1 or HTTP/2.
  *
  *     accept -> newcomer -> "PRI " ?  HTTP/2 : HTTP/1.1 -> sink.take()
  *
@@ -26,7 +26,8 @@
 #include "refusal_log.h"
 #include "request_budget.h"
 
-#define HTTP_PORT_READ_BYTES BUDGET_SMALL_BYTES /* no budget counts a newcomer's bytes yet */
+/* This is small, because no memory budget counts a newcomer's bytes yet. */
+#define HTTP_PORT_READ_BYTES BUDGET_SMALL_BYTES
 #define HTTP_PORT_LISTENERS_MAX 16u
 #define HTTP_PORT_GRACES_MAX 5u
 
@@ -36,13 +37,14 @@ struct http_port_listener {
     uv_tcp_t tcp;
     struct http_port *port;
     struct tls_policy tls;
-    char path[LISTEN_PATH_BYTES]; /* of its unix socket, or empty */
+    char path[LISTEN_PATH_BYTES]; /* the path of its unix socket, or empty */
     bool owes_accept; /* libuv holds a connection that there was no memory or no time to accept */
 };
 
 struct http_port_sink {
     void *context;
-    uint32_t (*connections)(void *context); /* how many of those taken are open */
+    /* Returns how many of the sink's connections are open. */
+    uint32_t (*connections)(void *context);
     /* Takes a connection and the bytes that it has sent already. The callee owns channel: it closes it
      * with channel_close(), then frees its memory with free(). */
     void (*take)(void *context, struct channel *channel, bool is_http2, const uint8_t *bytes,
@@ -52,17 +54,18 @@ struct http_port_sink {
 
 struct http_port {
     uv_loop_t *loop;
-    struct loop_part part; /* held by each listener and newcomer; the timer closes late newcomers */
+    /* Each listener and each newcomer holds this part. Its timer closes late newcomers. */
+    struct loop_part part;
     const struct logger *logger;
     struct http_port_sink sink;
-    uint32_t connections_max; /* newcomers too */
-    uint32_t greeting_ms;     /* within which the first bytes must come */
+    uint32_t connections_max; /* this limit includes newcomers */
+    uint32_t greeting_ms;     /* the time within which the first bytes must come */
     uint64_t accepted, refused;
-    uint64_t broken; /* closed for a TLS handshake where none is expected */
+    uint64_t broken; /* connections closed for an unexpected TLS handshake */
     struct refusal_log refusals;
     struct http_port_listener listeners[HTTP_PORT_LISTENERS_MAX];
     size_t listener_count;
-    uint32_t accepts_left, greetings_left; /* in this turn */
+    uint32_t accepts_left, greetings_left; /* what this turn may still handle */
     struct list_link waiting;              /* newcomers that have sent their first bytes */
     struct list_link newcomers;            /* oldest first */
     uint32_t newcomer_count;
@@ -81,8 +84,9 @@ struct http_delivery {
     uint64_t moved_ms;
 };
 
-/* To be called several times within the grace, and after it. Returns true if the connection has to close now. After
- * the grace it stays while its answers arrive. has_unsent: the server has bytes that the kernel has not taken. */
+/* Call this several times during the grace period, and after it. Returns true if the connection has
+ * to close now. After the grace period, it stays open as long as its answers keep arriving.
+ * has_unsent says that the server has bytes that the kernel has not taken. */
 bool http_grace_is_over(const struct http_grace *grace, struct http_delivery *delivery,
                         const struct channel *channel, bool has_unsent);
 
@@ -90,9 +94,10 @@ bool http_grace_is_over(const struct http_grace *grace, struct http_delivery *de
 void http_port_init(struct http_port *port, uv_loop_t *loop, const struct http_port_sink *sink,
                     const struct logger *logger, uint32_t connections_max, uint32_t greeting_ms);
 
-/* Accepts connections on one more numeric address; number 0 takes a free port. tls is copied; NULL: without
- * TLS. Returns 0 or libuv's error; UV_EMFILE: there are HTTP_PORT_LISTENERS_MAX.
- * A host with a slash is the path of a unix socket, which is removed when the port closes. */
+/* Accepts connections on one more numeric address; number 0 picks a free port. `tls` is copied, and
+ * is NULL for a port without TLS. Returns 0 or libuv's error, which is UV_EMFILE if there are
+ * HTTP_PORT_LISTENERS_MAX listeners already. A host with a slash is the path of a unix socket,
+ * which is removed when the port closes. */
 int http_port_listen(struct http_port *port, const char *host, uint16_t number,
                      const struct tls_policy *tls, uint16_t *ret_number);
 
@@ -107,7 +112,7 @@ void http_port_log_dropped(struct http_port *port, const struct channel_peer *pe
 void http_port_log_refused(struct http_port *port, const struct channel_peer *peer,
                            const char *reason);
 
-/* How many connections were not given to the sink yet. */
+/* Returns the number of connections that the sink has not got yet. */
 uint32_t http_port_newcomers(const struct http_port *port);
 
 #endif

@@ -5,6 +5,7 @@
 #define BURSTS_IN_POOL 8u
 #define EXPECTED_TIMES 4u /* see body_capacity() */
 #define INFLATERS_PER_TURN 64u
+/* A client counts as stalled after this many checks, which come once a second. */
 #define STALLED_CHECKS_MAX 3u
 
 static size_t pool_bytes_max(const struct request_budget *budget, enum budget_pool pool)
@@ -87,7 +88,8 @@ static void account_park(struct budget_account *account, bool is_parked)
         account->budget->parked_bytes -= account->bytes[BUDGET_LOOSE];
 }
 
-/* An account that has its share leaves the queue in request_budget_turn(), and joins it again here. */
+/* An account that has used up its share leaves the queue in request_budget_turn(), and joins it
+ * again here. */
 static void account_update_turn(struct budget_account *account)
 {
     if (list_alone(&account->claims))
@@ -218,8 +220,8 @@ static bool body_resize(struct byte_buffer *body, size_t capacity)
     return true;
 }
 
-/* Spare room saves moving the body again and again. The expected size is only the client's word, so without a
- * grant the room is in proportion to the bytes that have come. */
+/* Spare room saves moving the body again and again. The expected size is only the client's claim,
+ * so without a grant the room is in proportion to the bytes that have come. */
 static size_t body_capacity(const struct budget_claim *claim, size_t size, size_t expected_bytes)
 {
     const struct budget_account *account = claim->account;

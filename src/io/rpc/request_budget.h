@@ -5,7 +5,7 @@
  *
  *     pool       16ths   holds
  *     LOOSE      4       bodies that clients have sent without waiting
- *     BURST      4       what clients may still send before they have heard that they must wait
+ *     BURST      4       what clients may still send before they have learned that they must wait
  *     GRANTED    5       room for whole bodies, which clients have waited for
  *     INFLATED   2       compressed bodies after their inflation
  *     HEADS      1       large headers of web requests over HTTP/2
@@ -33,8 +33,9 @@
 #include "linked_list.h"
 
 #define BUDGET_FREE_BYTES BYTE_BUFFER_FIRST_BYTES
-#define BUDGET_SMALL_BYTES \
-    4096u /* an account with no more is never over; also the size of careful reads */
+/* An account with at most this many bytes is never over. While the budget is tight, reads have
+ * this size too. */
+#define BUDGET_SMALL_BYTES 4096u
 #define BUDGET_STALLED_TEXT "the client has stalled in a request, and others need its memory"
 
 enum budget_pool {
@@ -49,32 +50,34 @@ enum budget_pool {
 struct request_budget {
     size_t bytes_max;
     size_t bytes[BUDGET_POOLS];
-    size_t parked_bytes;        /* the loose bytes of parked accounts */
-    struct list_link accounts;  /* those whose next grant depends only on the pool, in turns */
-    struct list_link bursts;    /* claims that wait, oldest first */
-    struct list_link inflaters; /* likewise */
-    uint32_t waiting_count;     /* of all claims */
+    size_t parked_bytes; /* the loose bytes of parked accounts */
+    /* The accounts whose next grant depends only on the pool. They are served round-robin. */
+    struct list_link accounts;
+    struct list_link bursts;    /* claims that wait for a burst, oldest first */
+    struct list_link inflaters; /* claims that wait to inflate, oldest first */
+    uint32_t waiting_count;     /* the number of all waiting claims */
 };
 
 struct budget_account {
     struct request_budget *budget;
     size_t bytes[BUDGET_POOLS];
     struct list_link link;
-    struct list_link claims; /* those that wait for a grant, oldest first */
-    size_t moved_bytes; /* of its requests and their answers, since the last check for a stall */
+    struct list_link claims; /* the claims that wait for a grant, oldest first */
+    /* The bytes of its requests and answers that have moved since the last check for a stall. */
+    size_t moved_bytes;
     uint32_t stalled_checks;
     bool is_parked;
 };
 
 struct budget_claim;
 
-/* The claim does not wait any more. */
+/* Is called when the claim's wait has ended. */
 typedef void budget_ready(struct budget_claim *claim);
 
 struct budget_claim {
     struct budget_account *account;
     struct list_link link;
-    budget_ready *ready; /* NULL: it does not wait */
+    budget_ready *ready; /* NULL unless the claim waits */
     size_t bytes, wanted_bytes;
     enum budget_pool pool, wanted_pool;
 };
@@ -84,42 +87,48 @@ void request_budget_init(struct request_budget *budget, size_t bytes_max);
 /* Ends the waits that can end. To be called in each turn of the loop. */
 void request_budget_turn(struct request_budget *budget);
 
-/* The bytes of requests; room for bursts is not among them. */
+/* Returns the bytes that requests use, without the room for bursts. */
 size_t request_budget_used(const struct request_budget *budget);
 
-/* Whether the pool LOOSE is full. Connections are then read in pieces of BUDGET_SMALL_BYTES. */
+/* Returns true if the pool LOOSE is full. Connections are then read in pieces of
+ * BUDGET_SMALL_BYTES. */
 bool request_budget_is_tight(const struct request_budget *budget);
 
-/* The largest burst that an account may ask for. */
+/* Returns the largest burst that an account may ask for. */
 size_t request_budget_burst_bytes(const struct request_budget *budget);
 
 /* An account needs no release, once its claims are released. */
 void budget_account_init(struct budget_account *account, struct request_budget *budget);
 bool budget_account_is_over(const struct budget_account *account);
-bool budget_account_is_idle(const struct budget_account *account); /* it has and awaits no body */
+/* Returns true if the account has no body and waits for none. */
+bool budget_account_is_idle(const struct budget_account *account);
 
-/* To be called once a second. is_awaited: the account has memory for bytes that only its client delays. Returns true
- * if the client has sent next to nothing for some seconds, while claims were waiting. */
+/* To be called once a second. is_awaited says that the account holds memory for bytes that only its
+ * client delays. Returns true if the client has sent next to nothing for some seconds, while claims
+ * were waiting. */
 bool budget_account_check_stall(struct budget_account *account, bool is_awaited);
 
 void budget_claim_init(struct budget_claim *claim, struct budget_account *account);
-void budget_claim_release(struct budget_claim *claim); /* ends its wait too; it may be used again */
+/* Releases the claim's memory, and ends its wait. The claim may be used again. */
+void budget_claim_release(struct budget_claim *claim);
 
-/* Counts memory that is there already, in place of the claim's earlier bytes. */
+/* Counts memory that is allocated already. It replaces the claim's earlier bytes. */
 void budget_claim_set(struct budget_claim *claim, enum budget_pool pool, size_t bytes);
 
-/* Appends to the claim's body, and counts its memory. expected_bytes: of the whole body, by the client's word; 0:
- * unknown. Returns false if memory runs out. */
+/* Appends to the claim's body, and counts its memory. expected_bytes is the size that the client
+ * has announced for the whole body, or 0. Returns false if memory runs out. */
 bool budget_claim_append(struct budget_claim *claim, struct byte_buffer *body, const void *data,
                          size_t size, size_t expected_bytes);
 
 /* Frees the memory that the body does not use, and counts the rest in the claim's pool. */
 void budget_claim_trim(struct budget_claim *claim, struct byte_buffer *body);
 
-/* The body is whole: the claim stops waiting, and gives back the part of its grant that the body does not use. */
+/* Call this when the body is complete. The claim stops waiting, and gives back the part of its
+ * grant that the body does not use. */
 void budget_claim_end_body(struct budget_claim *claim, struct byte_buffer *body);
 
-/* These wait. The first two then have so many bytes in their pool, in place of the earlier ones. */
+/* These make the claim wait. When ready() is called, it has `bytes` in the requested pool, instead
+ * of its earlier bytes. */
 void budget_claim_await_grant(struct budget_claim *claim, size_t bytes, budget_ready *ready);
 void budget_claim_await_burst(struct budget_claim *claim, size_t bytes, budget_ready *ready);
 

@@ -17,7 +17,7 @@
 
 #define MAPPINGS_MAX 65536u /* about what Linux allows by default */
 
-/* So many bytes move to memory together, because the kernel counts each piece as a mapping. */
+/* This many bytes move to memory together, because the kernel counts each piece as a mapping. */
 #define RESCUED_BYTES ((size_t)64 << 10)
 
 #define READ_BYTES 16384u
@@ -27,7 +27,8 @@ static struct mapping {
     _Atomic size_t size;
     _Atomic bool is_writable;
     uint64_t *_Atomic owners_faults;
-    /* This count rises before and after a page turns into zeros. So whoever sees the zeros finds it above `healed`. */
+    /* This count rises before and after a page turns into zeros. So a reader that sees the zeros
+     * finds it above `healed`. */
     _Atomic uint32_t faults;
     _Atomic uint32_t healed; /* the count at the time when the file was last mapped */
 } mappings[MAPPINGS_MAX];
@@ -75,8 +76,8 @@ static _Noreturn void end_without_pages(void)
                "check the disk, and start again");
 }
 
-/* Other threads may read meanwhile, so the copy takes the place of the pages in one step. If the fault was a read error, the
- * copy meets it again. */
+/* Other threads may read meanwhile, so the copy replaces the pages in one step. If the fault was a
+ * read error, the copy meets it again. */
 static void rescue_pages(const struct mapping *mapping, uintptr_t at)
 {
     static _Thread_local volatile sig_atomic_t is_copying;
@@ -132,7 +133,8 @@ static void *map_pages(int file, size_t size)
     return mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, 0);
 }
 
-/* The part behind the end of a short file is replaced at once, so that it takes one mapping, and no signals. */
+/* The part beyond the end of a short file is replaced at once, so that it takes one mapping, and no
+ * signals. */
 static void *map_file(int file, size_t size)
 {
     struct stat status;
@@ -210,7 +212,7 @@ bool safe_map_has_faults(const uint8_t *byte)
     return mapping != NULL && mapping->faults != mapping->healed;
 }
 
-/* SIGBUS does not tell the cause, but a read does. */
+/* SIGBUS does not show the cause of the fault, but read() does. */
 static int try_reading(int file, size_t offset, size_t size)
 {
     uint8_t ignored[READ_BYTES];
@@ -228,7 +230,8 @@ static int try_reading(int file, size_t offset, size_t size)
     return 0;
 }
 
-/* If mmap() failed at the old address, it might leave a hole there, in which other threads would crash. */
+/* Maps the file elsewhere, and then moves the mapping. An mmap() that failed at the old address
+ * might leave a hole there, in which other threads would crash. */
 static int map_again(const struct mapping *mapping, int file)
 {
     size_t size = mapping->size;

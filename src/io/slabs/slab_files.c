@@ -31,15 +31,21 @@
 
 #define WORKERS (2u + SLAB_CHORES_MAX)
 #define TRIM_INTERVAL_NS UINT64_C(1000000000)
-#define TRIMS_PER_ROUND 8u                /* after so many, each mapping had its turn */
-#define HURRIED_BYTES (UINT64_C(4) << 20) /* that may be on their way to the disk */
+#define TRIMS_PER_ROUND 8u /* after this many trims, each mapping has had its turn */
+/* An urgent write may have this many bytes on their way to the disk. */
+#define HURRIED_BYTES (UINT64_C(4) << 20)
+/* The process's count of disk reads is checked at most once in LOOK_NS. After a read, the files
+ * count as not cached for COLD_NS. */
 #define LOOK_NS UINT64_C(1000000)
 #define COLD_NS UINT64_C(10000000000)
-#define QUIET_NS UINT64_C(100000000) /* without a write; then no job rests */
+/* After this time without a client's write, jobs do not pause. */
+#define QUIET_NS UINT64_C(100000000)
+/* A job's shorter pauses are added up until they reach the minimum. No pause exceeds the
+ * maximum. */
 #define REST_NS_MIN UINT64_C(1000000)
 #define REST_NS_MAX UINT64_C(50000000)
-#define PREFETCH_BYTES \
-    ((size_t)128 << 10) /* Linux reads no more for one advice than it reads ahead */
+/* One madvise() asks for this much, because Linux reads no more for it than its read-ahead. */
+#define PREFETCH_BYTES ((size_t)128 << 10)
 #ifndef MADV_POPULATE_WRITE
 #define MADV_POPULATE_WRITE 23
 #endif
@@ -56,15 +62,16 @@ struct worker {
 struct slab_files {
     struct slab_files_options options;
     struct slab_disk disk;
-    struct worker workers
-        [WORKERS]; /* two by is_urgent; the others do chores, and start when they are needed */
+    /* The first two are chosen by is_urgent. The others punch holes and remove files, and start
+     * when they are needed. */
+    struct worker workers[WORKERS];
     pthread_mutex_t mutex;
     pthread_cond_t done;
     bool is_closing; /* under the mutex */
     _Atomic bool is_cancelled;
     _Atomic size_t mapping_count;
     _Atomic uint64_t written_ns, loaded_ns;
-    /* The owner's: */
+    /* Only the owner's thread uses these fields. */
     bool is_calm;
     uint64_t read_blocks;
     uint64_t look_ns, cold_until_ns;
@@ -111,7 +118,8 @@ static int files_create(void *context, uint64_t number, uint64_t size, bool free
     const char *directory = files->options.directory;
     int file, error;
 
-    /* A reservation that fails takes all space for a moment, perhaps just when the journal needs some. */
+    /* The room is checked first. A reservation that fails briefly takes all space, perhaps just
+     * when the journal needs some. */
     if (unnamed_file_room(directory) < size + (frees_space ? 0 : 2 * UNNAMED_FILE_JOURNAL_BYTES))
         return ENOSPC;
     file = files->options.are_unnamed ? unnamed_file_open(directory, (size_t)size)
@@ -128,7 +136,8 @@ static int files_create(void *context, uint64_t number, uint64_t size, bool free
     return 0;
 }
 
-/* A second name belongs to somebody's copy of the folder, whose checkpoint still needs the values. */
+/* A file with a second hard link is not opened for writing. That link belongs to somebody's copy of
+ * the folder, whose checkpoint still needs the values. */
 static int files_open(void *context, uint64_t number, bool writes, int *ret_file)
 {
     int file = open_numbered(context, number, writes ? O_RDWR : O_RDONLY);
@@ -149,10 +158,13 @@ static void files_close(void *context, int file)
     close(file);
 }
 
-/* Pages that were left to the kernel would all go out with the sync, and hold up the journal's. A wait takes the error of a
- * failed write away from the sync, so it counts here.
+/* This starts the write-back at once. Otherwise all pages would go out with the sync, and delay the
+ * journal's syncs. Waiting for the write-back consumes the error of a failed write, which the sync
+ * would then miss, so the error is returned here.
  *
- * The values of a state that is being loaded leave the cache, so that the next ones get their pages: new ones may halve the speed. */
+ * The values of a state that is being loaded are dropped from the cache, so that the next values
+ * reuse their pages. Taking new pages may halve the speed.
+ */
 static int files_write(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
                        uint64_t values_at, bool hurries)
 {
@@ -174,7 +186,7 @@ static int files_write(void *context, int file, const uint8_t *data, size_t size
     return 0;
 }
 
-/* A sleep takes longer than a look at a hole that exists, so short rests are added up. */
+/* A sleep takes longer than checking a hole that exists already, so short pauses are added up. */
 static void files_rest(void *context, uint32_t factor)
 {
     const struct slab_files *files = context;
@@ -217,7 +229,7 @@ static int files_measure(void *context, int file, uint64_t *ret_size, uint64_t *
     return 0;
 }
 
-/* Most holes of a file were made before, and a look costs less than a change. */
+/* Most holes of a file exist already, and checking for one costs less than punching it. */
 static int files_punch(void *context, int file, uint64_t offset, uint64_t size)
 {
     const struct slab_files *files = context;
@@ -322,7 +334,8 @@ static uint64_t files_count_reads(void *context)
     return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_inblock : 0;
 }
 
-/* While all is in the cache, an advice for each value would only cost time. */
+/* Returns true if the process has read from the disk recently. While everything is in the cache, a
+ * prefetch for each value would only cost time. */
 static bool files_is_cold(void *context)
 {
     struct slab_files *files = context;
@@ -348,7 +361,8 @@ static void advise_inner_pages(uint8_t *bytes, size_t size, int advice)
         (void)madvise(bytes + before, (size - before) / page * page, advice);
 }
 
-/* Outside a burst, a slab may stay partly empty for long. Linux before 5.14 refuses the advice. */
+/* Faults in a new slab's pages, but only during a burst, because otherwise the slab may stay partly
+ * empty for long. Linux before 5.14 refuses this advice. */
 static void files_prepare(void *context, uint8_t *bytes, size_t size)
 {
     const struct slab_files *files = context;
@@ -365,7 +379,7 @@ static void files_discard(void *context, uint8_t *bytes, size_t size, bool has_f
         advise_inner_pages(bytes, size, MADV_DONTNEED);
 }
 
-/* Bytes of files in the process' memory; 0 if unknown. */
+/* Returns the bytes of files in the process's memory, or 0 if that is unknown. */
 static uint64_t resident_file_bytes(void)
 {
     FILE *file = fopen("/proc/self/statm", "re");
@@ -472,7 +486,7 @@ static void files_report(void *context, const struct slab_event *event)
         report_damage(files, event, path, "calls that need these values fail");
         break;
     case SLAB_TABLE_DAMAGED:
-        /* A missing file reads as zeros, and has had its own line. */
+        /* A missing file reads as zeros, and has been logged already. */
         if (event->error != 0 || !is_missing(path))
             report_damage(files, event, path, "the member cannot serve");
         break;
@@ -632,8 +646,9 @@ int slab_files_try_mapping(const char *directory)
     return error;
 }
 
-/* Only a file system that copies on write accepts the flag that turns this off, and overlayfs passes the flag on. To try a hole
- * would show nothing: other programs change the free space too, and btrfs reports freed space only after its next commit. */
+/* Only a file system that copies on write accepts the flag that turns this off, and overlayfs
+ * passes the flag on. Punching a test hole would show nothing, because other programs change the
+ * free space too, and btrfs reports freed space only after its next commit. */
 bool slab_files_are_copied_on_write(const char *directory)
 {
     int file = unnamed_file_open_empty(directory), flags = 0;

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* slab_files.h -- slab_disk.h on the files of a data directory, with threads as its workers.
+/* slab_files.h -- implements slab_disk.h on the files of a data directory, with threads as its workers.
  *
  * One thread runs the urgent jobs, so that no rewrite delays a checkpoint, and some only punch holes. A file is open only during a job, and has one
  * mapping. The kernel keeps what is read of it in the page cache, and frees that when it needs memory elsewhere. Once a second
  * a thread checks how many bytes of files are in the process' memory: above a limit it releases the pages of one
  * mapping in eight, in turn. The next reader of such a page pays about a microsecond.
  *
- * The journal has the first claim to the disk. Writes go out in small steps, with rests unless they hurry, and a file leaves
- * the last 128 MiB free unless it frees other space.
+ * The journal has the first claim to the disk. Writes go out in small steps, with pauses unless they are urgent, and a file
+ * leaves the last 128 MiB free unless it frees other space.
  */
 #ifndef DECREE_IO_SLAB_FILES_H
 #define DECREE_IO_SLAB_FILES_H
@@ -25,33 +25,39 @@ struct slab_files;
 struct slab_files_options {
     const char *directory;       /* borrowed; it must exist when the first file is written */
     const struct logger *logger; /* borrowed; may be NULL */
-    uint64_t resident_bytes;     /* of mapped files, the program's own text included */
-    bool are_unnamed;            /* the files vanish with the process, and are in no list */
-    void (*show_key)(struct kv_bytes key,
-                     char ret_text[static SLAB_FILES_KEY_BYTES]); /* for the log */
-    /* The file system frees no space at a hole, although it counts the file's blocks as fewer. */
+    /* The limit for mapped files in memory, including the program's own text. */
+    uint64_t resident_bytes;
+    bool are_unnamed; /* the files vanish with the process, and are in no list */
+    /* Formats a key for the log. */
+    void (*show_key)(struct kv_bytes key, char ret_text[static SLAB_FILES_KEY_BYTES]);
+    /* Punching a hole frees no space on this file system, although the file's count of blocks
+     * falls. */
     bool holes_free_nothing;
-    uint64_t *spoiled_reads; /* of the folder (slab_folder.h); borrowed, and may be NULL */
+    /* The folder's counter of damaged reads (slab_folder.h). It is borrowed, and may be NULL. */
+    uint64_t *spoiled_reads;
 };
 
 /* Errors: NOMEM. */
 int slab_files_open(struct slab_files **ret_files, const struct slab_files_options *options,
                     struct slab_disk *ret_disk);
 
-/* Outside a burst of commands, the memory of a slab that has moved returns to the kernel, which free() would do only at the end
- * of the heap. During one, and before the first call, a new slab takes it. */
+/* Says whether a burst of commands is over. While it is calm, the memory of a slab that has moved
+ * to a file returns to the kernel; free() would do that only at the end of the heap. During a
+ * burst, and before the first call, the memory is reused for a new slab. */
 void slab_files_set_calm(struct slab_files *files, bool is_calm);
 
-/* A client has written, so jobs rest for a while. */
+/* Reports that a client has written, so that jobs pause for a while. */
 void slab_files_note_write(struct slab_files *files);
 
-/* A part of a whole state has come. Values that are written soon after that do not stay in the page cache. */
+/* Reports that a part of a whole state has arrived. Values that are written soon after that do not
+ * stay in the page cache. */
 void slab_files_note_load(struct slab_files *files);
 
 /* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */
 int slab_files_lock(const struct slab_files *files, int *ret_file);
 
-/* Maps a file without a name in the directory. Returns 0, or the errno with which its file system refuses that. */
+/* Tests whether the directory supports mapping an unnamed file. Returns 0, or the errno with which
+ * its file system refuses that. */
 int slab_files_try_mapping(const char *directory);
 
 /* Returns true if a trial shows that the directory is on a file system like btrfs, even below overlayfs. */

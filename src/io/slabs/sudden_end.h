@@ -7,7 +7,8 @@
 #ifndef DECREE_SLABS_SUDDEN_END_H
 #define DECREE_SLABS_SUDDEN_END_H
 
-/* From now on, tell gets the sentence instead of standard error. NULL undoes that. No other thread may call sudden_end() meanwhile. */
+/* From now on, tell() gets the sentence instead of standard error. NULL undoes that. No other
+ * thread may call sudden_end() meanwhile. */
 void sudden_end_redirect(void (*tell)(void *context, const char *sentence), void *context);
 
 __attribute__((format(printf, 2, 3))) _Noreturn void sudden_end(int status, const char *format,

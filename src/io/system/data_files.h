@@ -7,22 +7,23 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Whether the node's state machine begins with a checkpoint there. */
+/* Returns true if the directory has a checkpoint from which the state machine starts. */
 bool data_files_have_checkpoint(const char *directory);
 
 /* Returns true if the folder has been in use, and lacks the first segment or the end mark of its journal. fs may be NULL. */
 struct fs;
 bool data_files_lack_journal(struct fs *fs, const char *path);
 
-/* Writes a file that takes the place of another in one durable step. Returns 0 or DECREE_IO; then the
- * other file stays. */
+/* Replaces a file in one durable step. Returns 0, or DECREE_IO, in which case the old file
+ * stays. */
 int data_files_replace(const char *directory, const char *name, const void *data, size_t size);
 
 struct disk_space { /* UINT64_MAX: unknown */
     uint64_t bytes, free_bytes;
 };
 
-/* The directory's disk. Its reserve for root does not count as free, because even root gets only a part of that. */
+/* Measures the directory's disk. Its reserve for root does not count as free, because even root
+ * gets only a part of that. */
 struct disk_space data_files_space(const char *directory);
 
 /* If root has made this file in the folder of another user, gives it to that user. */

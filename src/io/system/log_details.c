@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* Whether text, which follows a quote, is the end of the details or another key=value. */
+/* Returns true if text, which follows a quote, is the end of the details or another key=value. */
 static bool is_after_value(const char *text)
 {
     size_t key_size;

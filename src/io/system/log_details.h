@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* log_details.h -- the details of a log event one by one, for sinks that need them so: key=value, values with
- * spaces in double quotes. */
+/* log_details.h -- splits the details of a log event, for sinks that need them one by one. Each has the form
+ * key=value, and a value with spaces is in double quotes.
+ */
 #ifndef DECREE_NODE_LOG_DETAILS_H
 #define DECREE_NODE_LOG_DETAILS_H
 

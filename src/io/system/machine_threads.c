@@ -12,14 +12,15 @@
 struct machine_threads {
     pthread_mutex_t lock;
     pthread_cond_t has_work, has_done;
-    struct list_link lanes; /* whose jobs wait */
+    struct list_link lanes; /* the lanes whose jobs are waiting */
     bool stops;
     uint32_t count, count_max;
-    uint32_t jobs; /* that wait or run */
+    uint32_t jobs; /* the jobs that wait or run */
     pthread_t all[];
 };
 
-/* The wake comes under the lock, and so does the last look of an engine that closes. */
+/* wake() is called under the lock, which a closing engine also takes for its last check. So wake()
+ * never comes after the close. */
 static void *machine_thread_run(void *argument)
 {
     struct machine_threads *threads = argument;
@@ -45,7 +46,7 @@ static void *machine_thread_run(void *argument)
     return NULL;
 }
 
-/* Returns false if it cannot. */
+/* Starts one more thread. Returns false if it cannot. */
 static bool threads_add(struct machine_threads *threads)
 {
     if (threads->count == threads->count_max ||

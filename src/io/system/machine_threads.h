@@ -18,7 +18,7 @@
 
 struct machine_threads;
 
-struct machine_lane { /* of one engine */
+struct machine_lane { /* one for each engine */
     struct list_link link;
     struct machine_threads *threads;
     struct runner_job *job;
@@ -30,7 +30,7 @@ struct machine_lane { /* of one engine */
 /* Starts one thread; the others start when a job finds none idle. Errors: NOMEM; IO: it cannot be started. */
 int machine_threads_open(struct machine_threads **ret_threads, uint32_t count_max);
 
-/* After the engines of all lanes are closed. NULL is allowed. */
+/* Call this after the engines of all lanes are closed. NULL is allowed. */
 void machine_threads_close(struct machine_threads *threads);
 
 /* Returns the runner for an engine. wake is called on one of the threads when a job is done, and not after the engine has

@@ -11,7 +11,7 @@
 
 #define SPARE_FILE_NAME "spare"
 
-/* Returns true if the file is there, and has this size. */
+/* Returns true if the file exists and has this size. */
 bool spare_file_exists(const char *directory, uint64_t bytes);
 
 /* Both return 0 or an errno. A file that cannot be completed is removed. */

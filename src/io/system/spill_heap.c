@@ -21,8 +21,9 @@
 
 #define SHARED_FILE_BYTES ((size_t)1 << 20)
 #define BLOCK_BYTES_MIN ((size_t)16)
-#define CLASSES 48u               /* for blocks up to 128 KiB */
-#define TRIES_AFTER_FAILURE 1024u /* allocations that try no file after one has failed */
+#define CLASSES 48u /* for blocks up to 128 KiB */
+/* After making a file has failed, this many allocations do not try again. */
+#define TRIES_AFTER_FAILURE 1024u
 
 struct spill_file {
     struct list_link link; /* in the list of its class while it has room */
@@ -31,7 +32,7 @@ struct spill_file {
     size_t fresh; /* the offset from which no block was ever used */
     size_t used_blocks;
     void *free_block;
-    uint32_t size_class; /* CLASSES: one large block */
+    uint32_t size_class; /* CLASSES means that the file has one large block */
 };
 
 struct spill_heap {
@@ -48,7 +49,7 @@ struct spill_heap {
 
 /* ---- files ---- */
 
-/* The number of files that begin at or before the address. */
+/* Returns the number of files that begin at or before the address. */
 static size_t spill_files_before(const struct spill_heap *heap, const void *address)
 {
     size_t low = 0, high = heap->file_count;
@@ -64,7 +65,7 @@ static size_t spill_files_before(const struct spill_heap *heap, const void *addr
     return low;
 }
 
-/* NULL: the block is from malloc(). */
+/* Returns NULL if the block is from malloc(). */
 static struct spill_file *spill_file_of(const struct spill_heap *heap, const void *block)
 {
     size_t before = spill_files_before(heap, block);
@@ -198,7 +199,7 @@ static void spill_free_in_file(struct spill_heap *heap, struct spill_file *file,
 
 /* ---- blocks anywhere ---- */
 
-/* With the header of malloc(). */
+/* The size includes the header of malloc(). */
 static size_t spill_memory_bytes_of(void *block)
 {
     return block == NULL ? 0 : os_block_bytes(block) + sizeof(size_t);
@@ -329,7 +330,7 @@ uint64_t spill_heap_file_bytes(const struct spill_heap *heap)
 /* ---- values in files ---- */
 
 struct spilled_value {
-    struct decree_value value; /* first */
+    struct decree_value value; /* must be the first field */
     struct spill_heap *heap;
     uint8_t bytes[];
 };

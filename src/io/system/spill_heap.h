@@ -18,7 +18,8 @@
 
 struct spill_heap;
 
-enum spill_last_resort { SPILL_TAKES_MEMORY = 1, SPILL_FAILS }; /* if no file can be made */
+/* What to do if no file can be made. */
+enum spill_last_resort { SPILL_TAKES_MEMORY = 1, SPILL_FAILS };
 
 /* directory is copied; it must exist when the first file is made. Returns NULL when out of memory. */
 struct spill_heap *spill_heap_new(const char *directory, uint64_t memory_bytes_max,
@@ -30,17 +31,19 @@ void spill_heap_free(struct spill_heap *heap); /* all blocks must be freed; NULL
 void spill_heap_set_mapper(struct spill_heap *heap, uint8_t *(*map)(int file, size_t size),
                            void (*unmap)(const uint8_t *mapped, size_t size));
 
-/* Acts as realloc(), or as free() if size is 0. If heap is NULL, it is just these. */
+/* Acts as realloc(), or as free() if size is 0. If heap is NULL, it simply calls those. */
 void *spill_heap_resize(struct spill_heap *heap, void *block, size_t size);
 
-/* A block in a file, however much memory is left; spill_heap_resize() frees it. NULL: no file can be made. */
+/* Allocates a block in a file, however much memory is left. spill_heap_resize() frees it. Returns
+ * NULL if no file can be made. */
 void *spill_heap_in_file(struct spill_heap *heap, size_t size);
 
 uint64_t spill_heap_memory_bytes(const struct spill_heap *heap);
 uint64_t spill_heap_file_bytes(const struct spill_heap *heap);
 
-/* For values that are kept for long and seldom read. Returns a reference to a copy in a file, or to the value itself
- * if there is no heap or no file can be made. value may be NULL. The heap must outlive the copy. */
+/* Use this for values that are kept for long and seldom read. Returns a reference to a copy in a
+ * file, or to the value itself if there is no heap or no file can be made. value may be NULL. The
+ * heap must outlive the copy. */
 struct decree_value *spilled_value(struct spill_heap *heap, struct decree_value *value);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* unnamed_file.h -- files in the data directory that have no name and vanish with the process. The journal
- * has the first claim to the disk, so no such file takes of the last 128 MiB. */
+ * has the first claim to the disk, so such files leave the last 128 MiB free.
+ */
 #ifndef DECREE_NODE_UNNAMED_FILE_H
 #define DECREE_NODE_UNNAMED_FILE_H
 
@@ -9,13 +10,13 @@
 
 #define UNNAMED_FILE_JOURNAL_BYTES (UINT64_C(64) << 20) /* the largest segment of a journal */
 
-/* The free bytes of the directory's disk; UINT64_MAX: unknown. */
+/* Returns the free bytes of the directory's disk, or UINT64_MAX if that is unknown. */
 uint64_t unnamed_file_room(const char *directory);
 
-/* Makes a file for so many bytes. Returns a descriptor, or a negative errno. */
+/* Makes a file for `size` bytes. Returns a descriptor, or a negative errno. */
 int unnamed_file_open(const char *directory, size_t size);
 
-/* The same for a file that stays empty, and so needs no room. */
+/* Does the same for a file that stays empty, and so needs no room. */
 int unnamed_file_open_empty(const char *directory);
 
 #endif

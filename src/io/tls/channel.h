@@ -22,15 +22,17 @@
 #define CHANNEL_TLS_REQUIRED "HTTP/1.1 400 TLS Required\r\n"
 
 struct channel {
-    uv_tcp_t tcp; /* first, so a callback's handle is the channel; tcp.data is the owner's */
+    /* This must be first, so that a callback's handle is the channel. tcp.data belongs to the
+     * owner. */
+    uv_tcp_t tcp;
     struct channel_tls *tls;
 };
 
 /* Functions that return int return libuv's errors. */
 int channel_init(struct channel *channel, uv_loop_t *loop);
 
-/* For an accepted connection, before reading starts. policy is copied, and may be NULL. Handshakes are
- * bounded in number and time, and refused ones are logged. */
+/* Call this for an accepted connection before reading starts. policy is copied, and may be NULL.
+ * Handshakes are bounded in number and time, and refused ones are logged. */
 int channel_accept(struct channel *channel, const struct tls_policy *policy, bool offers_http2);
 
 /* Begins the handshake on a connected socket; the certificate must be for host. done is called once,
@@ -45,7 +47,7 @@ void channel_read_stop(struct channel *channel);
  * next write must begin with the first byte that was not taken. */
 int channel_try_write(struct channel *channel, const uv_buf_t *buffers, unsigned count);
 
-/* One write at a time. */
+/* Only one write may be pending at a time. */
 int channel_write(uv_write_t *write, struct channel *channel, const uv_buf_t *buffers,
                   unsigned count, uv_write_cb written);
 
@@ -54,7 +56,8 @@ int channel_shutdown(uv_shutdown_t *shutdown, struct channel *channel, uv_shutdo
 /* uv_is_closing() is true at once. A write or shutdown that waits ends with UV_ECANCELED before closed. */
 void channel_close(struct channel *channel, uv_close_cb closed);
 
-/* Explains an error of this channel to people; borrowed until it is closed. */
+/* Returns a readable text for an error of this channel. It is borrowed until the channel is
+ * closed. */
 const char *channel_error_text(const struct channel *channel, int error);
 
 /* Returns true if the channel has failed in its handshake. In TLS 1.3 a client learns only by its first read
@@ -68,7 +71,8 @@ bool channel_may_be_truncated(const struct channel *channel);
 /* Returns true if a connection that begins with this byte speaks TLS. */
 bool channel_begins_tls(uint8_t first_byte);
 
-/* Only the address is known before the handshake has ended, which the first read of bytes shows. */
+/* Gets the other side's address and name. Only the address is known until the handshake has ended,
+ * which is certain once the first bytes are read. */
 void channel_peer(const struct channel *channel, struct channel_peer *ret_peer);
 
 #endif

@@ -3,7 +3,8 @@
  *
  * An accepted connection gets a session only when its first record is whole and a job has room for it.
  * Handshakes that have begun go first, so a burst of clients needs few sessions at a time. When all sessions
- * are taken, the oldest one makes way, but only after its grace: a burst waits and loses nobody.
+ * are taken, the oldest one is dropped, but only after its grace period. So a burst of clients waits, and
+ * none of them is dropped.
  */
 #include "channel_inside.h"
 
@@ -139,8 +140,8 @@ static bool group_give_session(struct channel_group *group, struct channel_tls *
 
 /* ---- jobs ---- */
 
-/* First steps are taken from both ends in turn, so a client that comes after a flood does not wait for all
- * of it. NULL: no step can be made now. */
+/* First steps are taken from both ends in turn, so a client that comes after a flood does not wait
+ * for all of it. Returns NULL if no step can be made now. */
 static struct channel_tls *group_next(struct channel_group *group)
 {
     struct channel_tls *tls;
@@ -155,7 +156,8 @@ static struct channel_tls *group_next(struct channel_group *group)
     return group_give_session(group, tls) ? tls : NULL;
 }
 
-/* The thread frees its state of OpenSSL before the loop hears of it, because a program may then clean OpenSSL up. */
+/* The thread frees its state of OpenSSL before the loop learns that the job has ended, because a
+ * program may then clean OpenSSL up. */
 static void job_on_work(struct side_work *work)
 {
     struct channel_job *job = (struct channel_job *)work;

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #define TICK_MS 500u
+/* A handshake is refused if the other side sends more bytes than this. */
 #define HANDSHAKE_BYTES_MAX (64u * 1024)
 
 static const char UNANSWERED[] =

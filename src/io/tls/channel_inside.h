@@ -26,10 +26,12 @@
 #include "tls_session.h"
 
 #define CHANNEL_READ_BYTES (128u * 1024)
-#define CHANNEL_HANDSHAKE_READ_BYTES 8192u /* these are copied */
+/* Reads are small during the handshake, because their bytes are copied. */
+#define CHANNEL_HANDSHAKE_READ_BYTES 8192u
 #define CHANNEL_RECORD_BYTES 16384u
-#define CHANNEL_JOBS 2u           /* threads at a time */
-#define CHANNEL_JOB_STEPS_MAX 16u /* so that a loop with long turns still keeps them busy */
+#define CHANNEL_JOBS 2u /* at most this many threads run handshakes at a time */
+/* A job has up to this many steps, so that a loop with long turns still keeps the threads busy. */
+#define CHANNEL_JOB_STEPS_MAX 16u
 
 #define CHANNEL_REVOKED "the certificate of the other side is revoked"
 #define CHANNEL_BROKEN_OFF \
@@ -55,7 +57,8 @@ struct channel_tls {
     struct channel_wire wire;
 
     uv_idle_t wake;
-    uv_timer_t timer; /* of the handshake; closed only when the job has returned */
+    /* The handshake's timer. It is closed only when the job has returned. */
+    uv_timer_t timer;
     uint32_t open_handles;
     uv_close_cb closed;
 
@@ -67,22 +70,22 @@ struct channel_tls {
     void (*connected)(struct channel *channel, int error); /* NULL once it was called */
     char address[CHANNEL_ADDRESS_BYTES];
     int error;
-    char *reason; /* of error; NULL: libuv's text */
+    char *reason; /* explains `error`; if NULL, libuv's text is used */
 
     uv_alloc_cb allocate;
     uv_read_cb read;  /* NULL: the owner does not read */
-    uint64_t read_ms; /* of the turn that wire.reads_left is for */
+    uint64_t read_ms; /* the time of the turn that wire.reads_left belongs to */
     bool reads_socket, saw_end;
-    size_t overhead_bytes; /* received since the last plaintext */
+    size_t overhead_bytes; /* the bytes received since the last plaintext */
 
     uv_write_t send;
-    uint8_t *sending;   /* the bytes of send; NULL: the socket has taken all */
+    uint8_t *sending;   /* the buffer of `send`; NULL if the socket has taken all */
     bool is_byte_ahead; /* the next byte that the owner offers is encrypted already */
-    uv_write_t *write;  /* the owner's; NULL: none */
+    uv_write_t *write;  /* the owner's pending write, or NULL */
     uv_write_cb written;
-    uv_buf_t *buffers; /* of write */
+    uv_buf_t *buffers; /* the buffers of `write` */
     size_t write_size, write_at;
-    uv_shutdown_t *shutdown; /* the owner's, while bytes before it are unsent */
+    uv_shutdown_t *shutdown; /* the owner's shutdown, while earlier bytes are unsent */
     uv_shutdown_cb shut;
     bool is_shut;
 };
@@ -103,9 +106,9 @@ struct channel_job {
 
 struct channel_limits {
     uint32_t handshake_ms;
-    uint32_t handshakes_max; /* accepted connections that are not open yet */
-    uint32_t sessions_max;   /* those of them that have a session */
-    uint32_t grace_ms;       /* a younger session keeps its place */
+    uint32_t handshakes_max; /* the limit for accepted connections that are not open yet */
+    uint32_t sessions_max;   /* how many of them may have a session */
+    uint32_t grace_ms;       /* a session younger than this is never dropped for another */
 };
 
 struct channel_group {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* channel_read.c -- socket -> session -> owner.
+/* channel_read.c -- reads from the socket, decrypts, and delivers to the owner.
  *
  * The socket is read into the group's buffer, and records are decrypted from there into the owner's. Only
  * input that the owner does not take at once is copied; the socket is not read until that copy is used up.
@@ -7,10 +7,13 @@
 #include "channel_inside.h"
 #include "os.h"
 
+/* One channel gets this many deliveries and reads of its BIO in one turn of the loop. The rest
+ * waits for the next turn. */
 #define DELIVERIES_PER_TURN 32u
 #define WIRE_READS_PER_TURN 512u
 #define SUGGESTED_BYTES 65536u
-/* Key updates and the like cost the sender little and the receiver much. */
+/* This limits the bytes that may arrive without any plaintext. Key updates and the like cost the
+ * sender little and the receiver much. */
 #define OVERHEAD_BYTES_MAX (64u * 1024)
 
 static bool channel_has_input(const struct channel_tls *tls)

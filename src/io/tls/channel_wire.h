@@ -14,14 +14,16 @@
 struct channel_wire {
     const uint8_t *input; /* received and not taken yet; in kept, or in a shared buffer */
     size_t input_size;
-    uint32_t reads_left; /* at 0 the session has to wait; a record takes two */
-    uint32_t records;    /* read and written, until the connection counts as busy */
+    /* At 0 the session has to wait. A record takes two reads. */
+    uint32_t reads_left;
+    /* Records read and written, counted until the connection is considered busy. */
+    uint32_t records;
     struct byte_buffer kept;
-    struct byte_buffer *output; /* unsent, or a shared buffer */
+    struct byte_buffer *output; /* points to `unsent`, or to a shared buffer */
     struct byte_buffer unsent;
 };
 
-/* For BIO_meth_free(). NULL: out of memory. */
+/* Returns a method that the caller frees with BIO_meth_free(), or NULL when out of memory. */
 BIO_METHOD *channel_wire_method(void);
 
 /* These three return false when out of memory. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* channel_write.c -- owner -> session -> socket.
+/* channel_write.c -- encrypts the owner's bytes, and writes them to the socket.
  *
  * A piece of the owner's bytes is encrypted into the group's buffer and offered to the kernel in one call.
  * The rest that the kernel does not take is copied, and no further piece is encrypted until it is sent.
@@ -12,6 +12,7 @@
 #include "os.h"
 
 #define PIECE_BYTES (256u * 1024)
+/* A pending write encrypts at most this many pieces in one turn of the loop. */
 #define PIECES_PER_TURN 4u
 
 /* ---- the socket ---- */
@@ -82,7 +83,7 @@ void channel_flush(struct channel_tls *tls)
         channel_fail_sending(tls, error);
 }
 
-/* Likewise before the end, but only if the kernel takes them at once. */
+/* Works like channel_flush() just before the end, but sends only what the kernel takes at once. */
 void channel_send_last(struct channel_tls *tls)
 {
     assert(!tls->is_in_job);
@@ -262,8 +263,9 @@ static int channel_write_error(const struct channel_tls *tls)
     return tls->error == 0 && tls->is_shut ? UV_EPIPE : tls->error;
 }
 
-/* While records wait here, their last byte counts as not taken. So the owner follows with channel_write(),
- * and learns when the kernel has all: its time limits and its closing work as they do without TLS. */
+/* While records wait here, their last byte counts as not taken. So the owner follows with
+ * channel_write(), and learns when the kernel has everything. Its time limits and its closing work
+ * as they do without TLS. */
 static int channel_try_piece(struct channel_tls *tls, const uv_buf_t *buffers, size_t total)
 {
     size_t taken = 0;

@@ -15,7 +15,7 @@
 #include "tls_save.h"
 
 struct auto_verdict {
-    const char *cause; /* NULL: the pair stays */
+    const char *cause; /* NULL if the pair is kept */
     bool still_works;
 };
 

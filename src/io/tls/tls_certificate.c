@@ -226,7 +226,8 @@ int64_t tls_certificate_end(const X509 *certificate)
     return tls_time_seconds(X509_get0_notAfter(certificate));
 }
 
-/* Controls of ASCII and Latin-1, and the blocks with Unicode's line breaks and changes of direction. */
+/* Returns true for the control characters of ASCII and Latin-1, and for the blocks with Unicode's
+ * line breaks and changes of direction. */
 static bool character_is_control(const uint8_t *at)
 {
     return at[0] < 0x20 || at[0] == 0x7f || (at[0] == 0xc2 && at[1] < 0xa0) ||

@@ -36,14 +36,15 @@ bool tls_certificate_is_signed_by(X509 *certificate, const X509 *issuer);
  * OpenSSL has looked at the extensions. Returns true if it has changed the certificate. */
 bool tls_certificate_allow_signing(X509 *certificate);
 
-/* Returns such a copy of an own certificate for X509_free(), or NULL if the certificate is to be used as it is. */
+/* Returns a copy of this side's certificate with that usage, which the caller frees with
+ * X509_free(). Returns NULL if the certificate is to be used as it is. */
 X509 *tls_certificate_for_signing(X509 *certificate);
 
 /* Compares the serial number, and the issuer if that number has less than 64 bits. etcd ignores the issuer, so lists
  * in use may name another one, or spell it otherwise; but short numbers repeat among CAs. crls may be NULL. */
 bool tls_certificate_is_listed(X509 *certificate, const STACK_OF(X509_CRL) *crls);
 
-/* Seconds since 1970. */
+/* These return seconds since 1970. */
 int64_t tls_certificate_start(const X509 *certificate);
 int64_t tls_certificate_end(const X509 *certificate);
 int64_t tls_time_seconds(const ASN1_TIME *time); /* 0 if it is NULL or malformed */

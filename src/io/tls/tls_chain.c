@@ -15,15 +15,16 @@
 #include "tls_form.h"
 #include "tls_names.h"
 
-#define STEPS_MAX 200 /* of one search: issuers that it tries, and signatures that it checks */
+/* This limits the issuers that one search tries, plus the signatures that it checks. */
+#define STEPS_MAX 200
 
 struct search {
     X509_STORE_CTX *store;
     STACK_OF(X509) *chain; /* the leaf first; it holds no references */
     uint32_t usage;
     int security_bits, steps;
-    struct tls_chain_verdict
-        verdict; /* of the first chain that has failed for more than an unknown CA */
+    /* The verdict on the first chain that has failed for another reason than an unknown CA. */
+    struct tls_chain_verdict verdict;
 };
 
 /* Notes the error, unless an earlier one is noted. Returns whether it is an error. */
@@ -35,7 +36,7 @@ static bool search_refuses(struct search *search, X509 *certificate, int error)
     return error != X509_V_OK;
 }
 
-/* The same for a flaw that has no code in OpenSSL, or NULL. */
+/* Does the same for a flaw that has no code in OpenSSL. `flaw` may be NULL. */
 static bool search_finds_flaw(struct search *search, X509 *certificate, const char *flaw)
 {
     bool is_first = search->verdict.error == TLS_CHAIN_UNKNOWN_CA;
@@ -120,7 +121,7 @@ static const ASN1_OCTET_STRING *alternative_names(const X509 *certificate)
     return at >= 0 ? X509_EXTENSION_get_data(X509_get_ext(certificate, at)) : NULL;
 }
 
-/* Go takes two certificates with the same names and key for a loop. */
+/* Go treats two certificates with the same names and key as a loop. */
 static bool is_same_holder(const X509 *certificate, const X509 *other)
 {
     const ASN1_OCTET_STRING *names = alternative_names(certificate);
@@ -186,7 +187,7 @@ static bool search_add(struct search *search, X509 *issuer)
            sk_X509_push(search->chain, issuer) > 0;
 }
 
-/* The chain ends with a trusted certificate. */
+/* Checks a chain that ends with a trusted certificate. */
 static bool search_approves(struct search *search)
 {
     int top = sk_X509_num(search->chain) - 1;
@@ -217,7 +218,8 @@ static bool search_succeed(struct search *search)
     return chain != NULL;
 }
 
-/* Returns false, with the chain as it was, if no way leads from its last certificate to a trusted one. */
+/* Returns false, with the chain as it was, if no path leads from its last certificate to a trusted
+ * one. */
 static bool search_on(struct search *search)
 {
     X509 *last = sk_X509_value(search->chain, sk_X509_num(search->chain) - 1);

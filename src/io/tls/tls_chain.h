@@ -29,7 +29,8 @@ struct tls_chain_verdict {
     const char *flaw;
 };
 
-/* Judges the certificates of a verification, and gives it the chain that is found. usage is XKU_SSL_SERVER or XKU_SSL_CLIENT. */
+/* Verifies the certificates in `store`, and stores the chain that it finds there. usage is
+ * XKU_SSL_SERVER or XKU_SSL_CLIENT. */
 struct tls_chain_verdict tls_chain_find(X509_STORE_CTX *store, uint32_t usage);
 
 #endif

@@ -11,7 +11,7 @@
 
 #define TLS_FILE_COUNT 6u
 
-struct tls_digest { /* of the contents of all files, or of the error of reading them */
+struct tls_digest { /* a hash of all files, or of the error of reading them */
     uint8_t bytes[32];
 };
 
@@ -22,17 +22,17 @@ struct tls_pipes { /* files that the first check has read, and that cannot be re
 struct tls_check {
     const struct tls_rules *rules;
     struct tls_pipes *pipes;
-    uint64_t number; /* 0: the context is being opened */
+    uint64_t number; /* 0 while the context is being opened */
     int64_t now;
-    bool is_requested;      /* by the operator, who expects a log line */
-    bool must_build;        /* even if the files are as seen */
+    bool is_requested;      /* the operator has asked, and expects a log line */
+    bool must_build;        /* build a set even if the files are unchanged */
     bool takes_flaws;       /* see tls_items_decode() */
-    struct tls_digest seen; /* by the last check */
+    struct tls_digest seen; /* the digest of the last check */
 
     /* The outcome: a set, an error, or neither if nothing has changed. */
     struct tls_digest digest;
     struct tls_set *set;
-    const char *renewal_cause; /* if a self-signed pair was made */
+    const char *renewal_cause; /* set if a self-signed pair was made */
     int error;
     char error_text[SENTENCE_BYTES];
 };

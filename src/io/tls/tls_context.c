@@ -11,14 +11,16 @@
 #include "tls_session_inside.h"
 #include "tls_system.h"
 
-#define RETRY_SECONDS 10 /* for refused files: their validity may begin, or a shortage may end */
+/* Refused files are tried again after this time, because their validity may begin, or a shortage
+ * may end. */
+#define RETRY_SECONDS 10
 
 struct tls_context {
     struct tls_rules rules;
     struct tls_pipes pipes;
     struct tls_shared shared;
     struct tls_set *set;
-    struct tls_digest taken, seen; /* the files of the set, and of the last check */
+    struct tls_digest taken, seen; /* digests of the set's files, and of the last check's */
     uint64_t checks;
     int64_t next_build;
     int64_t certificate_warned, ca_warned, crl_warned;

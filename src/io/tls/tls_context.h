@@ -20,22 +20,26 @@
 enum tls_version { TLS_VERSION_1_2 = 1, TLS_VERSION_1_3 };
 
 struct tls_settings {  /* strings are copied; 0, NULL and empty strings take the default */
-    const char *label; /* for log lines and metrics: "client" or "peer" */
+    const char *label; /* "client" or "peer", for log lines and metrics */
     const char *cert_file, *key_file; /* needed to accept connections */
     const char *client_cert_file,
-        *client_key_file; /* shown when connecting; default: the first pair */
+        *client_key_file; /* presented when connecting; default: the first pair */
     const char *ca_file;  /* default: the system's roots */
-    const char *ca_label; /* names it in messages; default: its path */
+    const char *ca_label; /* names the CA file in messages; default: its path */
     const char *crl_file;
-    bool client_cert_auth;   /* accepting demands a certificate; a ca_file alone does so too */
-    bool skip_verify;        /* connecting accepts any certificate */
-    bool opens_expired;      /* expired certificates and CAs only cause a warning at the start */
-    const char *server_name; /* connecting demands a certificate for it; default: for the host */
-    /* Lists with commas. The certificate of an accepted connection must match one entry. */
+    /* Accepted connections must present a certificate. A ca_file alone has that effect too. */
+    bool client_cert_auth;
+    bool skip_verify;   /* connecting accepts any certificate */
+    bool opens_expired; /* expired certificates and CAs only cause a warning at the start */
+    /* The name that a server's certificate must have. The default is the host. */
+    const char *server_name;
+    /* These are comma-separated lists. The certificate of an accepted connection must match one
+     * entry. */
     const char *allowed_common_names, *allowed_hostnames;
-    const char *cipher_suites; /* of TLS 1.2, by Go's names, with commas */
+    const char *cipher_suites; /* for TLS 1.2; Go's names, separated by commas */
     enum tls_version version_min, version_max;
-    /* Instead of files: a self-signed pair in this folder, which is made and renewed when needed. */
+    /* Instead of given files, the context can use a self-signed pair in this folder, which it makes
+     * and renews when needed. */
     const char *auto_folder;
     const char *auto_hosts;      /* its names and addresses, with commas */
     uint32_t auto_years;         /* default 1 */
@@ -50,21 +54,23 @@ struct tls_policy {
     bool allows_plain;           /* connections without TLS are fine too */
 };
 
-/* The certificate or list that ends first among those of one role. The texts are borrowed until the files are read again. */
+/* The certificate or list that expires first among those of one role. The texts are borrowed until
+ * the files are read again. */
 struct tls_ending {
     int64_t end, due; /* the log warns from the due time on; both are 0 if there is none */
     const char *name, *path;
 };
 
 struct tls_status {
-    /* Seconds since 1970, of the certificate or list that ends first; 0: there is none. */
+    /* The expiry of the first certificate or list of each kind, in seconds since 1970. It is 0 if
+     * there is none. */
     int64_t certificate_expiry, ca_expiry, crl_expiry;
     struct tls_ending leaf, chain, ca, crl;
     bool is_refusing; /* the present files are unusable */
     uint64_t reloads, reloads_refused;
-    uint64_t handshakes, resumed, handshakes_refused; /* accepted connections only */
+    uint64_t handshakes, resumed, handshakes_refused; /* these count accepted connections only */
     uint32_t handshakes_open;
-    uint32_t plain_connections; /* open ones that allows_plain has let in */
+    uint32_t plain_connections; /* open connections that allows_plain has let in */
 };
 
 /* Reads the files. error_text holds SENTENCE_BYTES, and names file and cause. Errors: INVALID, IO,
@@ -72,7 +78,7 @@ struct tls_status {
 int tls_context_open(struct tls_context **ret_context, const struct tls_settings *settings,
                      char *error_text);
 
-/* After its last channel has closed. NULL is fine. */
+/* Call this after the context's last channel has closed. NULL is fine. */
 void tls_context_free(struct tls_context *context);
 
 /* Reads the files again, and logs the outcome. Returns false if the old set stays because the new one

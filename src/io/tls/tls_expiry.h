@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_expiry.h -- finds the certificate or list that ends first, and warns of it. Times are seconds since
- * 1970. */
+/* tls_expiry.h -- finds the certificate or list that expires first, and warns of it. Times are seconds
+ * since 1970.
+ */
 #ifndef DECREE_TLS_TLS_EXPIRY_H
 #define DECREE_TLS_TLS_EXPIRY_H
 
 #include "tls_certificate.h"
 #include "tls_context.h"
 
-struct tls_expiry { /* all zero: nothing ends */
+struct tls_expiry { /* all zero: nothing expires */
     int64_t end;
     int64_t due;      /* 30 days before the end, or a quarter of the lifetime if that is less */
     const char *path; /* borrowed */

@@ -13,7 +13,7 @@ struct tls_file {
     const char *role; /* for messages: "key file" */
     const char *path;
     BUF_MEM *contents;
-    bool is_pipe;        /* so it cannot be read again */
+    bool is_pipe;        /* a pipe cannot be read again */
     bool may_have_flaws; /* see tls_items_decode() */
 };
 
@@ -27,7 +27,8 @@ int tls_file_copy(struct tls_file *file, const struct tls_file *original, char *
 /* Wipes the contents. */
 void tls_file_release(struct tls_file *file);
 
-/* Writes "the ROLE PATH " and the text into SENTENCE_BYTES, and returns INVALID. */
+/* Writes "the ROLE PATH " and the text into error_text, which has SENTENCE_BYTES, and returns
+ * INVALID. */
 __attribute__((format(printf, 3, 4))) int tls_file_refuse(const struct tls_file *file,
                                                           char *error_text, const char *format,
                                                           ...);

@@ -6,7 +6,8 @@
 
 #include "tls_context.h"
 
-/* Checks the form, the extended key usage, and that a SAN exists. is_peer: the context also connects to its like. */
+/* Checks the form, the extended key usage, and that a SAN exists. is_peer says that the context
+ * also connects to other members, so it acts as a client too. */
 void tls_fitness_check(struct tls_context *context, bool is_peer);
 
 /* Checks that an existing SAN has the host. A wildcard address passes. */

@@ -28,8 +28,8 @@ bool tls_issue(const struct tls_pair *issuer, const struct tls_request *request,
 
 void tls_pair_release(struct tls_pair *pair);
 
-/* A list of the certificates in revoked that issuer has signed. It lasts as long as the issuer. Returns
- * NULL if OpenSSL fails. */
+/* Makes a CRL of those certificates in `revoked` that the issuer has signed. It is valid as long as
+ * the issuer. Returns NULL if OpenSSL fails. */
 X509_CRL *tls_issue_crl(const struct tls_pair *issuer, const STACK_OF(X509) *revoked);
 
 #endif

@@ -43,7 +43,7 @@ static bool items_add_crls(struct tls_items *items, const uint8_t *der, long siz
             X509_CRL_free(crl);
             return false;
         }
-        /* The first look-up would sort the list, while other threads read it. */
+        /* Sort now. Otherwise the first lookup would sort the list while other threads read it. */
         sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
     }
     return true;
@@ -146,7 +146,8 @@ static int pem_decode_body(char *body, uint8_t *der)
     return size < 3 ? 0 : size - (body[length - 1] == '=') - (body[length - 2] == '=');
 }
 
-/* Ends the text at the marker, and returns the text behind it; NULL if text is, or has no marker. */
+/* Ends the text at the marker, and returns what follows it. Returns NULL if `text` is NULL or has
+ * no marker. */
 static char *pem_cut(char *text, const char *marker)
 {
     char *found = text != NULL ? strstr(text, marker) : NULL;
@@ -157,8 +158,8 @@ static char *pem_cut(char *text, const char *marker)
     return found + strlen(marker);
 }
 
-/* block: the text between two markers of a beginning. Writes its flaw, if it has one. Returns false if that must not
- * be skipped. */
+/* Reads the text between two BEGIN markers, and writes its flaw if it has one. Returns false if a
+ * flawed block must not be skipped. */
 static bool items_read_block(struct tls_items *items, enum tls_item_kind wanted, char *block,
                              unsigned number, uint8_t *der, char flaw[static sizeof(items->flaw)])
 {

@@ -17,17 +17,20 @@ struct tls_items { /* in the order of the file */
     EVP_PKEY *keys[TLS_KEYS_MAX];
     size_t key_count;
     bool has_encrypted_key;
-    const char *other; /* describes an item of no use, or is NULL */
-    char flaw[80]; /* of the first PEM block that was skipped, as the end of a sentence; or empty */
+    const char *other; /* describes an item of a useless kind, or is NULL */
+    /* Why the first skipped PEM block was skipped, as the end of a sentence. It is empty if none
+     * was. */
+    char flaw[80];
 };
 
-/* Fails if any item is damaged, or if none is of the wanted kind. Go skips blocks that are no proper PEM, and those
- * that it does not need; so does this if the file may have flaws, unless revocations would be lost. Never asks for a
- * password. The caller releases the items even after a failure. Errors: INVALID, NOMEM. */
+/* Fails if any item is damaged, or if none is of the wanted kind. Go skips blocks that are not
+ * proper PEM, and those that it does not need. This function does the same if the file may have
+ * flaws, unless revocations would be lost. Never asks for a password. The caller releases the items
+ * even after a failure. Errors: INVALID, NOMEM. */
 int tls_items_decode(struct tls_items *items, const struct tls_file *file,
                      enum tls_item_kind wanted, char *error_text);
 
-/* Reads a regular file first. Errors: also IO. */
+/* Reads a regular file, and decodes it like tls_items_decode(). Errors: also IO. */
 int tls_items_load(struct tls_items *items, const char *path, enum tls_item_kind wanted,
                    char *error_text);
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_list.h -- the entries of a list with commas. */
+/* tls_list.h -- iterates over a comma-separated list. */
 #ifndef DECREE_TLS_TLS_LIST_H
 #define DECREE_TLS_TLS_LIST_H
 
 #include <stdbool.h>
 #include <string.h>
 
-#define TLS_ENTRY_BYTES \
-    260u /* more than any valid name has, so an entry that is cut names nothing */
+/* This is longer than any valid name, so a truncated entry matches nothing. */
+#define TLS_ENTRY_BYTES 260u
 
 /* Copies the next entry without the spaces around it, and advances *list, which may be NULL. Skips
  * empty entries. Returns false at the end. */

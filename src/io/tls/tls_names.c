@@ -7,7 +7,8 @@
 
 #include <openssl/x509v3.h>
 
-/* The product of names and constraints, which bounds the work for one pair of certificates. */
+/* This limits the number of names times the number of constraints, and so the work for one pair of
+ * certificates. */
 #define COMPARISONS_MAX 250000
 
 struct span {
@@ -116,7 +117,7 @@ static bool uri_is_readable(struct span uri)
            (colon == host.size || span_is_within(span_from(host, colon + 1), '0', '9'));
 }
 
-/* Whether a host consists of digits and dots, or has the brackets or colons of IPv6. */
+/* Returns true if a host consists of digits and dots, or has the brackets or colons of IPv6. */
 static bool host_is_address(struct span host)
 {
     return host.size > 0 && (span_is_within(host, '.', '9') || span_find(host, "[:") < host.size);

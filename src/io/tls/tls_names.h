@@ -17,7 +17,8 @@ bool tls_names_is_ascii(const ASN1_STRING *string);
 /* Returns NULL if Go can read the certificate's alternative names and constraints, or else a text as in tls_form.h. */
 const char *tls_names_unreadable(const X509 *certificate);
 
-/* Whether a critical extension has only alternative names of other kinds, or a constraint of another kind. */
+/* Returns true if a critical extension has only alternative names of other kinds, or a constraint
+ * of another kind. */
 bool tls_names_has_unhandled_critical(const X509 *certificate);
 
 /* Judges the alternative names of a certificate by the constraints of a CA above it. Both must be readable. Returns X509_V_OK or

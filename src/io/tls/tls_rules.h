@@ -13,7 +13,7 @@ struct tls_rules {
      * key_file; auto_folder is NULL if files were named. */
     struct tls_settings settings;
     bool verifies_clients, verifies_servers;
-    char ciphers[TLS_CIPHERS_BYTES]; /* of TLS 1.2, in OpenSSL's notation */
+    char ciphers[TLS_CIPHERS_BYTES]; /* for TLS 1.2, in OpenSSL's notation */
     char *strings[TLS_RULES_STRINGS_MAX];
     uint32_t string_count;
 };
@@ -22,7 +22,7 @@ struct tls_rules {
 int tls_rules_init(struct tls_rules *rules, const struct tls_settings *settings, char *error_text);
 void tls_rules_release(struct tls_rules *rules);
 
-/* INVALID: a name in the list is not one of Go's. */
+/* Returns INVALID if a name in the list is not one of Go's. */
 int tls_rules_check_ciphers(const char *list, char *error_text);
 
 #endif

@@ -12,7 +12,8 @@
 
 #define TLS_REASON_BYTES 512u
 
-/* A session without BIOs that enforces all rules of the context, for SSL_free(). NULL: out of memory. */
+/* These return a session without BIOs that enforces all rules of the context, or NULL when out of
+ * memory. The caller frees it with SSL_free(). */
 SSL *tls_session_accept(struct tls_context *context, bool offers_http2);
 SSL *tls_session_connect(struct tls_context *context, const char *host, bool wants_http2);
 
@@ -20,8 +21,9 @@ SSL *tls_session_connect(struct tls_context *context, const char *host, bool wan
  * to do. The text has no control characters or double quotes. Call this on the thread of the failure. */
 void tls_session_explain(const SSL *session, char ret_reason[static TLS_REASON_BYTES]);
 
-/* Right after the handshake: the common name of the other side. Writes an empty name and returns false
- * unless its certificate was verified and names exactly one. */
+/* Gets the other side's common name, right after the handshake. Writes an empty name and returns
+ * false unless the certificate was verified and has a usable common name; see
+ * tls_certificate_common_name(). */
 bool tls_session_common_name(const SSL *session, char ret_name[static TLS_NAME_BYTES]);
 
 /* Returns true if the context's present CRL lists a certificate of the other side. */

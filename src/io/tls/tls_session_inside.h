@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_session_inside.h -- the state that hangs on each SSL, and the files that work with it. */
+/* tls_session_inside.h -- the state that is attached to each SSL object, and the files that work
+ * with it.
+ */
 #ifndef DECREE_TLS_TLS_SESSION_INSIDE_H
 #define DECREE_TLS_TLS_SESSION_INSIDE_H
 
@@ -14,7 +16,7 @@ struct tls_session {
     const char *flaw; /* as in struct tls_chain_verdict */
     bool offers_http2;
     bool was_asked_for_certificate;
-    char host[]; /* that was dialled; empty when accepting */
+    char host[]; /* the dialled host; empty when accepting */
 };
 
 /* tls_session.c: installs the callbacks of handshakes, before the set is shared. */

@@ -25,9 +25,10 @@ struct tls_set {
     struct tls_tickets *tickets;
     struct tls_expiry certificate_expiry, ca_expiry, crl_expiry;
     struct tls_expiry leaf_expiry, chain_expiry; /* the two parts of certificate_expiry */
-    int64_t start;                               /* of the own certificate that begins last */
+    int64_t start; /* when the last of this side's certificates becomes valid */
     const char *start_path;
-    char flaw[SENTENCE_BYTES]; /* of a file in which a block was skipped; mostly empty */
+    /* Describes a file in which a block was skipped. It is usually empty. */
+    char flaw[SENTENCE_BYTES];
 };
 
 /* Returns a set with one reference. It refuses certificates that have expired at the time now. Errors: INVALID, NOMEM. */

@@ -16,6 +16,7 @@
 #include "tls_items.h"
 
 #define SUITES_1_3 "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
+/* OpenSSL's level 2 demands 112 bits of security. */
 #define SECURITY_LEVEL_MIN 2
 #define GO_ROOT_FOLDERS "/etc/ssl/certs:/etc/pki/tls/certs"
 #define KNOWN_FILES_MAX 512u

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_system.h -- what the machine says about TLS: the policy in OpenSSL's configuration, and its trusted roots. */
+/* tls_system.h -- the system's TLS settings: the policy in OpenSSL's configuration, and the trusted roots. */
 #ifndef DECREE_TLS_TLS_SYSTEM_H
 #define DECREE_TLS_TLS_SYSTEM_H
 
@@ -16,7 +16,7 @@ int tls_system_check(char *error_text);
  * bits of security unless the policy demands more. Errors: INVALID, NOMEM. */
 int tls_system_restrict(SSL_CTX *side, const struct tls_rules *rules, char *error_text);
 
-/* The keys that are strong enough for such a context, as advice. */
+/* Returns a text that advises which keys are strong enough for such a context. */
 const char *tls_system_key_advice(const SSL_CTX *side);
 
 /* Trusts the roots that OpenSSL or Go would find. Returns false if there is no memory. */

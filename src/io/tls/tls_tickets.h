@@ -17,7 +17,8 @@ bool tls_tickets_enable(SSL_CTX *accepting);
 /* Forbids resuming the session from a time on, in seconds since 1970. Returns false when out of memory. */
 bool tls_tickets_limit(SSL *session, int64_t end);
 
-/* A client's latest ticket for each of a few hosts. NULL: out of memory. */
+/* Makes a store for a client's latest ticket from each of a few hosts. Returns NULL when out of
+ * memory. */
 struct tls_tickets *tls_tickets_new(void);
 void tls_tickets_free(struct tls_tickets *tickets);
 

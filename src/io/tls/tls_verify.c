@@ -64,7 +64,7 @@ int tls_verify(struct tls_session *state, SSL *session, X509_STORE_CTX *store)
     const STACK_OF(X509) *chain;
     int error = verify_chain(state, session, store);
 
-    ERR_clear_error(); /* of attempts with the wrong CA */
+    ERR_clear_error(); /* drop the errors of attempts with the wrong CA */
     if (error != X509_V_OK)
         return error;
     chain = X509_STORE_CTX_get0_chain(store);

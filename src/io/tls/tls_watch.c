@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_watch.c -- see tls_watch.h. One check at a time runs beside the loop. */
+/* tls_watch.c -- see tls_watch.h. One check at a time runs on another thread. */
 #include "tls_watch.h"
 
 #include <assert.h>
@@ -8,6 +8,7 @@
 #include "side_work.h"
 #include "tls_check.h"
 
+/* The files are checked for changes at this interval. */
 #define INTERVAL_MS 1000u
 
 struct tls_watch {

@@ -9,7 +9,8 @@
 
 #include "call_parts.h"
 
-#define PENDING_BYTES_MAX (1u << 20) /* one call may have more */
+/* This limits the bytes of calls in flight, but a single call may exceed it. */
+#define PENDING_BYTES_MAX (1u << 20)
 #define PENDING_CALLS_MAX 256u
 
 bool call_may_begin(const struct call_link *link)
@@ -108,7 +109,8 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
     peer_link_send(&link->base);
 }
 
-/* A connection that was made and ends without a call is no sign of a stranger: servers end idle connections. */
+/* If an established connection ends without a call, that does not suggest a foreign program,
+ * because servers close idle connections. */
 void call_note_closed(struct call_link *link, bool handshake_failed, const char *reason)
 {
     bool is_refused = strcmp(reason, uv_strerror(UV_ECONNREFUSED)) == 0;

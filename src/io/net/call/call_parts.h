@@ -21,17 +21,18 @@
 struct grpc_port;
 
 struct call_link {
-    struct peer_link base; /* first: the two addresses are one */
+    struct peer_link base; /* must be first, so that pointers can be cast */
     void *connection;      /* the client of http or grpc; NULL: none */
     void *sending;         /* grpc: a call that is not wholly sent */
     uint32_t pending_calls;
-    uint64_t pending_bytes;               /* of these calls */
-    char refusal[PEER_LINKS_ERROR_BYTES]; /* the answer to the last call; "": it was taken */
+    uint64_t pending_bytes; /* the total size of these calls */
+    /* The reason why the last call was refused. It is empty if the call was accepted. */
+    char refusal[PEER_LINKS_ERROR_BYTES];
 };
 
 struct call_transport {
-    struct peer_links links;         /* first: the two addresses are one */
-    struct arena sending, receiving; /* of one message, or of one call */
+    struct peer_links links;         /* must be first, so that pointers can be cast */
+    struct arena sending, receiving; /* memory for one message, or for one call */
     struct http1_server *http1;
     struct grpc_port *grpc;
 };
@@ -54,7 +55,7 @@ int call_transport_new(struct transport **ret_transport, size_t struct_bytes,
                        const struct peer_links_config *config, const struct transport_sink *sink,
                        char *error_text);
 
-/* For the wire's release: frees what is in the struct. */
+/* Frees the contents of the struct. The wire's release() calls this. */
 void call_transport_release(struct call_transport *transport);
 
 enum call_fault { CALL_MALFORMED = 1, CALL_STRANGER, CALL_ELSEWHERE };
@@ -79,21 +80,23 @@ void call_server_close(struct peer_links *links);
 
 /* ---- call_answers.c ---- */
 
-/* Whether one more call may begin, and there is a message for it. */
+/* Returns true if one more call may begin and a message is waiting for it. */
 bool call_may_begin(const struct call_link *link);
 void call_note_begun(struct call_link *link, uint64_t bytes, uint32_t messages);
 
 /* Returns a probe if no call is under way, else NULL. Its call has no messages. */
 struct frame *call_new_probe(struct call_link *link);
 
-/* A call has ended, with so many messages. fault: NULL, or why they were not taken. is_answer: the peer has answered,
- * not another program, and the connection did not end. */
+/* Reports that a call with this many messages has ended. `fault` says why they were not accepted,
+ * or is NULL. is_answer says that the peer itself has answered: it was not another program, and the
+ * connection did not just end. */
 void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, const char *fault,
                      bool is_answer);
 
-/* The connection has ended. */
+/* Reports that the connection has ended. */
 void call_note_closed(struct call_link *link, bool handshake_failed, const char *reason);
 
-uint64_t call_pending_bytes(const struct peer_link *link); /* for the wire */
+/* Serves as the wire's pending_bytes(). */
+uint64_t call_pending_bytes(const struct peer_link *link);
 
 #endif

@@ -205,11 +205,14 @@ static const struct grpc_route grpc_inbound_routes[] = {
 
 /* ---- the port ---- */
 
-#define REQUESTS_BYTES_MAX ((size_t)256 << 20) /* bodies kept, of all connections */
-#define CONNECTIONS_MAX 512u /* two for each member, and some for people who look */
-#define REQUEST_MS 600000u   /* a large message on a slow link takes minutes */
-/* Then a connection over HTTP/1.1 ends. A slow member is silent for a minute and a half while it parses the largest message.
- * If its connection ended meanwhile, its vote would be lost, and the message would come again for ever. */
+/* This limits the request bodies in memory, over all connections. */
+#define REQUESTS_BYTES_MAX ((size_t)256 << 20)
+/* Each member needs two connections, and the rest is for people who inspect the port. */
+#define CONNECTIONS_MAX 512u
+#define REQUEST_MS 600000u /* a large message on a slow link takes minutes */
+/* An HTTP/1.1 connection is closed after this idle time. A slow member is silent for a minute and a
+ * half while it parses the largest message. If its connection ended meanwhile, its vote would be
+ * lost, and the message would come again for ever. */
 #define IDLE_MS 180000u
 #define HOST_TEXT_BYTES 64u
 
@@ -308,7 +311,7 @@ void call_server_close(struct peer_links *links)
     if (transport->http1 == NULL)
         return;
     loop_part_hold(&links->part);
-    if (transport->grpc != NULL) /* which closes the other */
+    if (transport->grpc != NULL) /* closing it also closes the HTTP/1.1 server */
         grpc_close(transport->grpc, 0, on_server_closed, transport);
     else
         http1_close(transport->http1, 0, on_server_closed, transport);

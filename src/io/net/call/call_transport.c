@@ -10,7 +10,7 @@
 #include "call_parts.h"
 
 #define ARENA_BYTES_MAX (256u << 20)
-#define ARENA_SHARE 2u /* of it, for messages on their way out */
+#define ARENA_SHARE 2u /* outgoing messages get half as much */
 #define STRANGER_TEXT "sender: not another member"
 
 /* ---- messages that come in ---- */
@@ -30,7 +30,8 @@ static const char *judge_addresses(struct call_transport *transport,
     return peer_links_admits(&transport->links, message->sender) ? NULL : STRANGER_TEXT;
 }
 
-/* Counts the bytes of a peer. Of a guest, drops all but a greeting. Returns the fault, or NULL. */
+/* Counts the bytes from a peer. If the sender is a guest, it drops everything but a greeting.
+ * Returns the fault, or NULL. */
 static const char *judge_contents(struct call_transport *transport,
                                   const Decree__V1__Message *message,
                                   const struct peer_letter *decoded, enum call_fault *ret_fault)

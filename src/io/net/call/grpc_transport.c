@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_transport.c -- the way out as protobuf, over gRPC; the way in is call_server.c. */
+/* grpc_transport.c -- sends messages as protobuf over gRPC. call_server.c receives them. */
 #include "grpc_transport.h"
 
 #include <stdio.h>
@@ -9,7 +9,7 @@
 #include "grpc_client.h"
 #include "grpc_parse.h"
 
-#define SMALL_BYTES_MAX 16384u /* of one frame of HTTP/2 */
+#define SMALL_BYTES_MAX 16384u /* a message up to this size fits into one HTTP/2 frame */
 #define GRPC_MESSAGE_BYTES_MAX (96u << 20)
 
 struct grpc_post { /* a call under way */
@@ -21,7 +21,7 @@ struct grpc_post { /* a call under way */
 
 /* ---- encoding ---- */
 
-/* With the prefix that gRPC wants. */
+/* Encodes the message with the prefix that gRPC requires. */
 static int write_protobuf(const struct peer_links *links, const Decree__V1__Message *message,
                           struct frame **ret_frame)
 {
@@ -110,8 +110,8 @@ static void on_grpc_answer(struct grpc_client_call *call)
     reply_release(&reply);
 }
 
-/* Whether a large message is on its way. HTTP/2 would mix its bytes with those of later calls, which could then
- * arrive first. Small messages arrive in the order of their calls. */
+/* Returns true while a large message is being sent. HTTP/2 would mix its bytes with those of later
+ * calls, which could then arrive first. Small messages arrive in the order of their calls. */
 static bool is_sending_large(const struct call_link *link)
 {
     const struct grpc_post *post = link->sending;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http_transport.c -- the way out as JSON, over HTTP/1.1; the way in is call_server.c. */
+/* http_transport.c -- sends messages as JSON over HTTP/1.1. call_server.c receives them. */
 #include "http_transport.h"
 
 #include <stdio.h>
@@ -10,12 +10,14 @@
 #include "http1_client.h"
 #include "protobuf_json.h"
 
-#define BATCH_BYTES_MAX (512u << 10) /* of a list; one message may be larger */
+/* This limits a list of messages. A single message may be larger. */
+#define BATCH_BYTES_MAX (512u << 10)
+/* The buffer for JSON keeps this much memory between messages. */
 #define TEXT_KEPT_BYTES (512u << 10)
 #define HTTP_MESSAGE_BYTES_MAX (96u << 20)
 
 struct http_transport {
-    struct call_transport base; /* first: the two addresses are one */
+    struct call_transport base; /* must be first, so that pointers can be cast */
     struct byte_buffer text;    /* the JSON that is being written */
 };
 
@@ -100,7 +102,7 @@ static const uv_tcp_t *http_wire_socket(const struct peer_link *link)
 
 /* ---- calls ---- */
 
-/* Makes one line without quotes of a reason that came from outside. */
+/* Turns an untrusted reason into one line without quotes. */
 static void copy_reason(char *ret_text, size_t text_size, unsigned status, const uint8_t *body,
                         size_t size)
 {
@@ -115,7 +117,7 @@ static void copy_reason(char *ret_text, size_t text_size, unsigned status, const
     ret_text[at] = '\0';
 }
 
-/* Whether a member answers with this status. */
+/* Returns true if a member can answer with this status. */
 static bool is_status_of_member(unsigned status)
 {
     return status == 200 || status == 400 || status == 403 || status == 409 || status == 413;

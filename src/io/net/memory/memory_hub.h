@@ -28,7 +28,7 @@ struct memory_config { /* 0 takes the default */
     uint64_t cluster_id;         /* messages of another cluster are dropped */
     const struct logger *logger; /* may be NULL; borrowed */
     uint64_t inbox_bytes_max;    /* default 64 MiB */
-    uint32_t frame_bytes_max;    /* of one message; default 64 MiB */
+    uint32_t frame_bytes_max;    /* the limit for one message; default 64 MiB */
     /* Called when something arrives in an empty inbox, on any thread and under the hub's lock, so it must not call the
      * hub; uv_async_send() is fine. Not called after close() has returned. */
     void (*wake)(void *context);
@@ -40,10 +40,11 @@ struct memory_config { /* 0 takes the default */
 int memory_transport_open(struct transport **ret_transport, struct decree_hub *hub,
                           const struct memory_config *config, const struct transport_sink *sink);
 
-/* Delivers the messages in the inbox. Returns false if it was empty. Not from inside the sink. */
+/* Delivers the messages in the inbox. Returns false if it was empty. Do not call it from inside the
+ * sink. */
 bool memory_transport_poll(struct transport *transport);
 
-/* Messages to this transport that were dropped, and messages that it could not send. */
+/* Returns the number of dropped messages to this transport, plus those that it could not send. */
 uint64_t memory_transport_dropped(struct transport *transport);
 
 #endif

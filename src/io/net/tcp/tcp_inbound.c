@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tcp_inbound.c -- an accepted connection: a stranger until its hello is right, then messages from one peer.
+/* tcp_inbound.c -- an accepted connection. It is a stranger until it has sent a valid hello, and then carries the
+ * messages of one peer.
  *
  * Each frame is checked in this order: a size that is allowed, all bytes there, the right checksum. Only then is it
  * decoded. The first fault ends the connection. With TLS, no byte gets here before the handshake has passed.
@@ -11,9 +12,11 @@
 #include "fork_guard.h"
 #include "tcp_parts.h"
 
-#define KEEPALIVE_S 10u /* so that the connection of a peer without power is closed at some time */
+/* TCP keep-alive eventually closes the connection of a peer that has lost power. */
+#define KEEPALIVE_S 10u
 #define TLS_LINE_INTERVAL_MS 60000u
-#define GUEST_FRAME_BYTES_MAX (DECREE_NOTES_MAX + 4096u) /* a greeting with a roster */
+/* A guest's frame may be just large enough for a greeting with a roster. */
+#define GUEST_FRAME_BYTES_MAX (DECREE_NOTES_MAX + 4096u)
 
 static void on_inbound_closed(uv_handle_t *handle)
 {
@@ -91,7 +94,7 @@ static const char *judge_hello(struct tcp *tcp, const struct hello *hello)
     return hello->to == config->self ? NULL : "meant for another member";
 }
 
-/* The first frame. Returns its fault, or NULL. */
+/* Handles the first frame. Returns its fault, or NULL. */
 static const char *take_hello(struct inbound *inbound, const struct frame_header *header,
                               const uint8_t *payload)
 {
@@ -114,13 +117,13 @@ static const char *take_hello(struct inbound *inbound, const struct frame_header
     hello = (struct hello){hello.cluster_id, hello.to, hello.from,
                            hello.urgent,     false,    hello.has_receipts};
     hello_write(&hello, data);
-    /* A new connection has room for so few bytes. */
+    /* A new connection always has room for these few bytes. */
     if (channel_try_write(&inbound->channel, &buffer, 1) != (int)sizeof(data))
         inbound_close(inbound);
     return NULL;
 }
 
-/* A frame after the first. Returns its fault, or NULL. */
+/* Handles a frame after the first. Returns its fault, or NULL. */
 static const char *take_message(struct inbound *inbound, const struct frame_header *header,
                                 const uint8_t *payload)
 {
@@ -179,7 +182,8 @@ static bool take_frame(struct inbound *inbound)
         return false;
     }
     error = frame_header_read(&header, data, inbound_frame_bytes_max(inbound));
-    /* A guest does not know that only its greetings count. For a member that has ended, all peers are guests. */
+    /* This is not logged, because a guest cannot know that only its greetings are accepted. For a
+     * member that has ended, all peers are guests. */
     if (error == DECREE_TOO_LARGE && !is_stranger &&
         peer_links_find(&inbound->tcp->links, inbound->peer) == NULL) {
         inbound->tcp->links.counters.rejected++;

@@ -15,8 +15,10 @@
 #include "tcp_parts.h"
 
 #define BACKLOG 511
+/* A connection that could not be accepted for lack of memory is tried again after this time. */
 #define ACCEPT_AGAIN_MS 100u
-#define GUEST_CONNECTIONS_MAX 64u /* all members may be new to a node that was away */
+/* This is enough for all members, which may all be new to a node that was away. */
+#define GUEST_CONNECTIONS_MAX 64u
 
 static void list_append_inbound(struct inbounds *list, struct inbound *inbound)
 {

@@ -34,8 +34,8 @@ struct inbound { /* an accepted connection */
     struct inbox inbox;
     struct send_queue votes;
     bool takes_votes, takes_receipts;
-    uint64_t receipt_due_ms; /* bytes that are read from then on get a receipt */
-    bool has_backlog;        /* the last flush has left some of the votes */
+    uint64_t receipt_due_ms; /* bytes read after this time get a receipt */
+    bool has_backlog;        /* the last flush could not write all votes */
 };
 
 struct inbounds {
@@ -46,18 +46,19 @@ struct inbounds {
 struct tcp_listener {
     uv_tcp_t socket; /* its data is the transport */
     struct tls_policy tls;
-    /* There was no memory for a connection, and libuv brings no other before that one. */
+    /* There was no memory for a connection, and libuv reports no other until that one is
+     * accepted. */
     bool is_accept_due;
 };
 
 struct tcp {
-    struct peer_links links; /* first: the two addresses are one */
+    struct peer_links links; /* must be first, so that pointers can be cast */
     struct encoder encoder;
     struct decoder decoder;
     struct tcp_listener listeners[PEER_LISTENERS_MAX];
-    uint32_t listener_count; /* one that has failed keeps its place */
+    uint32_t listener_count; /* a listener that has failed keeps its place */
     struct inbounds strangers, members;
-    struct inbound *voted_on; /* has had the last vote; may be NULL */
+    struct inbound *voted_on; /* the connection of the last vote; may be NULL */
     uint64_t tls_line_due_ms; /* until then, an unwanted handshake is not logged again */
 };
 
@@ -65,8 +66,8 @@ struct tcp {
 
 extern const struct peer_wire tcp_wire;
 
-/* One system call, for a queue that is not empty. Returns the bytes written, which may be fewer than offered; or an
- * error of libuv. */
+/* Writes from a queue that is not empty, with one system call. Returns the bytes written, which may
+ * be fewer than offered, or an error of libuv. */
 ssize_t tcp_write_queue(struct channel *channel, const struct send_queue *queue,
                         size_t *ret_offered);
 
@@ -76,9 +77,9 @@ extern const struct loop_part_calls tcp_listener_calls;
 int tcp_listener_open(struct tcp *tcp, char *error_text);
 void tcp_listener_close(struct peer_links *links);
 
-/* The connection has said hello, and replaces an older one of the same kind. */
+/* Admits a connection that has sent its hello. It replaces an older one of the same kind. */
 void tcp_listener_admit(struct inbound *inbound, decree_node_id peer, bool is_urgent);
-void tcp_listener_forget(struct inbound *inbound); /* it is closing */
+void tcp_listener_forget(struct inbound *inbound); /* for a connection that is closing */
 
 /* ---- tcp_inbound.c ---- */
 
@@ -96,15 +97,15 @@ void votes_send_receipt(struct inbound *inbound);
 
 /* Release 0.3.0 sends no probes. A receipt keeps a firewall from forgetting the idle connection of such a peer. */
 void votes_keep_alive(struct tcp *tcp, decree_node_id peer);
-void votes_drop(struct inbound *inbound); /* it is closing */
+void votes_drop(struct inbound *inbound); /* for a connection that is closing */
 
-/* So many more bytes have come on a link that is UP. Delivers the whole votes, and returns false if anything else has
- * come. The sink may close the link. */
+/* Handles `count` new bytes on a link that is UP. Delivers the complete votes, and returns false if
+ * anything else has come. The sink may close the link. */
 bool votes_take(struct peer_link *link, struct votes_buffer *buffer, size_t count);
 
 /* ---- tcp_question.c ---- */
 
-/* Whether the bytes, as far as they have come, begin a request of HTTP. */
+/* Returns true if the bytes so far are the beginning of an HTTP request. */
 bool question_begins(const uint8_t *data, size_t size);
 
 /* Answers when the request is complete; the connection then closes by itself. */

@@ -54,7 +54,7 @@ static void write_answer_head(struct answer *answer, const char *status, const c
     assert((size_t)size < sizeof(answer->head));
 }
 
-/* source: NULL for an unknown path. */
+/* `source` is NULL for an unknown path. */
 static void answer_question(struct inbound *inbound, const struct value_source *source)
 {
     bool is_synod = inbound->tcp->links.config.value != NULL;
@@ -86,7 +86,7 @@ static void answer_question(struct inbound *inbound, const struct value_source *
         on_question_answered(&answer->write, 0);
 }
 
-/* Whether the head of the request has arrived, up to its empty line. */
+/* Returns true if the head of the request has arrived, up to its empty line. */
 static bool question_is_complete(const uint8_t *data, size_t size)
 {
     return memmem(data, size, "\r\n\r\n", 4) != NULL || memmem(data, size, "\n\n", 2) != NULL;

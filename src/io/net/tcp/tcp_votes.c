@@ -25,7 +25,7 @@ static struct inbound *votes_find_inbound(const struct tcp *tcp, decree_node_id 
     return inbound;
 }
 
-/* One system call. Returns true if the kernel has taken all that was offered. */
+/* Writes with one system call. Returns true if the kernel has taken all that was offered. */
 static bool votes_write_some(struct inbound *inbound)
 {
     struct peer_links *links = &inbound->tcp->links;
@@ -77,7 +77,7 @@ bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame
     return true;
 }
 
-/* Votes that wait prove the connection as well as a receipt does. */
+/* Queued votes prove the connection just as well, so no receipt is added to them. */
 void votes_send_receipt(struct inbound *inbound)
 {
     struct peer_links *links = &inbound->tcp->links;

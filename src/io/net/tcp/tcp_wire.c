@@ -19,17 +19,20 @@
 #include "socket_progress.h"
 #include "tcp_parts.h"
 
-#define PIECES_MAX 256u /* in one system call */
+#define PIECES_MAX 256u /* the limit for buffers in one system call */
+/* libuv gets frames of this total size at a time, but at least one. The others stay in the queue,
+ * where they can still be dropped. */
 #define FLIGHT_BYTES_MAX (256u << 10)
 
 struct tcp_link {
-    struct peer_link base;         /* first: the two addresses are one */
-    struct address_list addresses; /* to try; count 0: not looked up yet */
-    uint32_t url_index;            /* that they belong to */
-    struct dial *dial;             /* NULL: there is a socket, or nothing */
+    struct peer_link base;         /* must be first, so that pointers can be cast */
+    struct address_list addresses; /* the addresses to try; empty before the lookup */
+    uint32_t url_index;            /* the URL that these addresses belong to */
+    struct dial *dial;             /* NULL unless a dial is running */
     struct channel channel;
     uv_write_t write;
-    size_t writing_bytes;     /* of the frames in flight, that write is in use for; 0: it is not */
+    /* The bytes that the request `write` is sending, or 0 while it is not in use. */
+    size_t writing_bytes;
     struct send_queue flight; /* frames that libuv writes */
     char end_reason[PEER_LINKS_ERROR_BYTES];
     struct votes_buffer received; /* the answer to the hello, and then votes */

@@ -34,33 +34,33 @@ struct user_frame_head {
     uint64_t cluster_id, number;
 };
 
-/* Writes the head of a frame of size bytes. The bytes after the head must be there already. */
+/* Writes the head of a frame of size bytes. The bytes after the head must be filled in already. */
 void user_frame_write(const struct user_frame_head *head, uint8_t *frame, size_t size);
 
 /* Returns false if this is no frame, or if its batch is longer than batch_size_max. */
 bool user_frame_read(struct user_frame_head *ret_head, const uint8_t *frame, size_t size,
                      uint32_t batch_size_max);
 
-/* Whether the checksum is right. Call user_frame_read() first. */
+/* Returns true if the checksum is right. Call user_frame_read() first. */
 bool user_frame_is_sound(const uint8_t *frame, size_t size);
 
 /* The pieces of a sender's batch that have arrived. */
 struct user_batch {
     uint64_t number;
-    uint32_t size, got;          /* bytes of it */
-    struct encoded_queue pieces; /* frames, their heads too */
+    uint32_t size, got;          /* the batch's size, and the bytes that have arrived */
+    struct encoded_queue pieces; /* the frames, including their heads */
 };
 
-/* Adds a sound frame with its head; takes the frame. Returns how many frames were dropped: a copy, a piece after a
- * missing one, or the pieces of an incomplete batch. */
+/* Adds a frame whose checksum is right, and takes ownership of it. Returns how many frames were
+ * dropped: a copy, a piece after a missing one, or the pieces of an incomplete batch. */
 uint32_t user_batch_add(struct user_batch *batch, const struct user_frame_head *head,
                         struct encoded_message *frame);
 
-/* Whether all pieces have arrived. */
+/* Returns true if all pieces have arrived. */
 bool user_batch_is_whole(const struct user_batch *batch);
 
-/* Takes a whole batch out, in one chunk, of which the caller gets the reference; ret_offset: where the batch begins.
- * NULL when out of memory; then the batch is lost. */
+/* Removes a complete batch, and returns it in one chunk, whose reference the caller gets. The batch
+ * begins at *ret_offset. Returns NULL when out of memory, and the batch is then lost. */
 struct chunk *user_batch_take(struct user_batch *batch, size_t *ret_offset);
 
 void user_batch_release(struct user_batch *batch);

@@ -16,21 +16,23 @@
 #include "drop_log.h"
 #include "user_frame.h"
 
-#define INBOX_BYTES_DEFAULT (80u << 20) /* the longest message, in the smallest frames */
+/* This is enough for the longest message, even in the smallest frames. */
+#define INBOX_BYTES_DEFAULT (80u << 20)
 #define FRAME_BYTES_DEFAULT (1u << 20)
-#define FRAME_BYTES_MOST \
-    (32u << 20) /* a batch or a message of this size is not too long for a peer */
+/* Every peer accepts a batch or a message of this size. */
+#define FRAME_BYTES_MOST (32u << 20)
 #define HEAD_BYTES USER_FRAME_HEAD_BYTES
-#define PEERS_MAX 48u /* at a time: all members, and some strangers */
+/* This many peers can be tracked at a time, which covers all members and some strangers. */
+#define PEERS_MAX 48u
 
 struct outgoing { /* message frames for one peer, until the flush */
     decree_node_id to;
     struct frame *first, **last;
 };
 
-struct incoming { /* free while the batch has no bytes */
+struct incoming { /* the entry is free while its batch has no bytes */
     decree_node_id from;
-    uint64_t used_at; /* in frames taken */
+    uint64_t used_at; /* the value of frames_taken at its last use */
     struct user_batch batch;
 };
 
@@ -40,7 +42,7 @@ struct hints { /* peers that are unreachable */
 };
 
 struct decree_transport {
-    struct transport port; /* first: the two addresses are one */
+    struct transport port; /* must be first, so that pointers can be cast */
     struct decree_transport_options options;
     struct transport_sink sink;
     struct encoder encoder;
@@ -52,8 +54,8 @@ struct decree_transport {
     atomic_bool allows_any_id;
     bool polling;
     pthread_mutex_t lock;
-    /* Under the lock: */
-    struct user_transport_config config; /* self is 0: no node is on it */
+    /* The lock guards these fields. */
+    struct user_transport_config config; /* its `self` is 0 while no node is attached */
     struct encoded_queue inbox;
     struct hints unreachable;
     struct decree_transport_counters counters;
@@ -89,7 +91,8 @@ static void user_wake(const struct decree_transport *user)
         user->config.wake(user->config.wake_context);
 }
 
-/* Under the lock. The loop writes the line. Without a node, frames are only counted. */
+/* The caller holds the lock. The loop writes the log line later. Without a node, frames are only
+ * counted. */
 static void user_note_drop(struct decree_transport *user, enum drop_reason reason,
                            decree_node_id peer, uint64_t frames)
 {
@@ -106,7 +109,7 @@ static void user_drop(struct decree_transport *user, enum drop_reason reason, de
     user_unlock(user);
 }
 
-/* Under the lock, or on the loop thread. */
+/* The caller holds the lock, or is on the loop's thread. */
 static bool user_is_peer(const struct decree_transport *user, decree_node_id id)
 {
     return user->config.self != 0 && id != user->config.self && id >= 1 &&
@@ -165,7 +168,8 @@ static struct frame *outgoing_pop(struct outgoing *outgoing)
     return frame;
 }
 
-/* The bytes of the next batch: as many messages as fit into one frame, but at least one. */
+/* Returns the size of the next batch, which has as many messages as fit into one frame, but at
+ * least one. */
 static uint32_t batch_size_of(const struct outgoing *outgoing, uint32_t size_max)
 {
     uint32_t size = outgoing->first->size;
@@ -233,7 +237,7 @@ static void user_flush(struct transport *transport)
 
 /* ---- receiving ---- */
 
-/* Under the lock. */
+/* The caller holds the lock. */
 static bool is_for_us(const struct decree_transport *user, const struct user_frame_head *head)
 {
     const struct user_transport_config *config = &user->config;
@@ -242,7 +246,8 @@ static bool is_for_us(const struct decree_transport *user, const struct user_fra
            head->cluster_id == config->cluster_id;
 }
 
-/* Under the lock. A medium may carry all frames to all nodes, so those for others get no line. */
+/* The caller holds the lock. A medium may carry all frames to all nodes, so frames for other nodes
+ * are not logged. */
 static void user_note_foreign(struct decree_transport *user, const struct user_frame_head *head)
 {
     user->counters.foreign++;
@@ -252,7 +257,7 @@ static void user_note_foreign(struct decree_transport *user, const struct user_f
             head->from, 1);
 }
 
-/* Under the lock. Takes the frame. */
+/* The caller holds the lock. Takes ownership of the frame. */
 static void user_keep_frame(struct decree_transport *user, struct encoded_message *encoded)
 {
     decree_node_id from = encoded->from;
@@ -324,7 +329,8 @@ void decree_transport_unreachable(struct decree_transport *transport, decree_nod
     user_unlock(transport);
 }
 
-/* Delivers one message of a batch in chunk. Returns its size, or 0 if the bytes are no message. */
+/* Delivers one message of a batch in chunk. Returns its size, or 0 if the bytes are not a
+ * message. */
 static size_t user_take_message(struct decree_transport *user, struct chunk *chunk,
                                 const uint8_t *at, size_t size, decree_node_id from)
 {

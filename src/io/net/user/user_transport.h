@@ -20,7 +20,7 @@
 
 struct user_transport_config { /* 0 takes the default */
     decree_node_id self;
-    uint32_t member_count; /* of the founders, whose ids are 1 to member_count */
+    uint32_t member_count; /* the number of founders, whose ids are 1 to member_count */
     uint64_t cluster_id;
     const struct logger *logger; /* may be NULL; borrowed */
     uint64_t inbox_bytes_max;    /* default 80 MiB */
@@ -36,13 +36,14 @@ int user_transport_open(struct transport **ret_transport, struct decree_transpor
                         const struct user_transport_config *config,
                         const struct transport_sink *sink);
 
-/* Delivers the messages in the inbox. Returns false if it was empty. Not from inside the sink. */
+/* Delivers the messages in the inbox. Returns false if it was empty. Do not call it from inside the
+ * sink. */
 bool user_transport_poll(struct transport *transport);
 
-/* Whether the program has called decree_transport_allow_any_id(). */
+/* Returns true if the program has called decree_transport_allow_any_id(). */
 bool user_transport_allows_any_id(struct decree_transport *user);
 
-/* The largest frame that the user's program moves. */
+/* Returns the size of the largest frame that the user's program moves. */
 uint32_t user_transport_frame_bytes_max(const struct decree_transport *user);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_client.c -- a socket and an nghttp2 session: what calls have to say is written together, once in a
- * turn of the loop. */
+/* grpc_client.c -- a socket and an nghttp2 session. The frames of all calls are written together, once in
+ * each turn of the loop.
+ */
 #include "grpc_client.h"
 
 #include <assert.h>
@@ -17,12 +18,12 @@
 #define GRPC_CLIENT_WINDOW_BYTES (16 * 1024 * 1024)
 
 struct grpc_client {
-    struct client_socket socket; /* awake while nghttp2 may have something to send */
+    struct client_socket socket; /* it stays awake while nghttp2 may have output */
     struct grpc_client_sink sink;
     nghttp2_session *session; /* NULL: not connected yet */
     struct list_link calls;
     bool is_ready;  /* the server has sent its SETTINGS */
-    bool is_silent; /* since the last ping */
+    bool is_silent; /* nothing has arrived since the last ping */
     bool has_goaway;
 };
 
@@ -141,7 +142,7 @@ static int client_call_on_frame(nghttp2_session *session, const nghttp2_frame *f
     return 0;
 }
 
-/* By the table in "gRPC over HTTP2". */
+/* This follows the table in "gRPC over HTTP2". */
 static enum grpc_status status_of_reset(uint32_t error_code)
 {
     switch (error_code) {
@@ -191,7 +192,7 @@ static void grpc_client_set_callbacks(nghttp2_session_callbacks *callbacks)
 
 /* ---- sending ---- */
 
-/* The next bytes of a stream's messages. */
+/* Copies the next bytes of a stream's messages for nghttp2. */
 static ssize_t client_call_read_stream(struct grpc_client_call *call, uint8_t *target, size_t room,
                                        uint32_t *ret_flags)
 {
@@ -370,8 +371,8 @@ void grpc_client_half_close(struct grpc_client *client, struct grpc_client_call 
     client_call_resume(client, call);
 }
 
-/* grpc_client_call.c
- * Called after frames were written, and not from within nghttp2. */
+/* Calls writable() of the streams that have room again. It runs after frames were written, and
+ * never from within nghttp2. */
 static void grpc_client_report_room(struct grpc_client *client)
 {
     struct list_link *link = client->calls.next;
@@ -396,7 +397,8 @@ static void grpc_client_report_room(struct grpc_client *client)
 
 /* ---- writing ---- */
 
-/* As many of nghttp2's frames as one write should have. Returns false if there is nothing to write. */
+/* Collects as many of nghttp2's frames as one write should have. Returns false if there is nothing
+ * to write. */
 static bool grpc_client_collect(struct grpc_client *client)
 {
     struct byte_buffer *out = &client->socket.out;
@@ -431,7 +433,8 @@ static void grpc_client_write_out(struct grpc_client *client)
         client_socket_fail(&client->socket, written);
 }
 
-/* Sends all that nghttp2 has to say, and ends a connection that has nothing more to say or hear. */
+/* Sends all pending frames, and ends a connection on which nghttp2 expects no more input or
+ * output. */
 static void grpc_client_write_frames(struct grpc_client *client)
 {
     loop_part_stay_awake(&client->socket.part, false);

@@ -37,39 +37,44 @@ struct grpc_client;
 struct grpc_client_sink {
     void *context;
     void (*ready)(void *context);
-    void (*closed)(void *context, const char *reason); /* reason is borrowed for the call */
+    void (*closed)(void *context, const char *reason); /* `reason` is borrowed for the call */
 };
 
-/* One call; the caller's memory, which it leaves alone between grpc_client_start() and done. Fields that
- * are not set are zero. */
+/* One call. The caller owns this memory, and must not touch it between grpc_client_start() and
+ * done(). Unused fields must be zero. */
 struct grpc_client_call {
-    const char *path;    /* "/package.Service/Method" */
-    const uint8_t *body; /* the framed message; of a stream the first one, or NULL */
+    const char *path; /* "/package.Service/Method" */
+    /* The framed message. For a stream it is the first message, or NULL. */
+    const uint8_t *body;
     size_t body_size;
-    uint64_t timeout_ms;     /* sent to the server; the caller has its own timer; 0: none */
-    bool requires_leader;    /* a member that knows no leader refuses the call */
-    const char *token;       /* of a login; copied by grpc_client_start(); NULL or empty: none */
+    /* This is only sent to the server, so the caller needs its own timer. 0 means no timeout. */
+    uint64_t timeout_ms;
+    bool requires_leader; /* a member that knows no leader refuses the call */
+    /* The token of a login, which grpc_client_start() copies. It may be NULL or empty. */
+    const char *token;
     const char *api_version; /* the metadata client-api-version; NULL: none */
     bool is_of_gateway;      /* etcd then takes no name from the certificate of the connection */
     void (*done)(struct grpc_client_call *call);
     void *context;
 
-    /* Of a stream: message has the next message, borrowed; writable, which may be NULL, reports that there
-     * is room again after grpc_client_send() returned FULL. */
+    /* These are for a stream. message() gets each message, which is borrowed. writable() may be
+     * NULL, and reports that there is room again after grpc_client_send() has returned FULL. */
     void (*message)(struct grpc_client_call *call, const uint8_t *message, size_t size);
     void (*writable)(struct grpc_client_call *call);
-    /* May be NULL. Gets each message of at least GRPC_CLIENT_PIECES_BYTES instead, piece by piece as it comes. */
+    /* If set, this gets each message of at least GRPC_CLIENT_PIECES_BYTES instead of message(),
+     * piece by piece as it arrives. */
     void (*piece)(struct grpc_client_call *call, const uint8_t *data, size_t size, bool is_last);
 
     struct reply reply;   /* the outcome; released by the caller */
-    bool surely_not_done; /* the server has not begun it: to send it again is safe */
+    bool surely_not_done; /* the server has not begun the call, so a retry is safe */
 
-    int32_t stream_id; /* from here on: the client's own */
+    int32_t stream_id; /* this and the following fields are private */
     size_t body_sent;
     struct list_link link;
-    struct byte_buffer out; /* of a stream: messages, up to out_sent with nghttp2 */
+    /* A stream's outgoing messages. nghttp2 has taken the bytes up to out_sent. */
+    struct byte_buffer out;
     size_t out_sent;
-    size_t piece_bytes_left; /* of the message that comes in pieces */
+    size_t piece_bytes_left; /* what remains of the message that comes in pieces */
     bool half_closed, is_idle, wants_room;
     bool has_left; /* nghttp2 has asked for its body, so the server may have some of that */
 };
@@ -78,7 +83,8 @@ struct grpc_client_call {
 struct grpc_client *grpc_client_open(uv_loop_t *loop, const struct endpoint *endpoint,
                                      const struct grpc_client_sink *sink);
 
-/* Begins to close. Calls without an outcome are done as UNAVAILABLE, with this reason, before sink.closed. */
+/* Begins to close. Calls without an outcome complete with UNAVAILABLE, with this reason, before
+ * sink.closed. */
 void grpc_client_close(struct grpc_client *client, const char *reason);
 
 /* Begins a call; the client must be ready. done may come before this returns. */
@@ -97,22 +103,23 @@ bool grpc_client_is_silent(const struct grpc_client *client);
 /* Returns true if a new call would be refused: the server has sent GOAWAY, or the connection has ended. */
 bool grpc_client_is_going_away(const struct grpc_client *client);
 
-/* For socket_progress.h; borrowed. The client must be ready. */
+/* Returns the socket, which is borrowed, for socket_progress.h. The client must be ready. */
 const uv_tcp_t *grpc_client_socket(const struct grpc_client *client);
 
-/* Writes the frames of all calls now instead of in the next turn, for callers that begin no more calls in
- * this turn. Not from a callback. The client must be ready. */
+/* Writes the frames of all calls now instead of in the next turn, for callers that begin no more
+ * calls in this turn. Do not call this from a callback. The client must be ready. */
 void grpc_client_flush(struct grpc_client *client);
 
-/* Of a stream: sends a copy of the message. FULL: a mebibyte is unsent, nothing was taken; a single message
- * may be larger. NOMEM. Not after half_close or done. */
+/* Sends a copy of the message on a stream. Do not call this after grpc_client_half_close() or
+ * done(). Errors: NOMEM; FULL: a mebibyte is unsent, and the message was not taken. A single
+ * message may be larger than that. */
 int grpc_client_send(struct grpc_client *client, struct grpc_client_call *call,
                      const uint8_t *message, size_t size);
 
-/* Of a stream: no more messages will be sent. */
+/* Tells the server that a stream will send no more messages. */
 void grpc_client_half_close(struct grpc_client *client, struct grpc_client_call *call);
 
-/* Cancels a call: it is done at once, with this outcome. */
+/* Cancels a call. It completes at once with this outcome. */
 void grpc_client_cancel(struct grpc_client *client, struct grpc_client_call *call,
                         enum grpc_status code, const char *text);
 

@@ -33,9 +33,9 @@ struct grpc_ending {
 };
 
 struct carried_call {
-    struct http2_stream stream;  /* first */
+    struct http2_stream stream;  /* must be the first field */
     struct grpc_ending *ending;  /* a stream's trailers, if they are not the usual ones */
-    enum grpc_encoding encoding; /* of those messages that are compressed */
+    enum grpc_encoding encoding; /* the encoding of compressed messages */
     bool is_post, is_grpc, bad_timeout;
     struct grpc_call call;
 };
@@ -45,7 +45,7 @@ struct grpc_port {
     struct http2_handler handler;
     struct grpc_server *server;
     int (*inflate)(struct byte_buffer *out, const uint8_t *data, uint32_t size, uint32_t bytes_max);
-    /* Only for a server of the port's own: */
+    /* These fields are used only if the port has a server of its own. */
     struct tasks tasks;
     struct task_loop task_loop;
     void (*closed)(void *context);
@@ -123,7 +123,7 @@ static void begin_answer(struct http2_stream *stream)
         http2_answer_begin(stream, REPLY_HEADERS, 2);
 }
 
-/* NULL: no memory. */
+/* Returns NULL when out of memory. */
 static struct grpc_ending *new_ending(enum grpc_status status, const char *text)
 {
     struct grpc_ending *ending = malloc(sizeof(*ending));
@@ -179,7 +179,7 @@ static bool wire_take(struct grpc_call *call, struct byte_buffer *buffer)
         return false;
     byte_buffer_release(&stream->out);
     stream->out = *buffer;
-    stream->out.size = stream->out_sent = 0; /* it grows by the message */
+    stream->out.size = stream->out_sent = 0; /* wire_more() adds the message's size */
     *buffer = (struct byte_buffer){0};
     wire_more(call, size);
     return true;
@@ -193,7 +193,7 @@ static int wire_piece(struct grpc_call *call, const struct grpc_piece *piece)
 
     if (error != 0)
         return error;
-    if (!call->opened && piece->at == 0) /* a client that does not read keeps none of the budget */
+    if (!call->opened && piece->at == 0) /* so that a client that does not read holds no budget */
         http2_forget_request(stream_of(call));
     if (prefix_bytes > 0)
         grpc_prefix_write(room, (uint32_t)piece->message_bytes);
@@ -375,8 +375,9 @@ static void grpc_on_head(struct http2_stream *stream)
 
 /* ---- compressed requests; answers are never compressed ----
  *
- * A message may grow a thousandfold. So it is inflated only when its call is admitted and has its turn, and the
- * limits of size, memory and work in a turn apply to the inflated bytes. False means that the call was answered.
+ * A message may grow a thousandfold. So it is inflated only when its call is admitted and has its
+ * turn, and the limits of size, memory and work in a turn apply to the inflated bytes. These
+ * functions return false if they have answered the call.
  */
 
 static bool grpc_encoding_check(struct grpc_call *call)
@@ -404,7 +405,7 @@ static void grpc_fail_inflating(struct grpc_call *call, int error)
     }
 }
 
-/* Writes the message at this place of the request to an empty buffer, with a prefix. */
+/* Inflates the message at this offset of the request into an empty buffer, with a prefix. */
 static bool grpc_inflate(struct grpc_call *call, size_t at, struct byte_buffer *plain)
 {
     const struct grpc_options *options = &call->server->options;
@@ -427,7 +428,8 @@ static bool grpc_inflate(struct grpc_call *call, size_t at, struct byte_buffer *
     return true;
 }
 
-/* Replaces the one message of the request. Also false if the call waits for room, and is offered again. */
+/* Replaces the request's only message by its inflated form. It also returns false if the call has
+ * to wait for room, and is then offered again. */
 static bool grpc_inflate_request(struct grpc_call *call)
 {
     struct byte_buffer plain = {0};
@@ -465,9 +467,9 @@ static bool grpc_check_prefix(struct grpc_call *call, size_t at)
 
 /* ---- streams ----
  *
- * A stream gets a turn when it opens, when a whole message has come, when the client has said all, and when
- * there is room for answers again. A turn hands on all messages that are whole. What the handler does not take
- * stays, and holds the client's window back, so that it sends no more.
+ * A stream gets a turn when it opens, when a whole message has come, when the client has closed its
+ * side, and when there is room for answers again. A turn hands on all messages that are whole. What
+ * the handler does not take stays, and holds the client's window back, so that it sends no more.
  */
 
 static bool has_message(const struct grpc_call *call, size_t at)
@@ -496,7 +498,7 @@ static int hand_on_message(struct grpc_call *call, size_t at)
     return error;
 }
 
-/* Hands on what is whole; the rest moves to the front. */
+/* Hands on the complete messages, and moves the rest to the front of the buffer. */
 static void hand_on_messages(struct grpc_call *call)
 {
     struct http2_stream *stream = stream_of(call);

@@ -21,11 +21,12 @@ struct grpc_port;
 
 struct grpc_port_options { /* limits is copied, the rest borrowed until grpc_free() */
     /* Appends the contents of a message in the format of gzip or zlib. Errors: TOO_LARGE (more than
-     * bytes_max), INVALID, NOMEM. NULL: compressed messages are refused. */
+     * bytes_max), INVALID, NOMEM. If this is NULL, compressed messages are refused. */
     int (*inflate)(struct byte_buffer *out, const uint8_t *data, uint32_t size, uint32_t bytes_max);
     const struct http2_limits *limits; /* NULL: the defaults */
-    struct http1_server *http1; /* gets who speaks HTTP/1 on this port, and is closed with it, to be
-                                   freed by its owner after that; NULL: nobody */
+    /* This server gets the port's HTTP/1 connections, and may be NULL. It is closed with the port,
+     * and its owner frees it afterwards. */
+    struct http1_server *http1;
     const struct logger *logger;
 };
 

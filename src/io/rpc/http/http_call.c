@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* http_call.c -- the part of a call that no protocol changes: admission, routes, and the handler's state. */
+/* http_call.c -- the part of a call that is the same for all protocols: admission, routes, and the handler's
+ * state.
+ */
 #include "http_carrier.h"
 
 #include <assert.h>
@@ -47,7 +49,8 @@ static const struct http_route *site_find_route(const struct http_site *site, co
 
 /* ---- for carriers ---- */
 
-/* "/a/b?x=1#y" to path and query, in place. A whole URL loses its first part. */
+/* Splits a target such as "/a/b?x=1#y" into path and query, in place. An absolute URL loses its
+ * scheme and host. */
 void http_call_set_target(struct http_call *call, const char *method, char *url)
 {
     struct http_request *request = &call->request;

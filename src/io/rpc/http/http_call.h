@@ -10,7 +10,7 @@
  *
  *     http_stream_begin() -> http_stream_write() x N -> http_stream_end()
  *
- * All calls on the loop thread.
+ * All functions are for the loop's thread.
  */
 #ifndef DECREE_RPC_HTTP_CALL_H
 #define DECREE_RPC_HTTP_CALL_H
@@ -29,16 +29,18 @@ struct http_stream_events;
 typedef void http_handle(struct http_call *call);
 
 struct http_route {
-    const char *method; /* "POST"; NULL takes any */
-    const char *path;   /* "/handle"; with an asterisk at its end, "/v3/" and all that begins so */
+    const char *method; /* such as "POST"; NULL matches any */
+    /* A path such as "/handle". With an asterisk at its end, it matches all paths with that
+     * prefix. */
+    const char *path;
     http_handle *handle;
 };
 
 /* The request. Borrowed until the call is answered. */
 struct http_request {
     const char *method;
-    const char *path;  /* as it came, up to the question mark; escapes are not decoded */
-    const char *query; /* what is behind the question mark, or "" */
+    const char *path;  /* as received, up to the question mark, and not decoded */
+    const char *query; /* the text after the question mark, or "" */
     const uint8_t *body;
     size_t body_size;
 };
@@ -52,14 +54,15 @@ struct http_field {
 void *http_call_context(const struct http_call *call);
 const struct http_request *http_call_request(const struct http_call *call);
 
-/* The client of a call; borrowed while the call lives. */
+/* Returns the client of a call, which is borrowed while the call lives. */
 const struct channel_peer *http_call_peer(const struct http_call *call);
 
-/* The value of a header, whose name is given in lower case; NULL: there is none. The authority of
- * HTTP/2 is the header "host". */
+/* Returns the value of a header, or NULL. `name` must be in lower case. The authority of HTTP/2
+ * appears as the header "host". */
 const char *http_call_header(const struct http_call *call, const char *name);
 
-/* Adds a header to the answer, at most HTTP_ADDED_HEADERS_MAX times; its texts are borrowed until then. */
+/* Adds a header to the answer, at most HTTP_ADDED_HEADERS_MAX times; the field's strings are
+ * borrowed until the answer is given. */
 void http_call_add_header(struct http_call *call, struct http_field field);
 
 /* Answers. content_type may be NULL if there is no body; body is copied. */
@@ -73,43 +76,45 @@ void http_call_fail(struct http_call *call, unsigned status, const char *text);
  * call is answered. */
 void http_call_drop_body(struct http_call *call);
 
-/* The call will be answered later: it lives until http_call_resume(). */
+/* Keeps the call for a later answer. It lives until http_call_resume(). */
 void http_call_keep(struct http_call *call);
 
-/* The call will be answered later, or be gone: its client has reset the stream, or closed its side of the
- * connection. Of the events only gone is called. */
+/* Keeps the call for a later answer, and reports if its client leaves first by resetting the stream
+ * or closing its side of the connection. gone() is the only event that is called. */
 void http_call_wait(struct http_call *call, const struct http_stream_events *events, void *context);
 
-/* Ends an http_call_keep(). True: somebody still waits, answer now. False: forget the call. */
+/* Ends an http_call_keep(). If it returns true, the client still waits, and the handler answers
+ * now. Otherwise the handler must forget the call. */
 bool http_call_resume(struct http_call *call);
 
 /* ---- streams ---- */
 
 struct http_stream_events {
-    /* After a write was FULL: there is room again. May be NULL if nobody writes that much. */
+    /* Reports that there is room again after a write has returned FULL. It may be NULL if the
+     * handler never writes that much. */
     void (*writable)(struct http_call *call, void *context);
-    /* The client is gone before the end; forget the call. Not after http_stream_end() or an
-     * answer. */
+    /* Reports that the client has left early, so the handler must forget the call. It is not called
+     * after http_stream_end() or an answer. */
     void (*gone)(struct http_call *call, void *context);
 };
 
-/* Begins an answer in pieces; the call lives until http_stream_end() or gone. The request is gone
- * already. events are borrowed as long. */
+/* Begins an answer in pieces. The call lives until http_stream_end() or gone(), and `events` is
+ * borrowed as long. The request is no longer valid from here on. */
 void http_stream_begin(struct http_call *call, unsigned status, const char *content_type,
                        const struct http_stream_events *events, void *context);
 
-/* One piece, which is sent at once. FULL: the client does not read, and nothing was taken; a piece is
- * always taken when all before it was sent. CLOSED: gone is about to be called. Does not call
- * back. */
+/* Sends one piece at once, and makes no callback. FULL means that the client does not read, and
+ * nothing was taken. A piece is always taken if all earlier ones were sent. CLOSED means that
+ * gone() is about to be called. */
 int http_stream_write(struct http_call *call, const void *data, size_t size);
 
 void http_stream_end(struct http_call *call);
 
-/* Closes the connection or resets the stream, so that the client sees that the answer is not whole; gone
- * follows. */
+/* Closes the connection or resets the stream, so that the client sees that the answer is
+ * incomplete. gone() is called later. */
 void http_stream_break(struct http_call *call);
 
-/* "Not Found" and the like. */
+/* Returns the reason phrase of a status, such as "Not Found". */
 const char *http_reason(unsigned status);
 
 #endif

@@ -16,7 +16,7 @@ struct http_site {
     void *context;
     const struct http_route *routes;
     unsigned (*admit)(struct http_call *call, const char **ret_text);
-    uint32_t calls_max; /* that handlers have at once */
+    uint32_t calls_max; /* the limit for calls that handlers have at once */
     uint32_t body_bytes_max;
     size_t unsent_bytes_max;
     uint32_t unread_ms;
@@ -42,7 +42,7 @@ struct http_call {
     const char *headers; /* name NUL value NUL ... NUL, with names in lower case */
     const struct http_route *route;
     const struct http_stream_events *events; /* NULL unless the handler waits or streams */
-    void *context;                           /* of the events */
+    void *context;                           /* the context of `events` */
     struct http_field added[HTTP_ADDED_HEADERS_MAX];
     uint32_t added_count;
     uint32_t kept;

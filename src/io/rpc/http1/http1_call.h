@@ -11,10 +11,11 @@ struct http1_outcome { /* borrowed for the callback */
     unsigned status;   /* 0: no answer has come */
     const uint8_t *body;
     size_t size;
-    /* Without an answer: */
+    /* These are set if no answer has come. */
     const char *reason;
-    bool handshake_failed; /* so the server has seen no request */
-    bool was_hung_up;      /* the server has accepted the connection, and has ended it in time */
+    bool handshake_failed; /* the server has then seen no request */
+    /* The server has accepted the connection, and has closed it before the timeout. */
+    bool was_hung_up;
 };
 
 struct http1_call_options { /* all of it is copied */
@@ -23,7 +24,8 @@ struct http1_call_options { /* all of it is copied */
     size_t body_size;
     uint64_t timeout_ms;     /* includes the lookup of the name, and the handshake */
     size_t answer_bytes_max; /* 0: as in struct http1_client_options */
-    /* Comes once, from the loop, when the connection has closed. The caller must not use the call any more then. */
+    /* Is called once, from the loop, when the connection has closed. The caller must not use the
+     * call any more then. */
     void (*done)(void *context, const struct http1_outcome *outcome);
     void *context;
 };

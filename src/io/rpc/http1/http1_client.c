@@ -19,7 +19,8 @@
 
 #define UNSENT_BYTES_MAX ((size_t)4 * 1024 * 1024)
 #define ANSWER_BYTES_MAX ((size_t)4 * 1024 * 1024)
-#define ANSWER_KEPT_BYTES 65536u /* of the buffer, from one answer to the next */
+/* The buffer keeps this much memory from one answer to the next. */
+#define ANSWER_KEPT_BYTES 65536u
 #define IN_FLIGHT_MAX 64u
 #define HEAD_BYTES_MAX 2048u
 #define STOP (-1)
@@ -29,7 +30,7 @@ struct client_request {
     http1_client_done *done;
     void *context;
     bool is_head;
-    size_t size; /* of the bytes to send; 0 once they are in the socket's buffer */
+    size_t size; /* the bytes to send; 0 once they are in the socket's buffer */
     uint8_t bytes[];
 };
 
@@ -40,8 +41,8 @@ struct http1_client {
     struct http1_reader reader;
     struct list_link waiting;  /* requests not sent yet */
     struct list_link sent;     /* requests without an answer, oldest first */
-    size_t waiting_bytes;      /* of the first list */
-    uint32_t in_flight;        /* of the second */
+    size_t waiting_bytes;      /* the size of the requests in `waiting` */
+    uint32_t in_flight;        /* the number of requests in `sent` */
     struct byte_buffer answer; /* the body that is being received */
     bool is_ready;
     bool is_parsing; /* requests made by callbacks are sent together, afterwards */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_parse.c -- the reader's callbacks: bytes to requests. Input is untrusted.
+/* http1_parse.c -- the reader's callbacks, which turn bytes into requests. Input is untrusted.
  *
  *     head:  url NUL  name NUL value NUL  name NUL value NUL ... NUL      names in lower case
  *
  * As soon as the headers are whole it is known whether the request can be served. If it cannot and
- * has a body, the body is not waited for. What is wrong is noted in the connection, and answered
- * outside of the parser.
+ * has a body, the body is not waited for. A fault is noted in the connection, and answered outside
+ * of the parser.
  */
 #include "http1_connection.h"
 
@@ -14,8 +14,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define KEPT_BYTES_MAX 4096u /* of a buffer, between two requests */
-#define STOP (-1)            /* makes the parser return */
+/* A buffer keeps this much memory between two requests. */
+#define KEPT_BYTES_MAX 4096u
+#define STOP (-1) /* makes the parser return */
 
 __attribute__((format(printf, 3, 4))) static int wrong(struct http1_connection *connection,
                                                        unsigned status, const char *format, ...)
@@ -31,7 +32,7 @@ __attribute__((format(printf, 3, 4))) static int wrong(struct http1_connection *
     return STOP;
 }
 
-/* Of request line and headers; 0 or STOP. */
+/* Appends bytes of the request line or the headers. Returns 0 or STOP. */
 static int add_to_head(struct http1_connection *connection, const void *bytes, size_t size)
 {
     uint32_t limit = connection->server->limits.header_bytes_max;
@@ -44,7 +45,8 @@ static int add_to_head(struct http1_connection *connection, const void *bytes, s
     return connection->head.failed ? wrong(connection, 503, "out of memory") : 0;
 }
 
-/* http-parser lets pass what no client has a reason to send. */
+/* Refuses zero bytes, which http-parser would accept although no client has a reason to send
+ * them. */
 static int add_text(struct http1_connection *connection, const char *bytes, size_t size)
 {
     if (memchr(bytes, '\0', size) != NULL)
@@ -121,7 +123,7 @@ static bool has_body(const struct http1_head *head)
     return head->is_chunked || (head->content_length > 0 && head->content_length != UINT64_MAX);
 }
 
-/* 0 or STOP: what can be said of a request before its body. */
+/* Checks a request before its body arrives. Returns 0 or STOP. */
 static int judge(struct http1_connection *connection)
 {
     const struct http1_head *head = &connection->reader.head;
@@ -187,7 +189,7 @@ void http1_parse_init(struct http1_connection *connection)
     http1_reader_init(&connection->reader, HTTP1_REQUESTS, &calls, connection);
 }
 
-/* Up to the end of the request; returns how many of the bytes were of it. */
+/* Parses at most to the end of the request, and returns how many bytes belonged to it. */
 size_t http1_parse(struct http1_connection *connection, const uint8_t *bytes, size_t size)
 {
     struct http1_reader *reader = &connection->reader;

@@ -14,6 +14,7 @@
 #include "http1_parser.h"
 
 #define DIGITS "0123456789"
+/* A number with this many digits cannot overflow 64 bits. */
 #define LENGTH_DIGITS_MAX 18u
 
 struct roster_parser {

@@ -13,14 +13,15 @@
 #include <stdint.h>
 
 #define HTTP1_PARSER_BYTES 128u
-#define HTTP1_FRAMING_BYTES_MAX ((size_t)80 * 1024) /* in a row, without a byte of a body */
+/* At most this many bytes may come in a row without a byte of a body. */
+#define HTTP1_FRAMING_BYTES_MAX ((size_t)80 * 1024)
 
 enum http1_kind { HTTP1_REQUESTS = 1, HTTP1_ANSWERS };
 
 enum http1_outcome {
     HTTP1_READ_MORE = 1, /* all bytes are taken, and no message has ended */
     HTTP1_READ_WHOLE,    /* a message has ended with the last byte taken */
-    HTTP1_READ_STOPPED,  /* by a callback; this outcome and the next two are final */
+    HTTP1_READ_STOPPED,  /* a callback has stopped it; this and the next two are final */
     HTTP1_READ_TOO_LONG,
     HTTP1_READ_INVALID
 };
@@ -39,7 +40,7 @@ typedef int http1_text_call(void *context, const char *bytes, size_t size);
 
 struct http1_reader_calls {
     int (*begin)(void *context);         /* for requests only */
-    http1_text_call *url, *name, *value; /* likewise */
+    http1_text_call *url, *name, *value; /* for requests only */
     int (*head)(void *context, struct http1_head *head);
     http1_text_call *body;
 };
@@ -48,8 +49,8 @@ struct http1_reader { /* must not move */
     const struct http1_reader_calls *calls;
     void *context;
     enum http1_kind kind;
-    enum http1_outcome outcome; /* of the last call */
-    struct http1_head head;     /* valid from its callback on */
+    enum http1_outcome outcome; /* the outcome of the last feed */
+    struct http1_head head;     /* valid from the callback head() on */
     bool keeps_alive;           /* with WHOLE: another message may follow */
     const char *fault;          /* with INVALID: the parser's explanation */
     size_t framing_bytes, body_pieces;

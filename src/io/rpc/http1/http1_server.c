@@ -9,8 +9,10 @@
 
 #include <decree/error.h>
 
+/* Time limits are checked at this interval, and more often while the server closes. */
 #define TIMER_MS 1000u
 #define CLOSING_TIMER_MS 50u
+/* A new connection must send its first bytes within this time. */
 #define GREETING_MS 10000u
 
 static const struct http1_limits DEFAULTS = {
@@ -123,7 +125,7 @@ static uint32_t http1_server_count_connections(void *context)
 static void http1_server_take(void *context, struct channel *channel, bool is_http2,
                               const uint8_t *bytes, size_t size)
 {
-    (void)is_http2; /* the parser refuses it */
+    (void)is_http2; /* the parser will refuse HTTP/2 */
     http1_adopt(context, channel, bytes, size);
 }
 

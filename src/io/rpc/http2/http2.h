@@ -4,20 +4,19 @@
  *     socket -> frames -> stream.in -> ready list -> handler.request()
  *     socket <- frames <- stream.out <- http2_answer()
  *
- * It knows connections, streams and limits, but nothing of what is asked: that is the handler's. A
- * request that is whole waits in its connection's ready list. It is handed on after the read,
- * and only while the connection's answers are being read, so that who asks much and reads little
- * waits for himself.
+ * It knows connections, streams and limits, but the meaning of requests is left to the handler. A request
+ * that is whole waits in its connection's ready list. It is handed on after the read, and only while the
+ * connection's answers are being read, so a client that asks much and reads little only delays itself.
  *
  * Bodies stay within the port's budget (request_budget.h). Flow control holds back a client that is too fast.
  *
  * On a port that is shared with HTTP/1.1, a request that the handler does not claim by its headers goes to
  * that server's routes, see http2_web.h. The handler then gets closed() in place of head().
  *
- * Nothing is written at once. A connection with something to say is noted, and once a turn of the
- * loop, just before it sleeps, each of them gets one write for all its frames.
+ * Nothing is written at once. Connections with output are noted. Once in each turn, just before the loop
+ * sleeps, each of them gets one write for all its frames.
  *
- * All calls on the loop thread.
+ * All functions are for the loop's thread.
  */
 #ifndef DECREE_RPC_HTTP2_H
 #define DECREE_RPC_HTTP2_H
@@ -41,48 +40,49 @@ struct http2_web_call;
 struct http2_stream {
     const struct http2_handler *handler;
     struct http2_connection *connection; /* NULL once nobody waits for the answer any more */
-    struct list_link link;       /* all streams of the connection; the free ones of the server */
-    struct list_link ready_link; /* those with something to hand on, waiting for their turn */
+    struct list_link link;       /* in the connection's streams, or the server's free ones */
+    struct list_link ready_link; /* in the list of streams that wait to hand something on */
     struct list_link send_link;  /* see http2_send.c */
     struct http2_stream *next_in_bucket;
     struct byte_buffer in, out;         /* the request's body; the answer's body */
     size_t out_sent;                    /* bytes of out that have gone into frames */
     const struct http2_field *trailers; /* after the body; they live as long as the stream */
     size_t trailer_count;
-    struct list_link arriving_link;  /* those of the server whose requests are not whole yet */
-    struct http2_web_call *web_call; /* only of a stream that was not claimed */
+    struct list_link arriving_link;  /* in the server's list of incomplete requests */
+    struct http2_web_call *web_call; /* only for a stream that was not claimed */
     uint64_t began_ms;
     size_t header_bytes;
     uint32_t header_count;
-    struct budget_claim claim;   /* the memory of in */
-    struct list_link spent_link; /* those of the server whose in is to be freed */
-    /* The handler sets these when it knows them; 0 at first. They say how much room a client waits for. */
-    size_t expected_bytes; /* of the body, or of its first part */
-    size_t body_bytes_max; /* of a body whose size is not announced */
-    int64_t unconsumed;    /* bytes that came, less those added to the client's window */
+    struct budget_claim claim;   /* accounts for the memory of `in` */
+    struct list_link spent_link; /* in the server's list of streams whose `in` is to be freed */
+    /* The handler sets these when it knows them; 0 at first. They determine how much room the
+     * stream requests from the budget. */
+    size_t expected_bytes; /* the size of the body, or of its first part */
+    size_t body_bytes_max; /* the limit for a body of unannounced size */
+    int64_t unconsumed;    /* bytes received, less those returned to the client's window */
     int64_t send_credit;   /* bytes that the client has added to its window, less those sent */
-    uint32_t refs;         /* the connection's, and one for each operation under way */
+    uint32_t refs;         /* one for the connection, and one for each running operation */
     int32_t id;
     bool claimed;     /* set by handler.header(): the request is for the handler */
     bool has_head;    /* all header fields have come */
     bool complete;    /* the request is whole */
-    bool answered;    /* or refused: there will be no more of an answer */
+    bool answered;    /* the answer is complete, or the stream was refused */
     bool in_parts;    /* the request is handed on piece by piece, see http2_take_parts() */
     bool paused;      /* its pieces are not wanted now */
     bool begun;       /* the answer is given piece by piece, and has begun */
-    bool is_bulk;     /* the answer gives way to small ones */
+    bool is_bulk;     /* the answer has lower priority than small ones */
     bool has_no_body; /* its first headers end the answer */
     bool is_sent;     /* the whole answer has gone into frames */
-    bool is_reset;    /* by the server; it closes at the next flush */
-    bool wants_room;  /* to be offered when half of what is unsent is gone */
+    bool is_reset;    /* the server has reset it; it closes at the next flush */
+    bool wants_room;  /* offer the stream when half of its unsent bytes are gone */
 };
 
 struct http2_handler {
-    size_t stream_bytes; /* of the struct that begins with a struct http2_stream */
-    /* A new stream; what follows the struct http2_stream is as the last user left it, at first
-     * zero. */
+    size_t stream_bytes; /* the size of the handler's struct for a stream */
+    /* Begins a new stream. The handler's fields after the struct http2_stream are zero at first,
+     * and later keep the values of their last use. */
     void (*begin)(struct http2_stream *stream);
-    /* One header field; the bytes are borrowed. Not called for trailers. */
+    /* Gets one header field, whose bytes are borrowed. Not called for trailers. */
     void (*header)(struct http2_stream *stream, const uint8_t *name, size_t name_size,
                    const uint8_t *value, size_t value_size);
     /* All header fields have come. From here on the handler may answer. */
@@ -93,7 +93,8 @@ struct http2_handler {
     void (*whole)(struct http2_stream *stream);
     /* The body has not come within the time limit: the handler answers with an error. */
     void (*late)(struct http2_stream *stream, uint32_t limit_ms);
-    /* Its turn has come. FULL: offer it again after a turn of the loop; otherwise 0. */
+    /* The request's turn has come. Returns 0, or FULL to have it offered again after a turn of the
+     * loop. */
     int (*request)(struct http2_stream *stream);
     /* The server has ended the stream itself, and it takes no answer any more. May be NULL. */
     void (*refused)(struct http2_stream *stream);
@@ -103,54 +104,58 @@ struct http2_handler {
     void (*closed)(struct http2_stream *stream);
 };
 
-struct http2_limits {                   /* 0 takes the default */
-    uint32_t connections_max;           /* default 20,000 */
-    uint32_t streams_max;               /* of all connections; default 262,144 */
-    uint32_t connection_streams_max;    /* default 8192 */
-    uint32_t header_bytes_max;          /* of one request, as HTTP/2 counts them; default 64 KiB */
-    uint32_t header_count_max;          /* of one request; default 256 */
-    size_t request_bytes_max;           /* the budget of the whole port; default 512 MiB */
-    size_t answer_bytes_max;            /* unsent, of all connections; default 1 GiB */
-    size_t connection_answer_bytes_max; /* default 16 MiB; one answer may be larger */
-    uint32_t control_frames_max;        /* in a second that nothing was asked in; default 10,000 */
-    uint32_t greeting_ms;               /* for the client's preface to arrive; default 10,000 */
-    uint32_t request_ms; /* for headers, and a body that is not in pieces; default 30,000 */
+struct http2_limits {                /* 0 takes the default */
+    uint32_t connections_max;        /* default 20,000 */
+    uint32_t streams_max;            /* of all connections; default 262,144 */
+    uint32_t connection_streams_max; /* default 8192 */
+    uint32_t header_bytes_max;       /* of one request, as HTTP/2 counts them; default 64 KiB */
+    uint32_t header_count_max;       /* of one request; default 256 */
+    size_t request_bytes_max;        /* the budget of the whole port; default 512 MiB */
+    size_t answer_bytes_max;         /* unsent, of all connections; default 1 GiB */
+    /* Unsent, of one; default 16 MiB; one answer may be larger. */
+    size_t connection_answer_bytes_max;
+    /* The limit for frames in one second without a request. The default is 10,000. */
+    uint32_t control_frames_max;
+    uint32_t greeting_ms; /* for the client's preface to arrive; default 10,000 */
+    uint32_t request_ms;  /* for headers, and a body that is not in pieces; default 30,000 */
     /* A client that is silent for the interval gets a ping, and must answer within the timeout. Both count in whole
      * seconds. Without one of them, the server sends no pings. */
     uint32_t ping_interval_ms, ping_timeout_ms;
-    uint32_t
-        ping_gap_ms_min; /* between the pings of a client; by default it may ping at any rate */
+    /* The least time between a client's pings. By default it may ping at any rate. */
+    uint32_t ping_gap_ms_min;
 };
 
 struct http2_counters {
-    uint64_t accepted, refused,
-        broken; /* connections: refused for the limit, closed for what they sent */
-    uint32_t connections, streams;      /* now */
-    size_t request_bytes, answer_bytes; /* now */
+    /* These count connections. They are refused because of the limit, and broken because of
+     * what they sent. */
+    uint64_t accepted, refused, broken;
+    uint32_t connections, streams;      /* the current numbers */
+    size_t request_bytes, answer_bytes; /* the current sizes */
 };
 
 /* limits may be NULL; handler and logger are borrowed until http2_free(). http1 gets the port's
- * connections that speak HTTP/1, and is closed together with this server, but not freed; NULL: such
- * clients are told that they are wrong here. Errors: NOMEM. */
+ * connections that speak HTTP/1, and is closed together with this server, but not freed; if it is
+ * NULL, such clients get an error. Errors: NOMEM. */
 int http2_open(struct http2_server **ret_server, uv_loop_t *loop,
                const struct http2_handler *handler, struct http1_server *http1,
                const struct http2_limits *limits, const struct logger *logger);
 
-/* Starts to accept on a numeric address, one of a few; port 0 takes a free one. tls is copied; NULL: without
- * TLS. Returns 0 or libuv's error. */
+/* Starts to accept connections on one more numeric address. Port 0 picks a free port. `tls` is
+ * copied, and is NULL for a port without TLS. Returns 0 or libuv's error. */
 int http2_listen(struct http2_server *server, const char *host, uint16_t port,
                  const struct tls_policy *tls, uint16_t *ret_port);
 
-/* Writes what there is to write now, instead of at the end of the loop's turn. Not from a
+/* Writes the pending frames now, instead of at the end of the loop's turn. Do not call this from a
  * handler. */
 void http2_flush(struct http2_server *server);
 
-/* Stops to accept, tells the clients to go away, lets open streams end for at most grace_ms, then
- * closes. A client that is still receiving an answer gets up to HTTP_PORT_GRACES_MAX times as long. closed(context) is called from the loop when no connection is left. */
+/* Stops accepting, sends GOAWAY to the clients, lets open streams end for at most grace_ms, then
+ * closes. A client that is still receiving an answer gets up to HTTP_PORT_GRACES_MAX times as long.
+ * closed(context) is called from the loop when no connection is left. */
 void http2_close(struct http2_server *server, uint32_t grace_ms, void (*closed)(void *context),
                  void *context);
 
-/* After closed() was called, and the last reference to a stream was dropped. */
+/* Call this after closed() was called and the last reference to a stream was dropped. */
 void http2_free(struct http2_server *server);
 
 void http2_counters(const struct http2_server *server, struct http2_counters *ret_counters);
@@ -159,7 +164,8 @@ void http2_counters(const struct http2_server *server, struct http2_counters *re
 void http2_log_refused(struct http2_server *server, const struct channel_peer *peer,
                        const char *reason);
 
-/* The client of a stream; borrowed until handler.closed(). From then on its fields are empty. */
+/* Returns the client of a stream, which is borrowed until handler.closed(). From then on its fields
+ * are empty. */
 const struct channel_peer *http2_stream_peer(const struct http2_stream *stream);
 
 /* Gives the answer, once: headers, what is in stream->out, trailers if there are any. headers are
@@ -169,7 +175,8 @@ const struct channel_peer *http2_stream_peer(const struct http2_stream *stream);
 void http2_answer(struct http2_stream *stream, const struct http2_field *headers, size_t count,
                   const struct http2_field *trailers, size_t trailer_count);
 
-/* Whether an answer of any size may be given now: the client has read enough of those before. */
+/* Returns true if the client has read enough of the earlier answers, so that an answer of any size
+ * may be given now. */
 bool http2_may_answer(const struct http2_stream *stream);
 
 /* Asks for a turn: handler.request() will be called as soon as the connection's answers are read. */
@@ -178,7 +185,8 @@ void http2_offer(struct http2_stream *stream);
 /* Drops the request's body: it is not needed any more. */
 void http2_forget_request(struct http2_stream *stream);
 
-/* Whether the budget has room for an inflated body. If not, the stream is offered again when it has. */
+/* Returns true if the budget has room for an inflated body. If not, the stream is offered again
+ * when it has. */
 bool http2_may_inflate(struct http2_stream *stream);
 
 /* Replaces the request's body with its inflated form. Returns false if memory runs out. */
@@ -191,9 +199,10 @@ bool http2_turn_is_spent(const struct http2_stream *stream);
 
 /* ---- requests and answers in pieces ---- */
 
-/* From handler.head(): the request is handed on while it still comes. Whenever the stream has a turn,
- * handler.request() takes from stream->in what it can and drops it with http2_drop_part(). While a
- * turn is awaited, or the stream is paused, the client can send no more than its window. */
+/* Call this from handler.head() to get the request while it is still arriving. Whenever the stream
+ * has a turn, handler.request() takes from stream->in what it can and drops it with
+ * http2_drop_part(). While a turn is awaited, or the stream is paused, the client can send no more
+ * than its window. */
 void http2_take_parts(struct http2_stream *stream);
 void http2_drop_part(struct http2_stream *stream, size_t size);
 void http2_pause(struct http2_stream *stream, bool paused);
@@ -202,13 +211,14 @@ void http2_pause(struct http2_stream *stream, bool paused);
 void http2_answer_begin(struct http2_stream *stream, const struct http2_field *headers,
                         size_t count);
 
-/* Room for a piece of this size in stream->out, to be filled and then sent with
- * http2_answer_more(). FULL: too much is unsent; the stream is offered when there is room. NOMEM. */
+/* Reserves room for a piece in stream->out. The caller fills it, and sends it with
+ * http2_answer_more(). Errors: NOMEM; FULL: too much is unsent, and the stream is offered when
+ * there is room. */
 int http2_answer_room(struct http2_stream *stream, size_t size, size_t unsent_bytes_max,
                       uint8_t **ret_room);
 void http2_answer_more(struct http2_stream *stream, size_t size);
 
-/* As the end of http2_answer(). */
+/* Ends an answer in pieces, with trailers as in http2_answer(). */
 void http2_answer_end(struct http2_stream *stream, const struct http2_field *trailers,
                       size_t trailer_count);
 

@@ -14,8 +14,10 @@
 
 #include "socket_progress.h"
 
-#define BULK_BYTES 16384u /* in one write */
-#define BULK_MS 5000u     /* so long a client may need to read what its kernel has received */
+/* A write of this size counts as a large part of an answer. */
+#define BULK_BYTES 16384u
+/* A client may need this long to read what its kernel has received. */
+#define BULK_MS 5000u
 
 static struct http2_connection *http2_connection_of(void *handle)
 {
@@ -149,7 +151,8 @@ static void http2_connection_pace_reading(struct http2_connection *connection);
 static void http2_connection_take_in(struct http2_connection *connection, const uint8_t *bytes,
                                      size_t size)
 {
-    /* The turn may have begun before these bytes were sent, and the deadlines of calls would end too early. */
+    /* Update the loop's time. The turn may have begun before these bytes were sent, and the
+     * deadlines of calls would then end too early. */
     uv_update_time(connection->server->loop);
     connection->pings.silent_ticks = 0;
     http2_receive(connection, bytes, size);
@@ -157,8 +160,9 @@ static void http2_connection_take_in(struct http2_connection *connection, const 
         http2_send_unblock(connection);
     connection->has_wider_windows = false;
     http2_flow_renew_connection(connection);
-    hand_on(
-        connection); /* now, not at the flush: who orders and stores them may do so in this turn */
+    /* Requests are handed on now and not at the flush, so that the node can order and store
+     * them in this turn. */
+    hand_on(connection);
     http2_server_note_dirty(connection->server, connection);
     if (connection->writer.frame_count > HTTP2_QUEUED_FRAMES_MAX)
         http2_connection_flush(connection);

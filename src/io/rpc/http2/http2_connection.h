@@ -26,19 +26,23 @@
 
 #define HTTP2_REASON_BYTES 128u
 #define HTTP2_READ_BYTES (256u * 1024)
-#define HTTP2_WRITE_BYTES (256u * 1024) /* collected for one write */
-#define HTTP2_KEPT_BYTES_MAX 4096u      /* of each buffer of a free stream */
+#define HTTP2_WRITE_BYTES (256u * 1024) /* one write collects at most this much */
+/* Each buffer of a free stream keeps at most this much memory. */
+#define HTTP2_KEPT_BYTES_MAX 4096u
 #define HTTP2_STREAM_WINDOW_BYTES (1024 * 1024)
-#define HTTP2_QUEUED_FRAMES_MAX \
-    16384u                         /* with these queued and a full socket, nothing more is read */
-#define HTTP2_STALLED_MS 20u       /* after which stalled requests are offered again */
-#define HTTP2_CLOSES_PER_TURN 128u /* of connections that their clients have closed */
+/* A connection is not read while its socket is full and this many frames are queued. */
+#define HTTP2_QUEUED_FRAMES_MAX 16384u
+/* Stalled requests are offered again after this time. */
+#define HTTP2_STALLED_MS 20u
+/* One turn closes at most this many connections that their clients have closed. */
+#define HTTP2_CLOSES_PER_TURN 128u
 #define HTTP2_CHARGED_BYTES_PER_TURN ((size_t)256 << 10)
-#define HTTP2_WRITES_PER_TURN 8u /* of one connection, then the others get theirs */
+/* A connection gets this many writes in one turn, and then the others get theirs. */
+#define HTTP2_WRITES_PER_TURN 8u
 #define HTTP2_FIRST_BUCKETS 8u
-#define HTTP2_TICK_MS 1000u /* of the timer that checks all connections */
+#define HTTP2_TICK_MS 1000u /* the interval at which all connections are checked */
 
-enum http2_send_list { /* by their rank */
+enum http2_send_list { /* in the order of priority */
                        HTTP2_SEND_ENDING,
                        HTTP2_SEND_SMALL,
                        HTTP2_SEND_BULK,
@@ -55,18 +59,19 @@ struct http2_server {
     uint64_t hash_factor;
     struct http1_server *http1; /* takes HTTP/1.1 on the same port; NULL: it is refused */
     struct http_port port;
-    struct loop_part part;      /* awake while a connection is dirty; held by the port and http1 */
-    struct list_link newcomers; /* connections that have not greeted yet, oldest first */
-    struct list_link connections; /* those that have */
-    struct list_link dirty;       /* those with frames to write or requests to hand on */
-    struct list_link stalled;     /* those with requests that the handler has no room for */
-    struct list_link gone;        /* those that their clients have closed */
+    /* It keeps the loop awake while a connection is dirty. The port and http1 hold it. */
+    struct loop_part part;
+    struct list_link newcomers;   /* connections that have not greeted yet, oldest first */
+    struct list_link connections; /* connections that have greeted */
+    struct list_link dirty;       /* connections with frames to write or requests to hand on */
+    struct list_link stalled;     /* connections with requests that the handler has no room for */
+    struct list_link gone;        /* connections that their clients have closed */
     uint64_t releases;            /* answers and streams released so far */
-    uint64_t releases_then;       /* ... when the stalled requests were last offered */
-    uint64_t asked_ms;            /* when that was */
+    uint64_t releases_then;       /* `releases` when the stalled requests were last offered */
+    uint64_t asked_ms;            /* the time of that offer */
     struct list_link arriving;    /* streams whose requests are not whole yet, oldest first */
     struct list_link spent;       /* streams with large bodies that nobody needs any more */
-    struct request_budget budget; /* of http1 too */
+    struct request_budget budget; /* shared with http1 */
     struct list_link free_streams;
     uint32_t free_stream_count;
     struct http2_web web;
@@ -80,10 +85,10 @@ struct http2_server {
 
 /* Silence is counted in ticks and not by the clock, so that a stall of the server does not count against its clients. */
 struct http2_pings {
-    uint32_t silent_ticks;   /* since the last byte from the client */
+    uint32_t silent_ticks;   /* ticks since the client's last byte */
     uint32_t strikes;        /* early pings of the client since it last got a part of an answer */
     uint64_t client_ping_ms; /* when the client last pinged; 0: never */
-    bool has_sent_answer;    /* since that ping */
+    bool has_sent_answer;    /* a part of an answer was sent since that ping */
 };
 
 struct http2_connection {
@@ -96,14 +101,16 @@ struct http2_connection {
     nghttp2_hd_inflater *inflater;
     struct http2_stream **buckets, *first_buckets[HTTP2_FIRST_BUCKETS];
     uint32_t bucket_count;
-    int32_t last_id, last_taken_id; /* of the client's streams; of those that were not refused */
-    int64_t send_window, first_send_window; /* of the connection; of each new stream */
+    /* The highest id of the client's streams, and of those that were not refused. */
+    int32_t last_id, last_taken_id;
+    /* The window of the connection, and the initial window of each new stream. */
+    int64_t send_window, first_send_window;
     struct list_link sending[HTTP2_SEND_LISTS];
     struct list_link link;
     struct list_link turn_link; /* in dirty, stalled or gone */
     struct list_link streams;
     struct list_link ready;      /* whole requests, by arrival */
-    struct http2_stream *latest; /* the stream that a frame was last for */
+    struct http2_stream *latest; /* the stream of the last frame */
     uint8_t *writing;            /* bytes that the socket did not take yet; NULL: none */
     struct budget_account account;
     struct budget_claim burst;
@@ -113,7 +120,8 @@ struct http2_connection {
     size_t charged_bytes; /* since the last flush; see http2_charge() */
     size_t unconsumed;    /* received bytes, not returned to the client's window yet */
     uint64_t accepted_ms;
-    uint64_t resets, reset_ms; /* of unanswered requests, less those forgiven; the last one */
+    /* The resets of unanswered requests that are not forgiven yet, and the time of the last one. */
+    uint64_t resets, reset_ms;
     uint64_t control_since_ms;
     uint64_t bulk_ms; /* when a large part of an answer was last sent; 0: never */
     uint32_t control_frames;
@@ -121,15 +129,15 @@ struct http2_connection {
     uint32_t settings_unacked;
     uint32_t stream_count;
     bool greeted;
-    bool block_ends_stream; /* the headers that are arriving */
-    bool has_wider_windows; /* by the SETTINGS of this read */
-    bool is_told_to_go;     /* by a GOAWAY: it closes with its last stream */
+    bool block_ends_stream; /* the arriving headers end their stream */
+    bool has_wider_windows; /* SETTINGS in this read have enlarged the windows */
+    bool is_told_to_go;     /* a GOAWAY was sent, so it closes with its last stream */
     bool reading;
     bool is_narrowed; /* see http2_flow.c */
-    bool is_leaving;  /* all is sent, and the client is to close first */
-    bool broken;      /* by its client, which is counted */
-    bool failed;      /* to be closed */
-    bool closing;     /* its handle is */
+    bool is_leaving;  /* everything is sent, and the client should close first */
+    bool broken;      /* the client has broken the protocol or a limit */
+    bool failed;      /* the connection is to be closed */
+    bool closing;     /* its handle is being closed */
     struct channel_peer peer;
     struct http2_web_head web_head;
     struct http2_web_client *web_client; /* NULL until the first request for a route */

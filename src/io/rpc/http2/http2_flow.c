@@ -6,8 +6,8 @@
  * WIDE: each stream has a large window, and received bytes are returned to it. A request needs no round trip.
  *
  * NARROWING: SETTINGS have reduced the windows of all streams to BUDGET_FREE_BYTES. The client may send the rest of
- * the connection's window before it hears that. So this window is not renewed, and the connection is read only when
- * the budget has room for all of it.
+ * the connection's window before it learns of that. So this window is not renewed, and the connection is read only
+ * when the budget has room for all of it.
  *
  * NARROW: a stream with a larger message waits for a grant, and then gets a window for the whole message.
  *
@@ -62,7 +62,8 @@ static void flow_on_granted(struct budget_claim *claim)
     http2_flow_pace(stream);
 }
 
-/* A window has one byte more than its message, because some clients send no END_STREAM without a window. */
+/* The window has one byte more than its message, because some clients send no END_STREAM without a
+ * window. */
 static void flow_pace_narrow(struct http2_stream *stream)
 {
     size_t granted = budget_claim_granted(&stream->claim);
@@ -253,7 +254,7 @@ void http2_drop_part(struct http2_stream *stream, size_t size)
 
 /* ---- once a second ---- */
 
-/* Whether the stream has memory of the budget, and only its client can free it. */
+/* Returns true if the stream has memory of the budget, and only its client can free it. */
 static bool flow_awaits_client(const struct http2_stream *stream)
 {
     if (stream->claim.bytes == 0 || budget_claim_waits(&stream->claim))

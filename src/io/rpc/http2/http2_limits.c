@@ -5,11 +5,17 @@
 #include <assert.h>
 #include <stdio.h>
 
-#define HEADER_OVERHEAD_BYTES 32u /* as HTTP/2 counts */
+/* HTTP/2 adds this to the size of each header field. */
+#define HEADER_OVERHEAD_BYTES 32u
+/* A client may reset this many unanswered requests more than it may have open. RESETS_PER_MS of
+ * them are forgiven in each millisecond. */
 #define RESETS_SPARE 10000u
 #define RESETS_PER_MS 2u
-#define EARNED_FRAMES 4u   /* two WINDOW_UPDATE, a PING that measures the link, and an end */
-#define EARNING_BYTES 512u /* a client may renew its windows after each small read */
+/* Each new stream and each DATA frame of an answer allows the client this many control frames: two
+ * WINDOW_UPDATEs, a PING that measures the link, and one that ends the stream. */
+#define EARNED_FRAMES 4u
+/* It earns one more for this many bytes, because it may renew its windows after each small read. */
+#define EARNING_BYTES 512u
 #define EARNED_FRAMES_MAX 262144u
 
 void http2_connection_break(struct http2_connection *connection, uint32_t code, const char *reason)

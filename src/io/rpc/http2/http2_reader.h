@@ -19,10 +19,10 @@
 #include "bytes.h"
 
 #define HTTP2_HEAD_BYTES 9u
-#define HTTP2_PAYLOAD_BYTES_MAX 16384u /* in both directions */
+#define HTTP2_PAYLOAD_BYTES_MAX 16384u /* the limit in both directions */
 #define HTTP2_PING_BYTES 8u
 #define HTTP2_SETTING_BYTES 6u
-#define HTTP2_NUMBER_MAX 0x7fffffffu /* of streams and of windows */
+#define HTTP2_NUMBER_MAX 0x7fffffffu /* the largest stream id and the largest window */
 
 enum http2_event_type {
     HTTP2_EVENT_NONE, /* all bytes are taken */
@@ -43,17 +43,18 @@ struct http2_frame {
 };
 
 struct http2_event {
-    const uint8_t *data; /* BODY, BLOCK, SETTING, CONTROL; borrowed until the next call */
+    /* For BODY, BLOCK, SETTING and CONTROL. It is borrowed until the next call. */
+    const uint8_t *data;
     size_t size;
     bool is_last;
-    uint32_t code; /* FAULT */
+    uint32_t code; /* for FAULT */
     const char *reason;
 };
 
 struct http2_reader {         /* all zero at first */
-    struct http2_frame frame; /* to which the event belongs */
-    uint32_t left;            /* of its payload, without the padding */
-    uint32_t padding;         /* DATA: with the byte that announces it */
+    struct http2_frame frame; /* the frame that the event belongs to */
+    uint32_t left;            /* the payload that remains, without the padding */
+    uint32_t padding;         /* for DATA, this includes the byte that announces it */
     int32_t block_id;         /* the stream whose CONTINUATION must come; 0: none */
     uint8_t state, gathered;
     bool has_settings;

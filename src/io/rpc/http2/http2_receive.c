@@ -25,7 +25,7 @@ static void protocol_error(struct http2_connection *connection, const char *reas
     http2_connection_break(connection, NGHTTP2_PROTOCOL_ERROR, reason);
 }
 
-/* The stream of the frame at hand. NULL if it is closed, or only awaits that. */
+/* Returns the stream of the current frame, or NULL if that stream is closed or reset. */
 static struct http2_stream *frame_stream(struct http2_connection *connection)
 {
     struct http2_stream *stream = http2_stream_find(connection, connection->reader.frame.id);
@@ -33,7 +33,7 @@ static struct http2_stream *frame_stream(struct http2_connection *connection)
     return stream != NULL && !stream->is_reset ? stream : NULL;
 }
 
-/* A client that makes the server reset its streams is judged like one that resets them. */
+/* A client that makes the server reset its streams is counted like one that resets them. */
 static void stream_error(struct http2_stream *stream, uint32_t code)
 {
     http2_limit_reset(stream);

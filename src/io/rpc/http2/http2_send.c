@@ -13,7 +13,8 @@
  */
 #include "http2_connection.h"
 
-#define BULK_BYTES ((size_t)256 << 10) /* of an answer, unsent at one time */
+/* An answer with this many unsent bytes counts as BULK. */
+#define BULK_BYTES ((size_t)256 << 10)
 
 static size_t unsent_bytes(const struct http2_stream *stream)
 {
@@ -70,8 +71,8 @@ bool http2_send_has_frames(const struct http2_connection *connection)
     return !http2_writer_is_empty(&connection->writer) || next_stream(connection) != NULL;
 }
 
-/* A client that still sends after an answer that ends with headers is told to stop. After DATA, the reset is left to
- * the time limits of http2_web_call.c. */
+/* A client that still sends after an answer that ends with headers gets a reset. After DATA, the
+ * reset is left to the time limits of http2_web_call.c. */
 static void end_stream(struct http2_stream *stream)
 {
     struct http2_writer *writer = &stream->connection->writer;
@@ -98,7 +99,7 @@ static void note_drained(struct http2_stream *stream)
 {
     size_t left = unsent_bytes(stream);
 
-    if (left == 0) { /* a thousand idle streams may keep as much as all may leave unsent */
+    if (left == 0) { /* each idle stream may keep 1/1024 of the total limit */
         byte_buffer_reset(&stream->out, stream->connection->server->limits.answer_bytes_max / 1024);
         stream->out_sent = 0;
     }

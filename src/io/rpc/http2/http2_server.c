@@ -19,6 +19,7 @@
 #include "prng.h"
 
 #define CLOSING_TIMER_MS 50u
+/* The pool keeps at most this many unused streams for reuse. */
 #define FREE_STREAMS_MAX 16384u
 
 static const struct http2_limits DEFAULTS = {
@@ -163,8 +164,9 @@ static void close_gone(struct http2_server *server)
         loop_part_stay_awake(&server->part, true);
 }
 
-/* Whether stalled requests may find room now: something was released since they were offered, or that was
- * some time ago. Offering them may itself wake the loop, so an offer in each turn would keep it spinning. */
+/* Returns true if stalled requests may find room now, because something was released or some time
+ * has passed since they were offered. Offering them may itself wake the loop, so an offer in each
+ * turn would keep it spinning. */
 static bool may_find_room(struct http2_server *server)
 {
     uint64_t now_ms = uv_now(server->loop);
@@ -181,7 +183,7 @@ void http2_flush(struct http2_server *server)
     struct list_link turn;
 
     list_init(&turn);
-    if (may_find_room(server)) /* first, or the connections that get answers would take all room */
+    if (may_find_room(server)) /* stalled ones first, or the others would take all room */
         list_move_all(&turn, &server->stalled);
     list_move_all(&turn, &server->dirty);
     loop_part_stay_awake(&server->part, !list_alone(&server->web.ready));
@@ -233,7 +235,7 @@ void http2_server_drop(struct http2_server *server, struct channel *channel)
     channel_close(channel, http2_server_on_dropped);
 }
 
-/* The client speaks HTTP/1, or no HTTP at all, and this port takes HTTP/2 only. */
+/* Refuses a client that speaks HTTP/1, or no HTTP at all, on a port that takes only HTTP/2. */
 static void refuse_http1(struct http2_server *server, struct channel *channel, uint8_t first_byte)
 {
     uv_buf_t answer = uv_buf_init((char *)(uintptr_t)NO_HTTP1, sizeof(NO_HTTP1) - 1);

@@ -2,7 +2,7 @@
 /* http2_stream.c -- opens, finds and closes the streams of a connection. http2_receive.c has their life. */
 #include "http2_connection.h"
 
-/* ---- the table: chains by a hash whose factor no client knows ---- */
+/* ---- the hash table of streams; its factor is secret, so clients cannot force collisions ---- */
 
 static struct http2_stream **bucket_of(const struct http2_connection *connection, int32_t id)
 {
@@ -28,7 +28,7 @@ static void table_remove(struct http2_connection *connection, const struct http2
     *place = stream->next_in_bucket;
 }
 
-/* Without memory, the chains grow longer. */
+/* If memory runs out, the table stays as it is, and its chains grow longer. */
 static void table_grow(struct http2_connection *connection)
 {
     struct http2_stream **buckets = calloc((size_t)4 * connection->bucket_count, sizeof(*buckets));

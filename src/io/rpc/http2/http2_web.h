@@ -17,17 +17,17 @@
 #include "http2.h"
 #include "http_carrier.h"
 
-/* The part of a server. */
+/* The state that each server has for these calls. */
 struct http2_web {
-    struct list_link calls; /* all that have a stream */
+    struct list_link calls; /* all calls that have a stream */
     struct list_link ready; /* clients whose next request may start */
-    uint32_t open_count;    /* of the calls, those that are working or lasting */
+    uint32_t open_count;    /* the number of calls that are working or lasting */
 };
 
 #define HTTP2_METHOD_BYTES_MAX 32u
 
-/* The headers that are arriving on a connection. Only the method comes before the path, by which most requests are
- * claimed, so these need no memory. */
+/* The headers that are arriving on a connection. Only the method comes before the path, by which
+ * most requests are claimed, so claimed requests need no allocation. */
 struct http2_web_head {
     uint8_t method[HTTP2_METHOD_BYTES_MAX];
     size_t method_size; /* 0: none, or too long */
@@ -38,7 +38,8 @@ struct http2_web_head {
     const char *fault; /* NULL: the request is well-formed so far */
 };
 
-/* The part of a connection; it lives until the connection and all of its calls are gone. */
+/* The state that a connection has for these calls. It lives until the connection and all of its
+ * calls are gone. */
 struct http2_web_client {
     struct http2_connection *connection; /* NULL once it is closed */
     struct channel_peer peer;
@@ -52,12 +53,12 @@ struct http2_web_call {
     struct http2_web_client *client;
     struct http2_stream *stream; /* NULL once it is closed */
     struct list_link link, queue_link;
-    struct byte_buffer head; /* the texts of the request */
+    struct byte_buffer head; /* the strings of the request */
     struct budget_claim head_claim;
     uint64_t body_size;     /* as announced, or HTTP_SIZE_UNKNOWN */
-    uint64_t written_bytes; /* of the answer's body */
-    uint64_t sent_bytes;    /* of these, at the last check */
-    uint64_t since_ms;      /* of the last progress */
+    uint64_t written_bytes; /* the bytes written to the answer's body */
+    uint64_t sent_bytes;    /* how many of these were sent at the last check */
+    uint64_t since_ms;      /* the time of the last progress */
     bool is_lasting;        /* its handler began to wait or to stream at once */
     bool is_working;        /* its handler has answered or kept it */
     bool is_reset;

@@ -6,12 +6,17 @@
  * are unread, or while many of its calls are working: each may hold a large answer until its end. A reset
  * does not end the work, so such a call counts until its handler resumes it.
  *
- * Watches and locks may last for ever. No request can wait for their end, so their limit refuses.
+ * Watches and locks may last for ever. No request can wait for their end, so calls beyond their limit are
+ * refused.
  */
 #include "http2_connection.h"
 
+/* One turn of the loop starts requests for at most this long. */
 #define TURN_NS 1000000u
+/* A connection's further requests wait while this many of its calls are working. */
 #define CLIENT_WORKING_MAX 32u
+/* A connection may have this many lasting calls, such as watches and locks. Further ones are
+ * refused. */
 #define CLIENT_LASTING_MAX 1024u
 
 struct http2_web_client *http2_web_client_join(struct http2_connection *connection)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_web_head.c -- header fields to a request. Nobody has checked them, so they may be anything.
+/* http2_web_head.c -- builds a request from header fields, which are untrusted and not checked yet.
  *
  *     call.head:  method NUL  path NUL  name NUL value NUL ... NUL
  *
@@ -9,6 +9,7 @@
 #include "http2_web.h"
 #include "wipe.h"
 
+/* A number with this many digits cannot overflow 64 bits. */
 #define LENGTH_DIGITS_MAX 18u
 
 static bool name_is(nghttp2_vec name, const char *word)

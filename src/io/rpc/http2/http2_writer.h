@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_writer.h -- the queue of all frames but DATA that a connection has to send. Pure.
+/* http2_writer.h -- the queue of all frames but DATA that a connection has to send. It is pure.
  *
- * Header fields are written as literals (RFC 7541, 6.2.2), but for the three of every good gRPC answer. These take
- * one byte each from the second answer on. So blocks must leave in the order in which they were queued.
+ * Header fields are written as literals (RFC 7541, 6.2.2), except for the three that every successful gRPC answer
+ * has. These take one byte each from the second answer on. So blocks must leave in the order in which they were
+ * queued.
  *
  * Without memory, bytes.failed is set and the connection must end. All zero is an empty queue.
  */
@@ -31,9 +32,10 @@ struct http2_setting {
 struct http2_writer {
     struct byte_buffer bytes;
     size_t taken;
-    uint32_t frame_count; /* since the queue was last empty */
-    uint8_t
-        places[HTTP2_TABLE_FIELDS]; /* 1: the first that entered the client's table; 0: not there */
+    uint32_t frame_count; /* the frames added since the queue was last empty */
+    /* The order in which each field entered the client's table, from 1. It is 0 if the field is
+     * not in the table. */
+    uint8_t places[HTTP2_TABLE_FIELDS];
     uint8_t place_count;
     bool has_no_table, owes_table_size;
 };
@@ -42,7 +44,7 @@ void http2_write_head(uint8_t *head, size_t length, uint8_t type, uint8_t flags,
 
 void http2_write_frame(struct http2_writer *writer, uint8_t type, uint8_t flags, int32_t id,
                        const void *payload, size_t size);
-/* RST_STREAM or WINDOW_UPDATE. */
+/* Writes an RST_STREAM or a WINDOW_UPDATE. */
 void http2_write_number(struct http2_writer *writer, uint8_t type, int32_t id, uint32_t number);
 void http2_write_settings(struct http2_writer *writer, const struct http2_setting *settings,
                           size_t count);
@@ -52,7 +54,7 @@ void http2_write_goaway(struct http2_writer *writer, int32_t last_id, uint32_t c
 void http2_write_fields(struct http2_writer *writer, int32_t id, const struct http2_field *fields,
                         size_t count, bool ends_stream);
 
-/* The client has set the size of its table of header fields. */
+/* Reports that the client has set the size of its table of header fields. */
 void http2_writer_limit_table(struct http2_writer *writer, uint32_t bytes);
 
 static inline bool http2_writer_is_empty(const struct http2_writer *writer)

@@ -22,7 +22,8 @@
 struct json_writer {
     struct byte_buffer *out;
     const struct protobuf_json_style *style;
-    FILE *stream; /* gets what is in out, portion by portion; NULL: all of it stays there */
+    /* It gets the contents of `out` in portions. If it is NULL, all output stays in `out`. */
+    FILE *stream;
 };
 
 static const struct protobuf_json_style protobuf_style = {.wrapped = NULL};
@@ -244,7 +245,7 @@ size_t protobuf_json_value_size(const ProtobufCFieldDescriptor *field)
     return 0;
 }
 
-/* Whether proto3 leaves this value out. */
+/* Returns true if proto3 leaves this value out. */
 static bool is_zero(const ProtobufCFieldDescriptor *field, const void *value)
 {
     const uint8_t *bytes = value;
@@ -283,7 +284,7 @@ bool protobuf_json_is_set(const ProtobufCFieldDescriptor *field, const void *mes
 
 /* ---- messages ---- */
 
-/* Gives the stream what has gathered. */
+/* Writes the buffer to the stream once it has least_bytes. */
 static void drain(const struct json_writer *writer, size_t least_bytes)
 {
     if (writer->stream == NULL || writer->out->failed || writer->out->size < least_bytes)
@@ -307,7 +308,7 @@ static void put_name(struct byte_buffer *out, const char *name)
     byte_buffer_grew(out, size + 3);
 }
 
-/* "response_put" as "ResponsePut" */
+/* Writes a name in Go's style, such as "ResponsePut" for "response_put". */
 static void put_go_name(struct byte_buffer *out, const char *name)
 {
     byte_buffer_append(out, "\"", 1);
