@@ -70,8 +70,8 @@ struct engine_hooks { /* each may be NULL */
     void (*on_checkpoint)(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns);
     /* The state machine has refused to save its state for a minute, so the journal grows. */
     void (*on_checkpoint_refused)(void *context);
-    /* Called once for each peer, but the last two kinds of enum engine_difference are repeated from
-     * time to time. */
+    /* Called once for each peer. A difference that shows again and again is repeated from time to
+     * time; see engine_warn(). */
     void (*on_difference)(void *context, enum engine_difference difference, decree_node_id peer);
     /* This node begins to receive a peer's checkpoint. */
     void (*on_transfer_begin)(void *context, decree_node_id from, uint64_t bytes);
