@@ -33,6 +33,9 @@
 /* The keys are sampled again when 1/32 of the store may have changed. */
 #define SAMPLE_PART 32u
 
+/* A member with few data cannot free the room that it needs, if other files have taken it. */
+#define OWN_DATA_HINT "; if decree's own data fill it, you can instead delete keys "
+
 int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir)
 {
     *watch = (struct disk_watch){
@@ -156,7 +159,7 @@ static void log_change(const struct disk_watch *watch, bool is_full, const struc
                  " effect=\"this member refuses writes that add data\""
                  " hint=\"free space on the disk%s\"",
                  path, min_u64(facts->room, facts->journal_room),
-                 is_full ? "" : ", or delete keys and compact with `decree compact --all`");
+                 is_full ? "" : OWN_DATA_HINT "and compact with `decree compact --all`");
     else
         log_info(logger, "disk_has_room", "path=%s", path);
 }
@@ -244,7 +247,8 @@ static void follow_shortage(struct disk_watch *watch, const struct host *host,
             logger, "disk_too_small",
             "path=%s free_bytes=%" PRIu64
             " effect=\"this member takes no writes of its peers until their data fit its disk\""
-            " hint=\"delete keys and run `decree compact --all` at another member, or free space on the disk\"",
+            " hint=\"free space on the disk" OWN_DATA_HINT
+            "and run `decree compact --all` at another member\"",
             watch->data_dir, watch->look.facts.room);
     watch->shortage = shortage;
 }

@@ -83,6 +83,7 @@ def test_the_printed_commands_work(start):
         script = " && ".join(re.findall(r"^  (.* greeting .*)", text, re.MULTILINE))
         wait_until(lambda: subprocess.run(["sh", "-c", script], stdout=subprocess.PIPE).stdout == b"OK\ngreeting\nhello\n",
                    60, script)
+    assert "choose a key that the user's roles permit" in text
 
 
 def test_each_certificate_has_one_use_and_keys_are_private():

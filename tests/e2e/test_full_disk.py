@@ -48,12 +48,12 @@ def write_until_full(node):
     return count
 
 
-def diagnosis(node):
-    """The margin, and the texts of the findings by kind."""
+def diagnosis(node, field="text"):
+    """The margin, and one field of the findings by kind."""
     done = subprocess.run([DECREE, "diagnose", "--json", "--no-probe", "--endpoints", node.endpoint],
                           capture_output=True, timeout=60)
     found = json.loads(done.stdout)
-    return found["quorum"], {each["kind"]: each["text"] for each in found["findings"]}
+    return found["quorum"], {each["kind"]: each[field] for each in found["findings"]}
 
 
 def test_a_disk_that_is_nearly_full_is_named_before_a_write_fails(make_cluster, small_disk):
@@ -81,6 +81,30 @@ def test_a_member_that_refuses_puts_for_its_disk_is_checked_as_under_the_alarm(m
         assert check(node, path)[0] == 200, path
     refused = subprocess.run([DECREE, "put", "k", "v", "--endpoints", node.endpoint], capture_output=True, text=True, timeout=60)
     assert refused.stderr.splitlines()[1].startswith("The disk of this member") and "prefix" not in refused.stderr
+
+
+def test_no_finding_outlives_a_lack_of_room(make_cluster, small_disk):
+    cluster = make_cluster(1)
+    node = cluster.nodes[0]
+    node.data = str(small_disk / "n1")
+    cluster.started()
+
+    def fill_until_low():
+        ballast = fill(small_disk)
+        wait_until(lambda: node.client.delete(b"k", timeout=60) and diagnosis(node, "since_at_ms")[1].get("disk_low"), 60,
+                   "the disk is low", pause=0.3)
+        return ballast
+
+    def has_room():
+        findings = diagnosis(node)[1]
+        assert "disk_near" not in findings
+        return "disk_low" not in findings
+
+    os.remove(fill_until_low())
+    wait_until(has_room, 60, "the disk has room")
+    ended_ms = time.time() * 1000
+    fill_until_low()
+    assert diagnosis(node, "since_at_ms")[1]["disk_low"] >= ended_ms
 
 
 def test_a_full_disk_stops_a_single_node_and_space_revives_it(make_cluster, small_disk):
@@ -158,6 +182,8 @@ def test_a_full_disk_on_one_node_stops_no_cluster(make_cluster, small_disk):
     for path in "/readyz", "/health":
         status, text = check(victim, path)
         assert status == 503 and "the disk of this member is full" in text
+    advice = [diagnosis(cluster.nodes[1], "advice")[1]["disk_full"], *victim.text_of_log().splitlines()]
+    assert all("own data fill" in line for line in advice if "delete keys" in line), "this member has nothing to free"
     assert [check(victim, path)[0] for path in ("/livez", "/health?serializable=true")] == [200, 200]
     os.remove(ballast)
     wait_until(lambda: check(victim, "/readyz")[0] == check(victim, "/health")[0] == 200, 60, "the checks pass again", pause=0.2)

@@ -405,3 +405,26 @@ def test_what_root_makes_in_the_folder_of_another_user_belongs_to_that_user(make
     assert node.terminate() == 0
     run("recover", "--data", node.data)
     assert owners() == {(65534, 65533)}
+
+
+def test_a_recovery_names_the_data_directory_inside_the_given_one(make_cluster, tmp_path):
+    node = make_cluster(1).started().nodes[0]
+    assert node.terminate() == 0
+    outer = tmp_path / "outer"
+    shutil.move(node.data, outer / "decree.data")
+    assert f"contains the data directory {outer}/decree.data." in refusal(outer, "recover", "--data", outer)
+    (outer / "other").symlink_to("decree.data")
+    assert "contains" not in refusal(outer, "recover", "--data", outer)
+    assert "--data /var/lib/decree/decree.data\n" in run("recover", "--help").stdout
+
+
+def test_a_restored_folder_is_not_called_empty(make_cluster):
+    cluster = make_cluster(1).started()
+    node = cluster.nodes[0]
+    node.client.put(b"k", b"v")
+    node.kill()
+    old, node.data = node.data, node.data + ".new"
+    run("snapshot", "restore", old, "--accept-damaged-values", "--data", node.data)
+    cluster.started()
+    assert node.client.range(b"k").kvs[0].value == b"v"
+    assert "other_data_found" not in node.text_of_log()

@@ -57,6 +57,7 @@ def test_advice_for_new_and_former_members(make_cluster, has_tls):
     n2, n3, n4 = (cluster.spare().peer for _ in range(3))
     for text in (decree(cluster, f"member add n2={n2} --learner").stderr, decree(cluster, "member status").stdout):
         assert limits in text and "--audit-log" in text
+        assert ("If it has none yet" in text) == has_tls
         assert ("decree cert member n2 127.0.0.1\n" in text.partition("decree serve")[0]) == has_tls
     added = decree(cluster, f"member add n3 --learner --peer-urls {'https' if has_tls else 'http'}://{n3}")
     assert ("decree cert member n3 127.0.0.1\n" in added.stderr) == has_tls and "cert" not in added.stdout

@@ -142,6 +142,7 @@ static void issue_print_steps(const struct cert_store *store,
     } else {
         puts("\nUse it, with --endpoints if the server is not 127.0.0.1:2379:");
         cert_print_client_use(store, holder->name, NULL);
+        puts("If authentication is on, choose a key that the user's roles permit.");
     }
 }
 

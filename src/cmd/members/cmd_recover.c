@@ -57,7 +57,7 @@ static const char doc[] =
     "The command also takes the folder of `decree log`, which is \"path\" in its configuration.\n\n"
     "Examples:\n"
     "  decree status --endpoints 10.0.0.1:2379,10.0.0.2:2379\n"
-    "  decree recover --data /var/lib/decree\n\n"
+    "  decree recover --data /var/lib/decree/decree.data\n\n"
     "Exit status: 0 recovered; 64 wrong command line; 74 the folder is no data directory, or the disk failed; 75 the "
     "member is running; 78 the folder has too little for a new cluster, or the member would not start. A refusal "
     "changes no file.";
@@ -273,6 +273,39 @@ static int recover_folder(struct recover *recover, const struct logger *logger, 
     return host_recover(layout->home, backend_member_id, logger, &recover->result, error_text);
 }
 
+struct inner_search {
+    const char *outer;
+    unsigned count;
+    char found[LAYOUT_PATH_BYTES];
+};
+
+static int recover_note_inner(void *context, const char *name)
+{
+    struct inner_search *search = context;
+    const char *slash = search->outer[strlen(search->outer) - 1] == '/' ? "" : "/";
+    char path[LAYOUT_PATH_BYTES];
+    struct folder_layout layout;
+
+    if (name[0] == '.' ||
+        snprintf(path, sizeof(path), "%s%s%s", search->outer, slash, name) >= (int)FS_PATH_MAX)
+        return 0;
+    folder_layout_find(&layout, path, NULL, false);
+    if (folder_has(layout.home, IDENTITY_NAME) && search->count++ == 0)
+        memcpy(search->found, path, strlen(path) + 1);
+    return 0;
+}
+
+/* Among several data directories, only the operator can choose the survivor. */
+static void recover_name_inner(const char *folder)
+{
+    struct inner_search search = {.outer = folder};
+
+    (void)fs_system()->ops->list(fs_system(), folder, recover_note_inner, &search);
+    if (search.count == 1)
+        fprintf(stderr, "It contains the data directory %s. Did you mean that one?\n",
+                search.found);
+}
+
 int cmd_recover(int argc, char **argv)
 {
     static const struct argp argp = {options, recover_parse_option, "--data DIR", doc, NULL, NULL,
@@ -294,6 +327,8 @@ int cmd_recover(int argc, char **argv)
             (error == DECREE_IDENTITY && folder_has_saved_state(recover.layout.home)))
             folder_salvage_advise(recover.data, error_text);
         fprintf(stderr, "decree recover: %s\n", error_text);
+        if (error == DECREE_NOT_FOUND && recover.layout.first == NULL)
+            recover_name_inner(recover.data);
         if (error == DECREE_LOCKED)
             fprintf(stderr, "Only a stopped member can be recovered. Nothing has changed.\n");
         return exit_status(error);

@@ -19,8 +19,8 @@ void member_hint_certificates(FILE *stream, const char *name, const char *addres
 
     fprintf(
         stream,
-        "The member needs certificates for its host. For --certs, make its folder (with --renew if that exists) "
-        "and copy it there:\n  decree cert member %s %s\n",
+        "The member needs certificates for its host. If it has none yet, make its folder for --certs "
+        "(with --renew if that exists), and copy it there:\n  decree cert member %s %s\n",
         member_hint_cert_name(name),
         cluster_member_parse_address(&entry, address, error_text) == 0 ? entry.host : "HOST");
 }

@@ -180,7 +180,10 @@ void data_folder_log_other(const struct serve_options *options)
 {
     struct search search = {.options = options};
 
-    if (has_file(options->data_dir, "identity") || !begin_search(&search, options->given_dir))
+    /* A folder with a base has data before its member has an identity. */
+    if (has_file(options->data_dir, "identity") ||
+        has_file(options->data_dir, SNAPSHOT_BASE_NAME) ||
+        !begin_search(&search, options->given_dir))
         return;
     if (search_beside(&search) || search_above(&search))
         log_warn(options->logger, "other_data_found",

@@ -29,7 +29,7 @@ bool data_folder_awaits_members(const char *folder);
 /* Returns false if the folder does not know its members. The start reports a folder that cannot be read. */
 bool data_folder_read_members(const char *folder, struct folder_members *members);
 
-/* If the member's folder is new, and another one holds data that this same member could serve, logs where that is: it
+/* If the member's folder has no data, and another one holds data that this same member could serve, logs where that is: it
  * may have been started from another working directory. Folders beside it are searched, and those of the same name in
  * the directories above and in $HOME. */
 void data_folder_log_other(const struct serve_options *options);

@@ -508,6 +508,28 @@ static void commands_are_undecided_only_under_a_leader(void **state)
     assert_int_equal(vitals_undecided_ms(&vitals), 0);
 }
 
+static void a_member_gets_time_to_catch_up_after_a_full_disk(void **state)
+{
+    (void)state;
+    vitals = (struct vitals){.on_change = on_change};
+    vitals_init(&vitals, 100, 1000);
+    reading = (struct vitals_reading){
+        .has_leader = true, .has_quorum = true, .node.has_proposals = true, .is_disk_low = true};
+    pass(20, true, 1);
+    assert_true(vitals_disk_lacked_room(&vitals));
+    assert_in_range(reading.now_ms - vitals_undecided_ms(&vitals), 3000, 4000);
+    vitals.probe_ms = reading.now_ms;
+    reading.is_disk_full = true;
+    pass(100, true, 1);
+    reading.is_disk_low = reading.is_disk_full = false;
+    pass(20, true, 1);
+    assert_true(vitals_disk_was_full(&vitals) && vitals_disk_lacked_room(&vitals));
+    assert_int_equal(vitals_undecided_ms(&vitals), reading.now_ms);
+    pass(20, true, 1);
+    assert_false(vitals_disk_was_full(&vitals) || vitals_disk_lacked_room(&vitals));
+    assert_in_range(reading.now_ms - vitals_undecided_ms(&vitals), 3000, 4000);
+}
+
 static void an_election_gets_its_time_after_the_quorum_is_back(void **state)
 {
     (void)state;
@@ -610,6 +632,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_is_found_again_is_news_only_after_a_loss),
         cmocka_unit_test(an_ended_connection_is_a_break_but_a_pause_is_not),
         cmocka_unit_test(commands_are_undecided_only_under_a_leader),
+        cmocka_unit_test(a_member_gets_time_to_catch_up_after_a_full_disk),
         cmocka_unit_test(an_election_gets_its_time_after_the_quorum_is_back),
         cmocka_unit_test(a_replaced_connection_counts_only_while_heartbeats_pass),
         cmocka_unit_test(no_status_hides_that_all_puts_fail),

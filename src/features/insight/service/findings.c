@@ -117,7 +117,7 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
                                        .since_ms = vitals->leaderless_ms},
                      "%s knows no leader, although it reaches a quorum.", findings->self.text);
     else if (is_undecided && status->leader_id != 0 && status->catching_up == NULL &&
-             !status->is_disk_full)
+             !status->is_disk_full && !vitals_disk_was_full(vitals))
         findings_add(
             findings,
             &(struct finding){"undecided",
@@ -217,15 +217,17 @@ static void find_no_room(struct findings *findings, uint64_t self_id,
             &(struct finding){
                 "disk_full",
                 "Free space on that disk or enlarge it, but delete nothing in the data "
-                "folder. If another member still takes writes, you can instead delete keys "
-                "there, and run `decree compact --all`. The member then continues by itself.",
+                "folder. The member then continues by itself. Only if decree's own data fill "
+                "the disk, you can instead delete keys at a member that still takes writes, "
+                "and run `decree compact --all`.",
                 SEVERITY_CRITICAL, self_id, .since_ms = findings->insight->vitals.disk_waits_ms},
             "The disk of %s is full, so it cannot keep up with the cluster.", findings->self.text);
     else if (status->is_disk_low)
         findings_add(findings,
                      &(struct finding){
                          "disk_low",
-                         "Free space on that disk, or delete keys and run `decree compact --all`.",
+                         "Free space on that disk. If decree's own data fill it, you can instead "
+                         "delete keys and run `decree compact --all`.",
                          SEVERITY_CRITICAL, .subject = self_id},
                      "%s refuses writes that add data, because its disk is nearly full.",
                      findings->self.text);
@@ -397,6 +399,7 @@ void findings_judge(struct insight *insight, enum audience audience, bool with_w
                                        .since_ms = insight->vitals.leaders.series_ms},
                      "The leader has changed %u times within three minutes.", leaders);
     findings_of_upkeep(findings, &status);
+    findings_end_episodes(insight);
     findings_of_calls(findings);
     if (audience != AUDIENCE_ROOT)
         return;

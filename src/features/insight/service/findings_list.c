@@ -39,3 +39,28 @@ void findings_add(struct findings *findings, const struct finding *head, const c
     va_end(arguments);
     shown_copy(finding->text, sizeof(finding->text), text);
 }
+
+static bool is_of_free_space(const char *kind)
+{
+    return strcmp(kind, "disk_near") == 0 || strcmp(kind, "disk_low") == 0 ||
+           strcmp(kind, "disk_full") == 0;
+}
+
+static bool is_listed(const struct findings *findings, const char *kind)
+{
+    for (size_t i = 0; i < findings->count; i++)
+        if (strcmp(findings->list[i].kind, kind) == 0)
+            return true;
+    return false;
+}
+
+void findings_end_episodes(struct insight *insight)
+{
+    for (size_t i = 0; i < FINDINGS_MAX; i++) {
+        struct known_finding *known = &insight->known[i];
+
+        if (known->kind != NULL && is_of_free_space(known->kind) &&
+            !is_listed(&insight->findings, known->kind))
+            known->since_ms = 0;
+    }
+}

@@ -123,7 +123,9 @@ static void read_vitals(struct insight *insight, const struct backend_status *st
     const struct chronicle *chronicle;
     struct vitals_reading reading = {.now_ms = tasks_now_ms(insight->services->tasks),
                                      .has_leader = status->leader_id != 0,
-                                     .has_quorum = insight_quorum(backend, status).can_serve};
+                                     .has_quorum = insight_quorum(backend, status).can_serve,
+                                     .is_disk_low = status->is_disk_low,
+                                     .is_disk_full = status->is_disk_full};
 
     if (roster == NULL || !insight->port.read_node(backend, &reading.node))
         return;
@@ -314,6 +316,8 @@ static void follow_findings(struct insight *insight, uint64_t now_ms)
         if (known == NULL)
             continue;
         known->seen_ms = now_ms;
+        if (known->since_ms == 0)
+            known->since_ms = now_ms;
         if (known->recorded_ms == 0 && is_recorded(insight, finding) &&
             may_record(insight, finding->kind, now_ms)) {
             known->recorded_ms = now_ms;

@@ -49,8 +49,8 @@ struct findings {
 struct known_finding { /* one that was found lately */
     const char *kind;
     uint64_t subject, other;
-    uint64_t since_ms, seen_ms;
-    uint64_t recorded_ms; /* 0: it is not in the chronicle */
+    uint64_t since_ms, seen_ms; /* since_ms is 0 between two episodes. */
+    uint64_t recorded_ms;       /* 0: it is not in the chronicle */
 };
 
 struct quorum_view {
@@ -135,6 +135,9 @@ void findings_of_upkeep(struct findings *findings, const struct backend_status *
 __attribute__((format(printf, 3, 4))) void findings_add(struct findings *findings,
                                                         const struct finding *head,
                                                         const char *format, ...);
+
+/* A finding about free space that is not in the list has ended. If it returns, it has a new beginning. */
+void findings_end_episodes(struct insight *insight);
 
 /* Returns NULL if the member lacks the service. */
 static inline struct insight *insight_of(const struct services *services)

@@ -5,6 +5,7 @@
 #define STALL_MS 1500u /* between two readings */
 #define LATE_MS 450u   /* likewise; the peers' silence may then be this member's fault */
 #define SETTLE_MS 1000u
+#define ROOM_SETTLE_MS 5000u /* A lack of room still shows for so long after its end. */
 #define SYNCS_ENOUGH 5u
 #define LONG_SYNCS_MANY 3u
 
@@ -168,6 +169,29 @@ static void follow_disk(struct vitals *vitals, const struct node_figures *node, 
     judge_disk(vitals);
 }
 
+static bool is_unsettled(const struct vitals *vitals, uint64_t last_ms)
+{
+    return last_ms != 0 && vitals->now_ms - last_ms < ROOM_SETTLE_MS;
+}
+
+bool vitals_disk_was_full(const struct vitals *vitals)
+{
+    return is_unsettled(vitals, vitals->last_full_ms);
+}
+
+bool vitals_disk_lacked_room(const struct vitals *vitals)
+{
+    return is_unsettled(vitals, vitals->last_low_ms) || vitals_disk_was_full(vitals);
+}
+
+static void follow_room(struct vitals *vitals, const struct vitals_reading *reading)
+{
+    if (reading->is_disk_low)
+        vitals->last_low_ms = vitals->now_ms;
+    if (reading->is_disk_full)
+        vitals->last_full_ms = vitals->now_ms;
+}
+
 /* ---- the cluster ---- */
 
 static void follow_quorum(struct vitals *vitals, bool has_quorum)
@@ -212,11 +236,12 @@ bool vitals_election_is_overdue(const struct vitals *vitals)
            vitals->now_ms - vitals->last_quorumless_ms >= vitals->grace_ms;
 }
 
-/* An election or an own stall explains a wait, so the time begins again after it. */
+/* An election, an own stall or a full disk explains a wait, so the time begins again after it. */
 static void follow_decisions(struct vitals *vitals, const struct vitals_reading *reading)
 {
     bool is_explained = !reading->has_leader || vitals->now_ms < vitals->blind_until_ms ||
-                        reading->node.leader_changes != vitals->last.leader_changes;
+                        reading->node.leader_changes != vitals->last.leader_changes ||
+                        vitals_disk_was_full(vitals);
 
     if (!is_explained && reading->node.decided != vitals->last.decided)
         vitals->decided_ms = vitals->now_ms;
@@ -263,6 +288,7 @@ void vitals_take(struct vitals *vitals, const struct vitals_reading *reading)
     if (vitals->now_ms >= vitals->blind_until_ms)
         follow_quorum(vitals, reading->has_quorum);
     follow_leader(vitals, reading);
+    follow_room(vitals, reading);
     follow_decisions(vitals, reading);
     follow_disk(vitals, &reading->node, gap_ms >= STALL_MS);
     vitals->last = reading->node;

@@ -44,6 +44,7 @@ struct vitals_reading {
     uint32_t heard;                     /* a bit for each seat */
     uint32_t link_breaks[ROSTER_SEATS], link_replacements[ROSTER_SEATS];
     bool has_leader, has_quorum;
+    bool is_disk_low, is_disk_full;
     struct node_figures node;
 };
 
@@ -70,6 +71,8 @@ struct vitals {
     bool is_quorum_reported;
     bool was_led; /* it has had a leader, and has not reported its loss yet */
     uint64_t disk_slow_ms, disk_waits_ms; /* likewise */
+    /* These are the times of the last readings with a low and with a full disk. They are 0 if there was none. */
+    uint64_t last_low_ms, last_full_ms;
     /* Since this time, commands of this member have waited while no slot was decided. It is 0 if none waits. */
     uint64_t undecided_ms;
     /* The owner sets this to the time at which the oldest open probe began, and to 0 when a probe is decided. */
@@ -91,6 +94,12 @@ uint64_t vitals_undecided_ms(const struct vitals *vitals);
 
 /* Whether the member has had a quorum for long enough to elect a leader, and knows none. */
 bool vitals_election_is_overdue(const struct vitals *vitals);
+
+/* Returns true if the disk is full, or was so lately that the member may still be catching up. */
+bool vitals_disk_was_full(const struct vitals *vitals);
+
+/* Returns true if the disk is low or full, or was so lately that a measurement of its free space may be from that time. */
+bool vitals_disk_lacked_room(const struct vitals *vitals);
 
 struct disk_verdict vitals_disk(const struct vitals *vitals);
 
