@@ -11,7 +11,7 @@
 #include "migration/relay/migration_methods.h"
 #include "origins/service/paxoskv_methods.h"
 
-/* The store has room for one feature: see kv_extension.h. */
+/* The store can have only one extension; see kv_extension.h. */
 #define STORE_FEATURE(X) X(migration_extension)
 
 /* See service_feature.h. */

@@ -22,7 +22,8 @@ struct building {
     struct backup_folder folder;
     struct backup_moment moment;
     struct backup_store store;
-    struct byte_buffer annex[ANNEX_STREAMS]; /* the ordered log and the registers of the base */
+    /* These keep the ordered log and the registers from the base snapshot. */
+    struct byte_buffer annex[ANNEX_STREAMS];
     size_t annex_given[ANNEX_STREAMS];
     uint8_t portion[PORTION_BYTES];
 };
@@ -169,7 +170,7 @@ int backup_replace_folder(const char **file, const char *to, const char *scratch
         return 0;
     building->folder.path = *file;
     if (to == NULL && (backup_folder_list(&building->folder) != 0 || building->folder.count == 0))
-        return 0; /* some other folder, which the restore explains */
+        return 0; /* The folder is no backup, and the restore will report that. */
     (void)snprintf(target.path, sizeof(target.path), "%s/.decree-moment-XXXXXX", scratch);
     target.file = mkstemp(target.path);
     if (target.file < 0)

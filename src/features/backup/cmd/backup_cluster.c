@@ -8,8 +8,10 @@
 #include "backup_proof.h"
 #include "backup_text.h"
 
+/* A running follower gets this long to catch up, and is checked at each step. */
 #define AWAIT_MS 5000
 #define AWAIT_STEP_MS 200
+/* A backup whose last frame is older than this does not count as being followed. */
 #define FRESH_MS 10000
 
 static const char OTHER[] =

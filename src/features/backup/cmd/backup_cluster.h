@@ -12,7 +12,8 @@
 #include "client.h"
 
 struct cluster_match {
-    enum grpc_status code; /* the rest counts only with OK; else the client has the error */
+    /* The other fields are valid only if this is OK. Otherwise the client has the error text. */
+    enum grpc_status code;
 
     /* NULL if this is the backup's cluster. Otherwise it has the reason, which a message prints after the server's name. */
     const char *doubt;

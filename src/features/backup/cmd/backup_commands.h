@@ -6,13 +6,16 @@
 #include "client_options.h"
 
 struct backup_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     const char *command, *folder;
-    const char *second; /* the file of export; the prefix of changes and undo */
-    const char *to;     /* NULL: the latest moment */
+    /* The second argument is the file for `export`, and the prefix for `changes` and `undo`. */
+    const char *second;
+    const char *to; /* NULL: the latest moment */
     int64_t keep_ms, full_every_ms, age_ms_max;
-    int64_t first_revision, last_revision; /* of undo; 0: none is named */
-    uint64_t history; /* of these revisions: the number of one of its files; 0: any */
+    /* These are the revisions that `undo` reverts, or 0 if the user has named none. */
+    int64_t first_revision, last_revision;
+    /* The number of a file selects the history that has these revisions. 0 allows any history. */
+    uint64_t history;
     bool wants_deletions, is_dry_run, allows_other_cluster;
 };
 
@@ -25,8 +28,12 @@ int backup_verify(const struct backup_arguments *arguments);
 int backup_undo(const struct backup_arguments *arguments);
 int backup_export(const struct backup_arguments *arguments);
 
-/* If *file is a backup's folder, or `to` is not NULL: writes the snapshot of that moment to a file without a name in the folder
- * `scratch`, and sets *file to a path that opens it while the process lives. Returns 0, or an error with a sentence. */
+/*
+ * Lets a backup's folder be used in place of a snapshot file. If *file is such a folder, or `to` is
+ * not NULL, this writes the snapshot of that moment to a nameless file in the folder `scratch`. It
+ * then sets *file to a path that opens this file while the process lives. Returns 0, or an error
+ * with a sentence.
+ */
 int backup_replace_folder(const char **file, const char *to, const char *scratch, char *sentence);
 
 #endif

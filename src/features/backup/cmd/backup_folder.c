@@ -16,7 +16,8 @@
 
 #define LOCK_FILE "backup.lock"
 #define NAME_BYTES_MAX 64u
-#define MARK_READS 3 /* a read may meet the follower's write */
+/* The mark is read up to this many times, because a read may overlap with the follower's write. */
+#define MARK_READS 3
 
 /* The mark's file has the number 0, so that a copy in the order of names takes it first. */
 #define MARK_ENDING ".end"
@@ -55,7 +56,7 @@ static int folder_compare_numbers(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-/* Returns 0 for other files. */
+/* Returns the number in a file's name, or 0 if the name is not a number with this ending. */
 static uint64_t folder_number_of(const char *name, const char *ending)
 {
     uint64_t number = strtoull(name, NULL, 10);
@@ -213,7 +214,10 @@ bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_
     return found.bytes != full->bytes || memcmp(found.sum, full->sum, BACKUP_SUM_BYTES) != 0;
 }
 
-/* A snapshot that cannot be read keeps its moments, and whoever loads it learns the cause. */
+/*
+ * A snapshot that cannot be read still counts as present, so that the attempt to load it reports
+ * the cause.
+ */
 static bool folder_has_snapshot(void *folder, uint64_t number, const struct backup_full *full)
 {
     return !backup_folder_has_lost_snapshot(folder, number, full);
@@ -228,7 +232,7 @@ static int folder_read_file(struct backup_folder *folder, uint64_t number)
 
     if (error != 0)
         return folder->moments.chain_count == 0 && folder->last_errno == ENOENT
-                   ? 0 /* the follower has just trimmed it */
+                   ? 0 /* the follower has just deleted it */
                    : error;
     result = backup_moments_add(&folder->moments, &reader, number);
     if (result == BACKUP_VERSION)
@@ -277,7 +281,10 @@ int backup_folder_read_newest(struct backup_folder *folder)
     return error;
 }
 
-/* Only a follower of release 0.3.0 writes no mark, and that one writes no digests either. */
+/*
+ * Only a follower of release 0.3.0 writes no mark. It writes no digests either, so a missing mark
+ * is an error if the last frame has a digest.
+ */
 static int folder_check_mark(struct backup_folder *folder, const struct backup_place *end)
 {
     struct backup_path path = backup_path(folder->path, 0, MARK_ENDING);
@@ -335,7 +342,7 @@ bool backup_folder_has_mark(const struct backup_folder *folder)
     return folder_read_mark(folder, &mark) == 0;
 }
 
-/* Only a new file needs a sync, because a mark may be behind. */
+/* Only a new file needs a sync, because a mark is allowed to lag behind the changes. */
 bool backup_folder_write_mark(const struct backup_folder *folder, const struct backup_mark *mark)
 {
     int file = open(backup_path(folder->path, 0, MARK_ENDING).text, O_WRONLY | O_CREAT | O_CLOEXEC,

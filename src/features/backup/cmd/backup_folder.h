@@ -13,22 +13,24 @@
 #define BACKUP_CHANGES ".changes"
 #define BACKUP_SNAPSHOT ".snapshot"
 
-/* This stands in the place of an errno if a file can be read, but has wrong contents. */
+/* This code is returned instead of an errno if a file can be read, but has wrong contents. */
 #define BACKUP_WRONG (-1)
 
 struct backup_folder {
     const char *path;
-    uint64_t *numbers; /* of the files of changes, ascending */
+    uint64_t *numbers; /* These are the numbers of the files of changes, in ascending order. */
     size_t count, room;
-    uint64_t *snapshots; /* their numbers, in any order */
+    uint64_t *snapshots; /* These are the numbers of the snapshot files, in any order. */
     size_t snapshot_count, snapshot_room;
-    uint64_t last_snapshot;  /* the highest number of a snapshot; 0: none */
-    struct backup_mark mark; /* as it was before the listing */
-    int mark_fault;          /* 0, an errno, or BACKUP_WRONG */
+    uint64_t last_snapshot; /* the highest number of a snapshot; 0: none */
+    /* This is the end mark (backup_file.h), as it was before the files were listed. */
+    struct backup_mark mark;
+    int mark_fault; /* The result of reading the mark is 0, an errno, or BACKUP_WRONG. */
     struct backup_moments moments;
-    uint64_t damaged_file; /* the last one that is damaged; 0: none */
-    uint64_t torn_file;    /* the last one that continues a missing file or a lost end; 0: none */
-    int last_errno;        /* the cause of the last error IO */
+    uint64_t damaged_file; /* the number of the last damaged file; 0: none */
+    /* This is the last file whose predecessor is missing or has lost its end, or 0. */
+    uint64_t torn_file;
+    int last_errno; /* the cause of the last error IO */
     char sentence[SENTENCE_BYTES];
 };
 
@@ -47,11 +49,14 @@ void backup_folder_release(struct backup_folder *folder);
 int backup_folder_read(struct backup_folder *folder);
 int backup_folder_read_newest(struct backup_folder *folder);
 
-/* After a listing: fills the moments from the files with these numbers alone. */
+/* Fills the moments only from the files `first` to `last`. The folder must be listed already. */
 int backup_folder_read_between(struct backup_folder *folder, uint64_t first, uint64_t last);
 
-/* After a reading up to the last file: whether the folder still has its newest changes, and this moment is their last. Errors:
- * CORRUPT; IO; NOT_FOUND if the follower has begun anew, and has no full snapshot yet. */
+/*
+ * Checks that the folder still has its newest changes, and that `latest` is the last of them. The
+ * caller must have read up to the last file. Errors: CORRUPT; IO; NOT_FOUND if the follower has
+ * begun a new chain, and has no full snapshot yet.
+ */
 int backup_folder_check_end(struct backup_folder *folder, const struct backup_moment *latest);
 
 /* The highest number that a file has, or has had. */
@@ -66,7 +71,10 @@ int backup_folder_close_file(struct backup_folder *folder, uint64_t number,
 /* Gives the size of a snapshot file, and the SHA-256 at its end. Returns 0, an errno, or BACKUP_WRONG. */
 int backup_snapshot_identify(const char *path, struct backup_full *ret_full);
 
-/* Whether the snapshot with this number is missing, or has another size or sum. A file that cannot be read is not lost. */
+/*
+ * Returns true if the snapshot with this number is missing, or has another size or sum. A file that
+ * cannot be read does not count as lost.
+ */
 bool backup_folder_has_lost_snapshot(const struct backup_folder *folder, uint64_t number,
                                      const struct backup_full *full);
 
@@ -81,7 +89,7 @@ bool backup_folder_write_mark(const struct backup_folder *folder, const struct b
 int backup_folder_lock(struct backup_folder *folder, int *lock);
 bool backup_folder_is_followed(const struct backup_folder *folder);
 
-/* Whether the path still names this open file. */
+/* Returns true if the path still names this open file. */
 bool backup_path_names(const char *path, int file);
 
 #endif

@@ -30,17 +30,24 @@
 #include "exit_status.h"
 #include "fs_util.h"
 
+/* A stream may be silent for at least this long before the follower ends it. */
 #define SILENCE_MS 10000u
+/* The follower pauses this long after an error, or when all servers have failed. */
 #define RETRY_MS 500u
+/* The follower pauses this long before it tries the next server. */
 #define NEXT_SERVER_MS 20u
+/* The wait after a failed full snapshot doubles from the first time up to the second. */
 #define FULL_RETRY_MS_MIN 2000
 #define FULL_RETRY_MS_MAX 300000
-#define CHANGES_BYTES_MIN ((uint64_t)64 << 20) /* that make a new full snapshot worth its cost */
-#define REPEAT_MS 60000                        /* of a complaint */
+/* Below this many bytes of changes, their size alone makes no new full snapshot due. */
+#define CHANGES_BYTES_MIN ((uint64_t)64 << 20)
+/* A complaint is repeated at most this often. */
+#define REPEAT_MS 60000
+/* The follower prints its state at this interval. */
 #define REPORT_MS 600000
 #define KEPT_BYTES ((size_t)1 << 20)
 
-enum doubt { /* what a stream's first message leaves open */
+enum doubt { /* This says why the first message of a stream has not proved the member's history. */
              DOUBT_NONE = 0,
              DOUBT_DIGEST, /* the member needs the digest for its own compaction */
              DOUBT_HASH    /* the member knows no digests */
@@ -53,29 +60,34 @@ struct follower {
     struct byte_buffer out;
 
     uint64_t cluster_id; /* 0: the next stream begins a new chain */
-    uint64_t number;     /* of the newest file */
-    int file;            /* -1: the next message begins a new one */
+    uint64_t number;     /* the number of the newest file */
+    int file;            /* -1 if the next message begins a new file */
     struct backup_place written, whole, synced;
     int disk_error; /* an errno */
     int lock;
     struct backup_mark mark; /* what the folder's mark should say */
-    bool is_marked;          /* it says that */
-    bool has_entries;        /* behind the mark */
+    bool is_marked;          /* The folder's mark is up to date. */
+    bool has_entries;        /* Entries were written after the mark. */
     bool is_tentative;   /* this process has begun the chain, and has no full snapshot for it yet */
-    bool has_lost_files; /* or damaged ones; the folder's sentence is the reason */
+    bool has_lost_files; /* Files are lost or damaged, and the folder's sentence says how. */
 
     enum doubt doubt;
-    int64_t member_compacted;   /* with DOUBT_DIGEST */
-    uint64_t proven_connection; /* counts only for a member that knows no digests */
+    int64_t member_compacted; /* With DOUBT_DIGEST, this is the member's compacted revision. */
+    /* The history was proved on this connection. That matters only for a member without digests. */
+    uint64_t proven_connection;
 
     struct full_job job;
-    int64_t job_revision_max; /* the job's snapshot is of the chain's history only up to here */
-    struct backup_base base;  /* the newest; of this file if it has its number */
-    int64_t first_revision;   /* that the chain can restore; 0: none yet */
-    int64_t copy_ms;          /* the time of the newest moment that can be restored; 0: none */
-    int64_t clock_offset_ms;  /* at most the member's clock plus this is the steady clock here */
+    /* The job's snapshot is known to share the chain's history only up to this revision. */
+    int64_t job_revision_max;
+    /* This is the newest snapshot. It belongs to the newest file if their numbers match. */
+    struct backup_base base;
+    int64_t first_revision; /* the first revision that the chain can restore; 0: none yet */
+    int64_t copy_ms;        /* the time of the newest moment that can be restored; 0: none */
+    /* The member's clock plus this offset is an upper bound of the monotonic clock here. */
+    int64_t clock_offset_ms;
     bool has_message, is_announced, has_ever_followed, has_told_refusal, has_retention, has_scrub;
-    int64_t base_at_ms, full_at_ms, full_retry_ms, report_at_ms, complain_at_ms; /* steady */
+    /* These are times of the monotonic clock, except for the interval full_retry_ms. */
+    int64_t base_at_ms, full_at_ms, full_retry_ms, report_at_ms, complain_at_ms;
 };
 
 static struct backup_path follower_path(const struct follower *follower, const char *ending)
@@ -163,7 +175,9 @@ static bool follower_append(struct follower *follower, const struct backup_frame
     return true;
 }
 
-/* Comes after a sync. A mark that cannot be written is only behind, so that is no error. */
+/*
+ * Updates the mark after a sync. If it cannot be written, it only lags behind, which is no error.
+ */
 static void follower_mark(struct follower *follower)
 {
     const struct backup_place *synced = &follower->synced;
@@ -198,7 +212,10 @@ static uint64_t follower_find_loss(const struct follower *follower)
     return 0;
 }
 
-/* Comes before a write, which would hide a cut. Returns false if the chain must end. */
+/*
+ * Checks the files before a write, because the write would hide that somebody has truncated the
+ * file. Returns false if the chain must end.
+ */
 static bool follower_has_its_changes(struct follower *follower)
 {
     struct backup_folder *folder = &follower->folder;
@@ -300,8 +317,11 @@ static void follower_begin_full(struct follower *follower)
         follower_postpone_full(follower);
 }
 
-/* Comes after a whole frame, and repeats its position. A digest proves nothing beyond its revision. So a snapshot is named only when
- * the changes have reached it, and only if no stream has ended before that. */
+/*
+ * Writes the frame that confirms a finished snapshot. It follows a whole frame, and repeats that
+ * frame's position. A digest proves nothing beyond its revision. So a snapshot is confirmed only
+ * when the changes have reached its revision, and only if no stream has ended before that.
+ */
 static bool follower_name_full(struct follower *follower, struct backup_frame frame)
 {
     const struct backup_full *full = &follower->job.full;
@@ -337,7 +357,10 @@ static bool follower_name_full(struct follower *follower, struct backup_frame fr
     return true;
 }
 
-/* A snapshot too many does no harm, so either clock makes one due, and so does a date that has gone back. */
+/*
+ * An extra snapshot does no harm. So one is due if the wall clock or the monotonic clock says so,
+ * and also if the date has gone back.
+ */
 static bool follower_is_full_due(const struct follower *follower)
 {
     int64_t every_ms = follower->arguments->full_every_ms;
@@ -351,8 +374,11 @@ static bool follower_is_full_due(const struct follower *follower)
 
 /* ---- messages ---- */
 
-/* The time at which the member has made the message, by the clock here. The quickest message so far gives the offset, so a pause
- * of this process shifts no change to a later time. The offset may grow by 1 ms a second, for clocks of different speeds. */
+/*
+ * Returns the time at which the member has made the message, by the local clock. The quickest
+ * message so far gives the offset between the clocks, so a pause of this process shifts no change
+ * to a later time. The offset may grow by 1 ms a second, because clocks drift.
+ */
 static int64_t follower_time_of(struct follower *follower, const Decree__V1__BackupChanges *changes)
 {
     int64_t offset_ms = backup_steady_ms() - (int64_t)(changes->clock_ms & (UINT64_MAX >> 2)),
@@ -577,7 +603,10 @@ static void follower_await_lock(struct follower *follower)
     }
 }
 
-/* Once it has followed, it outlasts every error. Before, it ends if all servers refuse it. */
+/*
+ * Once the follower has followed the cluster, it retries after every error. Until then, it ends if
+ * all servers refuse it.
+ */
 static int follower_run(struct follower *follower)
 {
     size_t servers = client_endpoint_count(follower->client), failures = 0, refusals = 0;
@@ -625,7 +654,10 @@ static int follower_read_folder(struct follower *follower)
     }
 }
 
-/* After a newest file that is damaged or missing, a new chain begins. One that has lost its end gets these changes again. */
+/*
+ * If the newest file is damaged or missing, a new chain begins. If it has only lost its end, the
+ * follower fetches those changes again.
+ */
 static int follower_resume(struct follower *follower)
 {
     const struct backup_moments *moments = &follower->folder.moments;

@@ -13,6 +13,7 @@
 #include "snapshot_annex.h"
 #include "snapshot_target.h"
 
+/* A snapshot fails if its server is silent for this long. */
 #define SILENCE_MS 60000u
 
 struct full_saving {

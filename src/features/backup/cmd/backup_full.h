@@ -15,24 +15,27 @@ struct full_job {
     uint64_t cluster_id;
     int64_t revision_min;
 
-    bool is_running; /* until full_job_end() */
+    bool is_running; /* It stays true until full_job_end(). */
     pthread_t thread;
     struct client *client;
-    uint64_t connection; /* over which the snapshot has come */
+    uint64_t connection; /* This numbers the connection over which the snapshot has come. */
     atomic_bool is_cancelled, is_done;
     bool is_saved;
     struct backup_full full;
 };
 
-/* A failure, now or later, is explained on standard error. */
+/* Starts the thread. Any failure, now or later, is explained on standard error. */
 bool full_job_start(struct full_job *job, const struct client_settings *settings,
                     const char *endpoint);
 
-/* Waits for the thread. Returns true if the file is saved, and its server has the history of `end`, a frame at or after the
- * snapshot's revision. Otherwise, or if `end` is NULL, no file stays. */
+/*
+ * Waits for the thread. Returns true if the snapshot is saved, and its server has the same history
+ * as the backup up to `end`, which is a frame at or after the snapshot's revision. Otherwise, or if
+ * `end` is NULL, the file is deleted.
+ */
 bool full_job_end(struct full_job *job, const struct backup_place *end);
 
-/* Ends a job that may run, and deletes its file. */
+/* Stops the job if it runs, and deletes its file. */
 void full_job_cancel(struct full_job *job);
 
 #endif

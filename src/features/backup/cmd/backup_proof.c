@@ -9,9 +9,13 @@
 #include "backup_store.h"
 #include "client_backup.h"
 
-/* The server reads its whole store for the hash. It gets this time, and as much as a slow disk needs for the backup's size. */
+/*
+ * The server reads its whole store for the hash. So the timeout is HASH_MS_MIN plus the time that a
+ * slow disk needs for the backup's size.
+ */
 #define HASH_MS_MIN 30000u
 #define HASH_BYTES_PER_MS 4000u
+/* A member gets this long to answer whether it has the backup's history. */
 #define ANSWER_MS 10000u
 
 static bool proof_take_answer(void *context, const Decree__V1__BackupChanges *changes)

@@ -16,18 +16,27 @@
 #include "client.h"
 
 struct history_answer {
-    enum grpc_status
-        code; /* OK; ABORTED: another history; OUT_OF_RANGE: compacted beyond `end`; or another error of the client */
+    /*
+     * The code is OK, ABORTED if the member has another history, OUT_OF_RANGE if it has compacted
+     * beyond `end`, or another error of the client.
+     */
+    enum grpc_status code;
     bool compares_digests, is_proven;
     int64_t compacted;
     uint64_t connection; /* see client_connection_number() */
 };
 
-/* Opens a stream from `end`, and ends it at its first message. It needs root's rights. */
+/*
+ * Asks a member whether it has the backup's history up to `end`. It opens a stream from there, and
+ * ends it at the first message. The call needs root's rights.
+ */
 struct history_answer backup_ask_history(struct client *client, uint64_t cluster_id,
                                          const struct backup_place *end);
 
-/* Gives `end` the digest for this compaction. After an error the chain must end, and the folder's sentence says why. */
+/*
+ * Recomputes the digest in `end` for a store that is compacted at this revision. After an error the
+ * follower must begin a new chain, and the folder's sentence says why.
+ */
 int backup_renew_digest(struct backup_folder *folder, struct backup_place *end, int64_t compacted);
 
 enum proof_result {
@@ -36,7 +45,10 @@ enum proof_result {
     PROOF_UNANSWERED /* the client has the error, and has moved on to its next server */
 };
 
-/* Asks the server that has answered the client last. *ret_code is the status of that call, if the result is PROOF_UNANSWERED. */
+/*
+ * Compares the hash of the restored backup with that of the server that has answered the client
+ * last. *ret_code is the status of that call, if the result is PROOF_UNANSWERED.
+ */
 enum proof_result backup_compare_hashes(struct backup_folder *folder,
                                         const struct backup_place *end, struct client *client,
                                         enum grpc_status *ret_code);

@@ -150,7 +150,7 @@ int backup_list(const struct backup_arguments *arguments)
 struct changes_table {
     const struct backup_arguments *arguments;
     bool has_heading;
-    uint64_t history; /* of the last line */
+    uint64_t history; /* the history of the last printed line */
 };
 
 static bool changes_print_line(void *context, const struct backup_revision *line)

@@ -12,15 +12,20 @@
 #include "backup_text.h"
 #include "thread_util.h"
 
-#define LOOK_MS_MIN 500 /* between two looks at the folder */
+/* The thread waits at least this long between two scans of the folder. */
+#define LOOK_MS_MIN 500
+/* The thread scans the folder again after this time at the latest. */
 #define LOOK_MS_MAX 10000
-#define UNREAD_RETRY_MS 60000 /* after an error that says nothing about the contents */
-#define RETRY_MS 3600000      /* before a snapshot that has failed its test gets another one */
+/* The thread retries this long after an error that says nothing about a file's contents. */
+#define UNREAD_RETRY_MS 60000
+/* A snapshot that has failed its test restore is tested again after this time. */
+#define RETRY_MS 3600000
 
 struct aged_snapshot {
     uint64_t file;
     struct backup_full full;
-    int64_t due_ms; /* by the steady clock: when it may replace the files before it */
+    /* From this time of the monotonic clock on, the files before the snapshot may be deleted. */
+    int64_t due_ms;
 };
 
 struct retention {
@@ -30,7 +35,10 @@ struct retention {
     size_t count;
 };
 
-/* A snapshot that is new, or was taken again, has no age yet. Only the first look has read the moments. */
+/*
+ * A snapshot that is new, or was taken again, starts with the age 0. Only the first scan of the
+ * folder has read the moments, which give older snapshots their ages.
+ */
 static int64_t retention_due_ms(const struct retention *retention, const struct aged_snapshot *seen)
 {
     const struct backup_moments *moments = &retention->folder.moments;
@@ -77,7 +85,10 @@ static bool retention_look(struct retention *retention)
     return true;
 }
 
-/* Restores from a snapshot and the changes up to the next one. NOT_FOUND: no frame has confirmed it, maybe not yet. */
+/*
+ * Restores from a snapshot and the changes up to the next one. Returns NOT_FOUND if no frame has
+ * confirmed the snapshot so far.
+ */
 static int retention_test(struct retention *retention, size_t index)
 {
     struct backup_folder *folder = &retention->folder;
@@ -97,7 +108,7 @@ static int retention_test(struct retention *retention, size_t index)
     return backup_store_try(folder, &moment);
 }
 
-/* The oldest files go first, so that a kill leaves a whole backup. */
+/* The oldest files are deleted first, so that the backup stays usable if the process is killed. */
 static void retention_delete_before(const struct backup_folder *folder, uint64_t first_kept)
 {
     for (uint64_t number = folder->numbers[0]; number < first_kept; number++) {

@@ -11,7 +11,7 @@ struct revision_walk {
     backup_revision_take *take;
     void *context;
     bool is_stopped;
-    uint64_t last_sum;           /* of the file before */
+    uint64_t last_sum;           /* the last checksum of the previous file */
     struct backup_revision open; /* the revision whose changes are being counted */
 };
 

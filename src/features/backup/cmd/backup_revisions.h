@@ -7,7 +7,8 @@
 
 struct backup_revision {
     int64_t revision, time_ms;
-    bool is_late; /* the follower has only fetched it at that time */
+    /* The change is older than time_ms, which is only the time when the follower fetched it. */
+    bool is_late;
     uint64_t puts, deletions;
     struct byte_buffer first_key;
     uint64_t file;    /* the number of its file of changes */

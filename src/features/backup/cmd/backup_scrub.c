@@ -24,9 +24,9 @@
 
 struct scrubber {
     struct backup_folder folder;
-    uint64_t *faulty; /* the numbers that the last round has found */
+    uint64_t *faulty; /* the numbers of the faulty files in the last round */
     size_t faulty_count;
-    atomic_uint_fast64_t fault; /* for the follower */
+    atomic_uint_fast64_t fault; /* backup_scrub_take_fault() passes this to the follower. */
     uint8_t portion[PORTION_BYTES];
 };
 
@@ -128,7 +128,10 @@ static void scrub_report(struct scrubber *scrubber, uint64_t number, const char 
         atomic_store(&scrubber->fault, number);
 }
 
-/* Returns false after a fault. *header is that of the file after this one at first, and then that of this one. */
+/*
+ * Checks both files with this number, and returns false after a fault. On entry *header is the
+ * header of the next file, and on return that of this one.
+ */
 static bool scrub_files(struct scrubber *scrubber, uint64_t number, struct backup_header *header)
 {
     struct backup_folder *folder = &scrubber->folder;
@@ -136,7 +139,10 @@ static bool scrub_files(struct scrubber *scrubber, uint64_t number, struct backu
     const char *ending = BACKUP_CHANGES;
     int fault = scrub_changes(folder, number, &next, header);
 
-    /* The follower may have cut the file back and continued it under the first reading. */
+    /*
+     * The follower may have truncated and continued the file during the first reading, so a fault
+     * is checked twice.
+     */
     if (is_fault_of_file(fault))
         fault = scrub_changes(folder, number, &next, header);
     if (!is_fault_of_file(fault)) {

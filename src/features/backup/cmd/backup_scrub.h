@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* backup_scrub.h -- reads all files of a backup again and again, on a thread of the follower, to find those that have rotted.
+/* backup_scrub.h -- reads all files of a backup again and again, on a thread of the follower, to
+ * find damage on the disk.
  *
  * A round checks every checksum, the newest files first, and names each newly faulty file on standard error. The pause after a round
  * is a hundred times as long as the round, but between ten seconds and a day. The first round begins at once.

@@ -11,7 +11,8 @@
 
 #include "backup_text.h"
 
-#define AWAIT_MS 3000 /* for the follower to confirm a moment of just now */
+/* A command waits this long for the follower to confirm a very recent moment. */
+#define AWAIT_MS 3000
 #define AWAIT_STEP_MS 500
 
 static pthread_mutex_t one_store = PTHREAD_MUTEX_INITIALIZER;

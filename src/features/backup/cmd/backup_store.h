@@ -7,12 +7,17 @@
 #include "backup_folder.h"
 #include "file_store.h"
 
-/* Reads the folder, and finds the moment of a value of --to; NULL is the latest. Errors: INVALID, CORRUPT, and those of reading. */
+/*
+ * Reads the folder, and finds the moment that the value of --to names. NULL means the latest one.
+ * Errors: INVALID, CORRUPT, and those of reading.
+ */
 int backup_moment_find(struct backup_folder *folder, const char *to,
                        struct backup_moment *ret_moment);
 
-/* The same for the latest moment of a folder that is read already. Errors: those of backup_folder_check_end(), and NOT_FOUND if
- * there is no complete copy. */
+/*
+ * Finds the latest moment of a folder that is read already. Errors: those of
+ * backup_folder_check_end(), and NOT_FOUND if there is no complete copy.
+ */
 int backup_moment_latest(struct backup_folder *folder, struct backup_moment *ret_moment);
 
 /* A process has one open store at a time, because each may take its whole budget of memory. Another thread waits in the load. */
@@ -21,11 +26,16 @@ struct backup_store {
     /* The owner may set this after the load. The replay then leaves out the compactions. */
     bool keeps_history;
     bool drops_values;
-    uint64_t stand_ins; /* see change_replay_end() */
+    /* This counts the leases whose time is unknown; see REPLAY_STAND_IN_SECONDS. */
+    uint64_t stand_ins;
 };
 
-/* The load gives the store of the moment's snapshot, and the replay takes it to the moment. The open does both. The store needs a
- * close after an error too. near: as for file_store_open(); NULL is the snapshot. Errors: CORRUPT, VERSION, IO, NOMEM. */
+/*
+ * backup_store_load() loads the snapshot on which the moment is based, and backup_store_replay()
+ * applies the changes up to the moment. backup_store_open() does both. The store needs a close
+ * after an error too. `near` is passed to file_store_open(), and NULL means the snapshot's path.
+ * Errors: CORRUPT, VERSION, IO, NOMEM.
+ */
 int backup_store_load(struct backup_store *store, struct backup_folder *folder,
                       const struct backup_moment *moment, const char *near);
 int backup_store_replay(struct backup_store *store, struct backup_folder *folder,

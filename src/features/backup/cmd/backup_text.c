@@ -159,7 +159,7 @@ static bool take_clock(const char **text, struct tm *fields, int *ret_ms)
     return true;
 }
 
-/* Z, +02:00, +0200 or +02, up to the end. */
+/* Reads a time zone such as Z, +02:00, +0200 or +02, which must end the text. */
 static bool read_zone(const char *text, int *ret_seconds)
 {
     int sign, hours, minutes = 0;
@@ -211,7 +211,7 @@ static const char *find_local(const struct tm *fields, time_t *ret_seconds)
     return count == 1 ? NULL : "there is no such time";
 }
 
-/* A time of day is one of today. With a zone, that is the day which it is in that zone. */
+/* Fills in today's date for a time of day. If a zone is given, it takes the date in that zone. */
 static bool fill_today(struct tm *fields, int64_t now_ms, const int *zone_seconds)
 {
     time_t seconds = (time_t)(now_ms / 1000 + (zone_seconds != NULL ? *zone_seconds : 0));

@@ -9,8 +9,8 @@ struct backup_text {
     char text[96];
 };
 
-int64_t backup_now_ms(void);    /* since 1970 */
-int64_t backup_steady_ms(void); /* since some moment; nobody can set this clock */
+int64_t backup_now_ms(void);    /* milliseconds since 1970 */
+int64_t backup_steady_ms(void); /* reads the monotonic clock */
 
 /* Reads "7d", "1d12h" or "90s". */
 bool backup_duration_parse(const char *text, int64_t *ret_ms);
@@ -22,7 +22,9 @@ const char *backup_wish_parse(const char *text, int64_t now_ms, struct backup_wi
 bool backup_revisions_parse(const char *text, int64_t *ret_first, int64_t *ret_last,
                             uint64_t *ret_history);
 
-/* The first two give values for --to. The time is local, as RFC 3339 with milliseconds. */
+/*
+ * The first two return texts that --to accepts. The time is local, in RFC 3339 with milliseconds.
+ */
 struct backup_text backup_time_text(int64_t time_ms);
 struct backup_text backup_moment_text(const struct backup_moment *moment);
 struct backup_text backup_age_text(int64_t age_ms);

@@ -22,7 +22,8 @@
 #include "output_finish.h"
 #include "put_back.h"
 
-#define OFFERS_MAX 8u /* deletions that a refusal lists */
+/* A refusal lists at most this many deletions to choose from. */
+#define OFFERS_MAX 8u
 
 struct deletion {
     int64_t revision, time_ms;
@@ -34,10 +35,12 @@ struct undo {
     struct backup_folder folder;
     struct client *client;
 
-    struct deletion largest[OFFERS_MAX]; /* of all with the prefix, the largest first */
+    /* These are the largest deletions of keys with the prefix, in descending order. */
+    struct deletion largest[OFFERS_MAX];
     uint64_t deletion_count;
-    struct deletion first, last; /* of those to undo; revision 0: none */
-    bool is_ambiguous;           /* these are in several histories */
+    /* These are the first and the last deletion to undo. Their revision is 0 if there is none. */
+    struct deletion first, last;
+    bool is_ambiguous; /* The deletions to undo are in several histories. */
     struct cluster_match match;
 
     struct backup_moment moment;
@@ -96,7 +99,10 @@ static bool undo_take_revision(void *context, const struct backup_revision *revi
     return true;
 }
 
-/* Returns NULL if the user's words, or the lack of any other candidate, leave no doubt about the deletion. */
+/*
+ * Returns why it is unclear which deletion to undo. Returns NULL if the user has named one, or if
+ * there is no other candidate.
+ */
 static const char *undo_doubt(const struct undo *undo)
 {
     const struct backup_folder *folder = &undo->folder;
@@ -149,7 +155,7 @@ static int undo_refuse_choice(const struct undo *undo)
 
 /* ---- their keys and values ---- */
 
-/* The moment has the last deletion, and a snapshot from before the first one. */
+/* Finds the moment of the last deletion, with a base snapshot from before the first one. */
 static int undo_find_moment(struct undo *undo)
 {
     struct backup_folder *folder = &undo->folder;
@@ -215,7 +221,7 @@ static int undo_compare_keys(const struct kv_pair *a, const struct kv_pair *b)
     return order != 0 ? order : (a->key.size > b->key.size) - (a->key.size < b->key.size);
 }
 
-/* By key, and the newest value first. */
+/* Sorts by key, and within a key the newest value first. */
 static int undo_compare_pairs(const void *left, const void *right)
 {
     const struct kv_pair *a = left, *b = right;
@@ -363,7 +369,8 @@ static int undo_check_cluster(struct undo *undo)
 static int undo_choose(struct undo *undo)
 {
     const struct backup_arguments *arguments = undo->arguments;
-    struct backup_folder walked = {.path = arguments->folder}; /* a walk would forget the chains */
+    /* The walk gets its own struct, because it would reset the chains that were read. */
+    struct backup_folder walked = {.path = arguments->folder};
     int error;
 
     if (arguments->to != NULL) {

@@ -20,9 +20,9 @@
 struct verifier {
     const char *command;
     bool is_quiet;
-    int error; /* CORRUPT if anything is damaged; else the first one */
+    int error; /* This is CORRUPT if anything is damaged, and otherwise the first error. */
     struct backup_folder folder;
-    bool expects_sum; /* of the next snapshot, from the changes before it */
+    bool expects_sum; /* The changes have given the sum that the next snapshot must have. */
     uint64_t sum;
 };
 
@@ -111,7 +111,10 @@ static void verify_missing(struct verifier *verifier, uint64_t number, const cha
                                          backup_path(folder->path, number, ending).text));
 }
 
-/* No restore reads a snapshot that no frame names. The follower may be about to name it, or to delete it. */
+/*
+ * Checks a snapshot that no frame has confirmed. No restore reads such a file, and the follower may
+ * be about to confirm or delete it.
+ */
 static void verify_unnamed(struct verifier *verifier, uint64_t number)
 {
     struct backup_folder *folder = &verifier->folder;

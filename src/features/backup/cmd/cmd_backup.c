@@ -167,7 +167,7 @@ static const struct backup_part parts[] = {
 #define PART_COUNT (sizeof(parts) / sizeof(parts[0]))
 
 struct backup_line {
-    struct backup_arguments arguments; /* first: see command_line_default() */
+    struct backup_arguments arguments; /* This field must be first; see command_line_default(). */
     const struct backup_part *part;
 };
 

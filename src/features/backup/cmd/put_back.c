@@ -109,7 +109,10 @@ static enum grpc_status put_batch(struct put_back *back, const struct kv_pair *p
     return GRPC_OK;
 }
 
-/* A lease may end between its look-up and the put, and a server may have lower limits. Such a request has changed nothing. */
+/*
+ * A request can fail because of one pair: a lease may end between its look-up and the put, and a
+ * server may have lower limits. Such a request has changed nothing.
+ */
 static bool put_is_about_a_pair(const struct put_back *back, enum grpc_status code)
 {
     return (code == GRPC_NOT_FOUND || code == GRPC_INVALID_ARGUMENT) &&

@@ -11,10 +11,11 @@
 #include "kv.h"
 
 enum put_fate {
-    PUT_DONE = 1,    /* in a dry run: it would be */
+    PUT_DONE = 1,    /* The key was put back, or would be in a dry run. */
     PUT_EXISTS,      /* the key was written again */
-    PUT_LEASE_ENDED, /* so the key would be gone anyway */
-    PUT_REFUSED      /* the client has the error, such as a value that is too large for a txn */
+    PUT_LEASE_ENDED, /* The key's lease has ended, so the key would be gone anyway. */
+    /* The server refused the put, for example as too large. The client has the error. */
+    PUT_REFUSED
 };
 
 struct put_back {
@@ -23,11 +24,14 @@ struct put_back {
     void (*report)(void *context, const struct kv_pair *pair, enum put_fate fate);
     void *context;
 
-    int64_t known_lease; /* the last one that was looked up; 0: none */
+    int64_t known_lease; /* This caches the last lease that was looked up, or is 0. */
     bool lease_lives;
 };
 
-/* Reports the pairs in their order. After an error, those without a report may be written or not. */
+/*
+ * Puts the pairs back, and calls `report` for each in their order. After an error, a pair without a
+ * report may or may not be written.
+ */
 enum grpc_status put_back_pairs(struct put_back *back, const struct kv_pair *pairs, size_t count);
 
 #endif

@@ -12,7 +12,10 @@
 #define HEAD_BYTES 44u
 #define CHECKSUM_BYTES 8u
 #define FLAGS_ALL 31u
-#define PORTION_BYTES ((size_t)1 << 20) /* memory is asked for only as bytes come */
+/*
+ * The buffer grows by this much at a time, so a wrong size in the file cannot allocate much memory.
+ */
+#define PORTION_BYTES ((size_t)1 << 20)
 #define NUMBER_MAX (INT64_C(1) << 61)
 
 /* ---- writing ---- */
@@ -136,7 +139,10 @@ static enum backup_read backup_fill(struct backup_reader *reader, uint64_t size)
     return BACKUP_READ;
 }
 
-/* For bytes in the buffer that fail their check. They are no damage if the file has only zeros from their last 8 on. */
+/*
+ * Judges a buffer that has failed its check. It is no damage if the file has only zeros from the
+ * buffer's last 8 bytes on, which a loss of power can leave.
+ */
 static enum backup_read backup_judge_rest(struct backup_reader *reader)
 {
     struct byte_buffer *buffer = &reader->buffer;

@@ -26,8 +26,8 @@
  *     44     body: entries of the feed. With BACKUP_FULL: the snapshot's revision and size with 8 bytes each, and its SHA-256
  *         8  checksum of the frame up to here, seeded with the checksum before it
  *
- * Only what ends with a whole frame counts. A kill or a full disk may leave a part of a frame behind that, and a loss of power
- * may leave zeros. Anything else is damage.
+ * A file counts only up to its last whole frame. A kill or a full disk may leave a part of a frame
+ * behind that, and a loss of power may leave zeros. Anything else is damage.
  *
  * MARK. A file that has lost its end looks like one whose writer was killed, so the mark says what was durable. It is written in
  * place after the sync of the changes. It may be behind them, and a mark with a wrong checksum counts as none.
@@ -49,11 +49,12 @@
 #define BACKUP_FULL_BYTES (16u + BACKUP_SUM_BYTES)
 
 enum backup_flag {
-    BACKUP_WHOLE = 1, /* with the next: as in struct feed_position */
+    BACKUP_WHOLE = 1, /* This flag and the next are is_whole and is_late of struct feed_position. */
     BACKUP_LATE = 2,
     BACKUP_CHECKED = 4, /* a quorum has confirmed that the backup is up to date; only with WHOLE */
-    BACKUP_FIRST = 8,   /* of its stream */
-    BACKUP_FULL = 16    /* it names the file's snapshot; only with WHOLE */
+    BACKUP_FIRST = 8,   /* The frame is the first of its stream. */
+    /* The frame confirms the snapshot with this file's number. It also has WHOLE. */
+    BACKUP_FULL = 16
 };
 
 struct backup_header {
@@ -73,7 +74,7 @@ struct backup_full {
     uint8_t sum[BACKUP_SUM_BYTES];
 };
 
-struct backup_mark { /* all zero: none */
+struct backup_mark { /* all zero if there is no mark */
     uint64_t file, end;
     int64_t revision;
 };
@@ -81,7 +82,7 @@ struct backup_mark { /* all zero: none */
 void backup_mark_write(uint8_t bytes[static BACKUP_MARK_BYTES], const struct backup_mark *mark);
 struct backup_mark backup_mark_read(const uint8_t bytes[static BACKUP_MARK_BYTES]);
 
-/* They append, and return the checksum that seeds the next frame. */
+/* Both append to `out`, and return the checksum that seeds the next frame. */
 uint64_t backup_header_write(struct byte_buffer *out, const struct backup_header *header);
 uint64_t backup_frame_write(struct byte_buffer *out, const struct backup_frame *frame,
                             uint64_t seed);
@@ -93,22 +94,26 @@ struct backup_full backup_full_read(const struct backup_frame *frame);
 
 enum backup_read {
     BACKUP_READ = 0,
-    BACKUP_END, /* also of a file that was cut off */
+    BACKUP_END, /* The file has ended, perhaps in the middle of a frame. */
     BACKUP_DAMAGED,
-    BACKUP_VERSION, /* of a later release */
+    BACKUP_VERSION, /* A later release has written the file. */
     BACKUP_NO_MEMORY
 };
 
 struct backup_reader {
     void *context;
-    size_t (*read)(void *context, uint8_t *data, size_t size); /* gives fewer only at the end */
-    uint64_t end, sum;                                         /* of what was read last */
-    struct byte_buffer buffer;                                 /* the owner releases it */
+    /* This function returns fewer bytes than `size` only at the end of the file. */
+    size_t (*read)(void *context, uint8_t *data, size_t size);
+    /* These are the end offset and the checksum of the last header or frame that was read. */
+    uint64_t end, sum;
+    struct byte_buffer buffer; /* the owner releases it */
 };
 
 enum backup_read backup_read_header(struct backup_reader *reader, struct backup_header *ret_header);
 
-/* The body is valid until the next call. Its entries can be read. */
+/*
+ * Reads the next frame. Its body is valid until the next call, and consists of well-formed entries.
+ */
 enum backup_read backup_read_frame(struct backup_reader *reader, struct backup_frame *ret_frame);
 
 #endif

@@ -6,9 +6,12 @@
 
 #include "array.h"
 
-#define CHECK_MS 1000            /* between the checked frames of a stream, at least */
-#define CHECKS_APART_MS_MAX 5000 /* within a span */
-#define STREAMS_APART_MS_MAX 250 /* the follower opens a new stream for each file */
+/* A stream has at most one checked frame in this time. */
+#define CHECK_MS 1000
+/* A longer gap between two checked frames ends a span. */
+#define CHECKS_APART_MS_MAX 5000
+/* The follower opens a new stream for each file, so a span continues across this short a gap. */
+#define STREAMS_APART_MS_MAX 250
 
 void backup_moments_release(struct backup_moments *moments)
 {
@@ -37,7 +40,7 @@ static bool moments_add_base(struct backup_moments *moments, const struct backup
         return true;
     }
     if (moments->lost_base == file)
-        moments->lost_base = 0; /* the follower has taken it again */
+        moments->lost_base = 0; /* The follower has taken the snapshot again. */
     if (!ARRAY_RESERVE(moments->bases, moments->base_room, moments->base_count + 1, 8))
         return false;
     moments->bases[moments->base_count++] = base;
@@ -89,7 +92,7 @@ static void moments_count_time(struct backup_moments *moments, int64_t time_ms)
     moments->checked_ms = time_ms;
 }
 
-/* Whether the revision of the wish is the current one at some point of this frame. */
+/* Returns true if the wished revision is the current one at some point of this frame. */
 static bool moments_is_wished(const struct backup_wish *wish, const struct backup_place *before,
                               const struct backup_place *place)
 {

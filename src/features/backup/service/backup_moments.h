@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* backup_moments.h -- the moments that the files of a backup (backup_file.h) can restore, and the one that a user means.
  *
- * A CHAIN is a row of files that continue each other. It has every revision from that of its first snapshot to its last one.
- * A SPAN is a part of a chain in which the follower saw each change as it happened, so it has every time too.
+ * A CHAIN is a sequence of files that continue each other. It has every revision from that of its
+ * first snapshot to its last one. A SPAN is a part of a chain in which the follower saw each change
+ * as it happened, so it has every time too.
  *
  * A revision means the last moment at which it was the current one. So the revision before a deletion has all users and leases
  * that were made before that deletion.
@@ -21,37 +22,45 @@ enum wish_kind { WISH_LATEST = 0, WISH_TIME, WISH_REVISION, WISH_EXACT };
 struct backup_wish {
     enum wish_kind kind;
     int64_t time_ms, revision;
-    uint64_t base, file, end; /* EXACT, with the revision: as in a moment */
+    /* With WISH_EXACT, these and the revision name one struct backup_moment. */
+    uint64_t base, file, end;
 };
 
-struct backup_place { /* the end of a whole frame; file 0: none */
+/* This is the position at the end of a whole frame. File 0 means that there is none. */
+struct backup_place {
     uint64_t file, end, sum, proof;
     int64_t revision, compacted, time_ms;
 };
 
-struct backup_base { /* a snapshot that is there */
+struct backup_base { /* This is a snapshot whose file exists. */
     struct backup_full full;
     size_t chain;
     uint64_t file;
     int64_t time_ms;
-    int64_t followed_ms;             /* of all files up to its frame */
-    struct backup_place before_file; /* the last one of the chain before its file */
+    /* This is the followed time of all files, up to the frame that confirms the snapshot. */
+    int64_t followed_ms;
+    /* This is the chain's last place before the file with the snapshot's number. */
+    struct backup_place before_file;
 };
 
-/* Its store: the base, and the frames from the beginning of the base's file to the place, without changes after the revision. */
+/*
+ * A moment is a state that can be restored. Its store is made of the base, and of the frames from
+ * the beginning of the base's file up to the place. Changes after the revision are left out.
+ */
 struct backup_moment {
     struct backup_base base;
     struct backup_place place;
     int64_t revision;
-    bool is_late;    /* nobody followed then */
-    bool is_settled; /* its revision alone names it, however the backup goes on */
+    bool is_late;    /* No follower was connected at that moment. */
+    bool is_settled; /* The revision alone names this moment, whatever the backup adds later. */
 };
 
 struct backup_chain {
     uint64_t cluster_id;
-    int64_t first_revision; /* 0: it has no snapshot */
+    int64_t first_revision; /* 0 if the chain has no snapshot */
     struct backup_place last;
-    struct backup_moment found; /* for a wish that is no time */
+    /* This is the wished moment in this chain, unless the wish is a time. */
+    struct backup_moment found;
 };
 
 struct backup_span {
@@ -59,7 +68,7 @@ struct backup_span {
     struct backup_place first, last;
 };
 
-struct backup_moments { /* all zero at first, but for the next three */
+struct backup_moments { /* The owner sets the first three fields, and zeroes the rest. */
     struct backup_wish wish;
     void *context;
     bool (*has_snapshot)(void *context, uint64_t file, const struct backup_full *full);
@@ -69,13 +78,18 @@ struct backup_moments { /* all zero at first, but for the next three */
     struct backup_base *bases;
     size_t chain_count, span_count, base_count, chain_room, span_room, base_room;
     int64_t followed_ms;
-    /* If it is not 0, the clock has shown the wish's time before, at this other revision. */
+    /*
+     * If this is not 0, the clock was set back, and has shown the wished time at this revision too.
+     */
     int64_t rival_revision;
-    uint64_t lost_base; /* the last file that names a snapshot which is not there; 0: none */
-    bool is_torn;       /* the last file continues one that is missing, or whose end is */
+    uint64_t lost_base; /* This is the last file that names a snapshot which is missing, or 0. */
+    bool is_torn;       /* The predecessor of the last file is missing, or has lost its end. */
 
-    struct backup_place before_wish,
-        at_wish; /* of a time: the last frame up to it; the same, once a span has it */
+    /*
+     * before_wish is the last frame up to the wished time. at_wish is the same frame, once a span
+     * contains that time.
+     */
+    struct backup_place before_wish, at_wish;
     struct backup_place before_file;
     int64_t checked_ms; /* the time of the last checked frame */
     size_t chain_at_wish, span_at_wish;
@@ -84,21 +98,33 @@ struct backup_moments { /* all zero at first, but for the next three */
 
 void backup_moments_release(struct backup_moments *moments);
 
-/* Reads the next file. The reader's `end` then tells how far it is sound, and these frames count whatever the result is. */
+/*
+ * Reads the next file. Afterwards the reader's `end` is the offset up to which the file is sound.
+ * The frames before it are added even after an error.
+ */
 enum backup_read backup_moments_add(struct backup_moments *moments, struct backup_reader *reader,
                                     uint64_t number);
 
-/* After all files: the moment of the wish in this chain. Returns false if it has none. Only a revision can be in several chains. */
+/*
+ * Finds the wished moment in this chain, after all files have been added. Returns false if the
+ * chain lacks it. Only a wish for a revision can match in several chains.
+ */
 bool backup_moments_find(const struct backup_moments *moments, size_t chain,
                          struct backup_moment *ret_moment);
 
-/* The last moment that has this base, by its index, as its newest one. The base may be ahead of all frames. */
+/*
+ * Returns the last moment whose newest base is bases[index]. The base may have a later revision
+ * than all frames.
+ */
 struct backup_moment backup_moments_last_of(const struct backup_moments *moments, size_t index);
 
-/* The last whole frame of all files. */
+/* Returns the place of the last whole frame of all files. */
 struct backup_place backup_moments_end(const struct backup_moments *moments);
 
-/* Replays one file, from that of the base to that of the place. Returns NULL, or what is wrong. */
+/*
+ * Replays one file. The caller passes each file from that of the base to that of the place. Returns
+ * NULL, or what is wrong.
+ */
 const char *backup_moment_replay(const struct backup_moment *moment, struct backup_reader *reader,
                                  uint64_t number, struct change_replay *replay, uint64_t *last_sum);
 

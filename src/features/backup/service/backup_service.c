@@ -19,17 +19,21 @@
 METHODS_DECLARE(BACKUP_METHODS)
 
 #define STREAMS_MAX 4u
+/* A stream makes its linearizable read at this interval. */
 #define CHECK_MS 1000u
-#define CHECK_AGE_MS_MAX 2000u /* an older read marks no message */
+/* A linearizable read that is older than this marks no message as checked. */
+#define CHECK_AGE_MS_MAX 2000u
+/* A stream ends if no such read has succeeded for this long. */
 #define READ_MS_MAX 5000u
-#define PIN_MS_MAX 120000u /* while a compaction or the repair of a slab waits */
+/* A stream may pin the store for this long while a compaction or the repair of a slab waits. */
+#define PIN_MS_MAX 120000u
 #define TURN_BYTES ((size_t)1 << 20)
 #define KEPT_BYTES ((size_t)256 << 10)
 
-/* It outlives its call while a read is under way. */
+/* The struct outlives its call while a read is under way. */
 struct backup_stream {
-    struct backup_stream *next; /* backend->side_context is the first */
-    struct grpc_call *call;     /* NULL: it has ended */
+    struct backup_stream *next; /* The list begins at backend->side_context. */
+    struct grpc_call *call;     /* NULL once the call has ended */
     const struct services *services;
     struct task work, check;
     struct change_feed feed;
@@ -184,7 +188,7 @@ static void backup_work(struct task *task)
     spoiled = kv_spoiled_reads(call_kv(stream->call));
     if (stream->feed.kv == NULL && kv_is_complete(call_kv(stream->call)))
         result = backup_open_feed(stream);
-    /* What a damaged store says about its history does not count. */
+    /* A store that has met damage may be wrong about its history, so its result is ignored. */
     if (!kv_is_complete(call_kv(stream->call)) ||
         spoiled != kv_spoiled_reads(call_kv(stream->call))) {
         backup_end(stream, GRPC_UNAVAILABLE, etcd_error_text(etcd_error_of_damage(stream->call)));
@@ -231,7 +235,7 @@ static void backup_on_read(void *argument, int error, decree_slot slot, void *re
     }
 }
 
-/* A stream that has not yet sent what its last read has shown makes no further one. */
+/* The stream makes no further read until it has sent all that its last read has shown. */
 static void backup_check(struct task *task)
 {
     struct backup_stream *stream = list_owner(task, struct backup_stream, check);

@@ -8,13 +8,17 @@
 #include "snapshot_format.h"
 
 #define PORTION_BYTES ((size_t)64 << 10)
-#define NOTES_BYTES_MAX ((size_t)16 << 20) /* besides the first copy */
+/* This limits the notes that wait, not counting the first copy of users and leases. */
+#define NOTES_BYTES_MAX ((size_t)16 << 20)
 #define NOTE_HEAD_BYTES 12u
 #define LEASE_ENTRY_BYTES_MAX (9 + 2 * VARINT_BYTES_MAX)
 
 /* ---- entries ---- */
 
-/* Returns the entry's checksum if it is the first of its revision, which is never 0. */
+/*
+ * Appends the change. If it is the first of its revision, this returns the entry's checksum, which
+ * is never 0.
+ */
 static uint64_t feed_add_change(struct byte_buffer *out, const struct kv_change *change)
 {
     size_t size = 1 + kv_change_bytes_max(change);

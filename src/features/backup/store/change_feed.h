@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* change_feed.h -- all that happens to a store after a revision, as bytes, and the replay of these bytes on a snapshot.
+/* change_feed.h -- encodes all changes of a store after a revision, and replays them on a snapshot.
  *
  * The changes of keys come from the store's history. Leases and users have no history. So a feed copies them when it opens, and
  * then notes each command about them. Both take their places among the changes:
@@ -26,48 +26,67 @@ enum feed_kind { FEED_KEY = 1, FEED_LEASE, FEED_ENDED, FEED_RESET, FEED_USER, FE
 /* ---- the feed ---- */
 
 enum feed_result {
-    FEED_IDLE = 0,  /* all is given */
+    FEED_IDLE = 0,  /* The feed has no more entries now. */
     FEED_MORE,      /* call again soon */
     FEED_COMPACTED, /* this and the next two end the feed */
-    FEED_FOREIGN,   /* the store has another history than the reader */
+    FEED_FOREIGN,   /* The store has a different history than the reader. */
     FEED_NO_ROOM    /* memory has run out, or too many notes wait */
 };
 
 struct feed_position {
-    int64_t revision;  /* the last one that is complete */
-    int64_t compacted; /* at most that revision; -1: not known */
-    uint64_t digest;   /* of that revision and compaction (history_digest.h); 0: not known */
-    uint64_t
-        proof; /* for readers of release 0.3.0: the checksum of the revision's first entry; 0: not known */
+    int64_t revision; /* the last revision that is complete */
+    /* The store is compacted at this revision, which is at most the one above. -1 means unknown. */
+    int64_t compacted;
+    /* This is the digest for that revision and compaction (history_digest.h), or 0 if unknown. */
+    uint64_t digest;
+    /*
+     * Readers of release 0.3.0 use the checksum of the revision's first entry instead. 0 means
+     * unknown.
+     */
+    uint64_t proof;
     /* The entries end neither inside a revision nor inside the copy of users and leases. */
     bool is_whole;
-    /* They are older than the feed, so users and ended leases are missing among them. */
+    /*
+     * The entries are older than the feed, so changes of users and ends of leases are missing among
+     * them.
+     */
     bool is_late;
 };
 
-struct change_feed { /* all zero: it is not open */
+struct change_feed { /* all zero while the feed is closed */
     const struct kv *kv;
     struct feed_position at;
-    struct history_search *search; /* while it opens */
+    struct history_search *search; /* exists only while the feed opens */
     bool is_proven;                /* the store has the history of the reader's digest */
-    uint64_t total,
-        next_total; /* see history_digest.h: at the position, and after the last entry */
+    /*
+     * These are the running totals of history_digest.h, at the position and after the last entry.
+     */
+    uint64_t total, next_total;
     int64_t opened_at;
     struct kv_walk walk;
-    bool is_walking, is_ready, is_inside; /* it pins the store while it walks */
+    bool is_walking, is_ready, is_inside; /* The feed pins the store while is_walking is set. */
     uint64_t next_proof;
-    struct byte_buffer notes; /* for each: 8 bytes revision, 4 bytes size, an entry */
+    /* Each note has a revision in 8 bytes, a size in 4 bytes, and an entry. */
+    struct byte_buffer notes;
     size_t notes_given, notes_max, copy_left;
-    size_t portion_bytes; /* of a fill, about; the owner may set it after the opening */
+    /* One fill yields about this many bytes. The owner may change it after the opening. */
+    size_t portion_bytes;
 };
 
-/* `from` is the last whole position that the reader has; all zero is the current revision. The store is complete, and borrowed. After
- * FEED_MORE, call again with the same arguments. The feed is open after FEED_IDLE, and needs a close after any result. */
+/*
+ * Opens the feed after `from`, the last whole position that the reader has. If that is all zero,
+ * the feed begins at the current revision. The store must be complete, and is borrowed. After
+ * FEED_MORE, call again with the same arguments. The feed is open after FEED_IDLE, and needs a
+ * close after any result.
+ */
 enum feed_result change_feed_open(struct change_feed *feed, const struct kv *kv,
                                   const struct feed_position *from);
 void change_feed_close(struct change_feed *feed);
 
-/* Right after the store has applied a command without an error. Commands about keys need no call. */
+/*
+ * Call this right after the store has applied a command without an error. Commands about keys need
+ * no call.
+ */
 void change_feed_note(struct change_feed *feed, const struct command *command);
 
 /* Appends a portion of entries to an empty buffer, maybe none, and moves feed->at behind them. */
@@ -86,21 +105,31 @@ struct feed_entry {
 /* The entry borrows from the reader's bytes. Returns false if they are no entry. */
 bool feed_entry_read(struct reader *reader, struct feed_entry *ret_entry);
 
-/* A lease that has begun and ended while nobody followed is known only by its keys. It gets this time. */
+/*
+ * A lease that has begun and ended while no follower ran is known only from its keys. The replay
+ * grants it for this many seconds.
+ */
 #define REPLAY_STAND_IN_SECONDS 60
 
 struct change_replay {
     struct kv *kv;
     int64_t base, until, compacted, next_sub;
     bool has_reset;
-    bool drops_values; /* the owner may set it, if it only wants to know whether the replay works */
-    bool is_done;      /* a change after `until` has come, so all further entries are ignored */
+    /* The owner may set this if it only wants to know whether the replay works. */
+    bool drops_values;
+    bool is_done; /* a change after `until` has come, so all further entries are ignored */
 };
 
-/* The store is a snapshot that was taken after the feed had opened. Only its keys count. */
+/*
+ * Begins a replay up to the revision `until`. `kv` must come from a snapshot that was taken after
+ * the feed had opened. Only its keys are used.
+ */
 void change_replay_begin(struct change_replay *replay, struct kv *kv, int64_t until);
 
-/* Both return NULL, or what is wrong; the store can then only be freed. compacted is that of the position after the entries. */
+/*
+ * Both return NULL, or what is wrong. After an error the store can only be freed. `compacted` comes
+ * from the position after the entries.
+ */
 const char *change_replay_add(struct change_replay *replay, struct kv_bytes entries,
                               int64_t compacted);
 const char *change_replay_end(struct change_replay *replay, uint64_t *ret_stand_ins);

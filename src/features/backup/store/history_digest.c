@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* history_digest.c -- see history_digest.h. compaction.c takes most notes. */
+/* history_digest.c -- see history_digest.h. Most notes of compactions are made in compaction.c. */
 #include "history_digest.h"
 
 #include <stdlib.h>
@@ -16,12 +16,12 @@ struct history_search {
     const struct kv *kv;
     int64_t revision;
     bool has_begun;
-    int64_t last_revision; /* of the store, when the search began */
-    uint64_t last_total;   /* at that revision */
+    int64_t last_revision; /* the store's revision when the search began */
+    uint64_t last_total;   /* the store's total at that revision */
     uint64_t spoiled_reads;
     bool needs_note;
-    struct delta_sum kept;   /* for that note */
-    struct delta_walk later; /* over the records after the revision */
+    struct delta_sum kept;   /* This sums the records that the compaction leaves, for that note. */
+    struct delta_walk later; /* This walks over the records after the revision. */
     uint64_t later_sum;
 };
 
@@ -117,7 +117,7 @@ uint64_t history_change_sum(const struct kv_walk *walk)
 
 /* ---- digests ---- */
 
-/* The sum moves up past the three flags. */
+/* The sum is shifted left to make room for the three flags. */
 static uint64_t history_digest_by(const struct compaction_note *note, uint64_t total)
 {
     return (total - note->removed_sum) << 3 | DIGEST_IS_PRESENT;

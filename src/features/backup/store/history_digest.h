@@ -18,8 +18,11 @@
 
 /* ---- the total at a revision; it has a meaning only for this store, and until that store takes a delta ---- */
 
-/* Pins the store, which must be complete. The revision is between the compacted and the current one. Returns NULL when out of
- * memory. The search reads the records after the revision, and those that a compaction has not trimmed yet. */
+/*
+ * Begins to compute the store's total at a revision between the compacted and the current one. The
+ * search pins the store, which must be complete. It reads the records after the revision, and those
+ * that a compaction has not trimmed yet. Returns NULL when out of memory.
+ */
 struct history_search *history_search_new(const struct kv *kv, int64_t revision);
 void history_search_free(struct history_search *search); /* NULL is fine */
 
@@ -41,7 +44,10 @@ enum history_verdict {
     HISTORY_UNKNOWN /* the store has no note for the compaction of the digest */
 };
 
-/* The digest is one that any store has given for the revision of the total and for this compaction. */
+/*
+ * Compares a digest from any store with this store's history. The digest must be for the revision
+ * of `total` and for this compaction.
+ */
 enum history_verdict history_compare(const struct kv *kv, uint64_t total, int64_t compacted,
                                      uint64_t digest);
 

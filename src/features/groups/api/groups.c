@@ -22,7 +22,7 @@
 
 struct decree_groups {
     struct groups_host host;
-    struct decree_groups_options options; /* its texts are the copies below */
+    struct decree_groups_options options; /* Its strings point to the copies below. */
     struct cluster_spec cluster;
     char *token, *data_dir, *network;
     char listen_host[CLUSTER_HOST_BYTES];
@@ -221,8 +221,11 @@ struct group_plan {
     char text[CLUSTER_TEXT_BYTES], token[CLUSTER_IDENTITY_BYTES];
 };
 
-/* The founders in their order, or after a change any list with this member, fit the directory (start_plan.c). The addresses of
- * the process count, if it has them. */
+/*
+ * Takes the cluster from the roster in the group's directory. A start accepts the founders in their
+ * order, or after a change of members any list with this member (start_plan.c). Addresses that the
+ * process knows take precedence.
+ */
 static void plan_take_stored(struct group_plan *plan, const struct decree_groups *groups)
 {
     const struct roster *roster = &plan->standing.roster;
@@ -254,7 +257,10 @@ static void plan_take_stored(struct group_plan *plan, const struct decree_groups
     }
 }
 
-/* The token tells groups of one name apart, so it counts after a change of members too. The start explains a damaged identity. */
+/*
+ * The token distinguishes groups with the same name, so it matters after a change of members too. A
+ * damaged identity file is ignored here, because the start reports it.
+ */
 static int plan_take_token(struct group_plan *plan, const struct decree_groups *groups,
                            bool is_stored, char *sentence)
 {
@@ -277,7 +283,7 @@ static int plan_take_token(struct group_plan *plan, const struct decree_groups *
                                plan->token);
 }
 
-/* Writes the list with the addresses that the process knows. */
+/* Writes the list of members, with the addresses that the process knows. */
 static int plan_write(struct group_plan *plan, const struct decree_groups *groups, char *sentence)
 {
     bool needs_addresses = groups->options.hub == NULL && plan->cluster.count > 1;
@@ -307,7 +313,10 @@ static int plan_write(struct group_plan *plan, const struct decree_groups *group
     return 0;
 }
 
-/* Values that equal those of the process are no mistake. */
+/*
+ * Returns the name of an option that only the process may choose, if the group gives it another
+ * value.
+ */
 static const char *option_of_process(const struct decree_node_options *own,
                                      const struct decree_groups_options *process)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* bundle.h -- what the groups of one process say to those of another in one turn of the loop, as one message.
+/* bundle.h -- packs all that the groups of a process send to another one in a turn into one
+ * message.
  *
  * A bundle travels like the bytes of a note (member/messages.h), so each transport can carry it: an urgent one in a
  * HEARTBEAT_ACK, any other in a DECISION. Sender and receiver are the ids of the processes; see shared_links.h.
@@ -53,12 +54,13 @@
 
 enum section_kind {
     SECTION_MESSAGE = 1,
-    SECTION_PULSE, /* a message that a member sends even if nothing happens: a heartbeat, its answer, a note */
+    /* This is a message that a member sends even when idle: a heartbeat, its answer, or a note. */
+    SECTION_PULSE,
     SECTION_SLEEP,  /* see group_sleep.h */
-    SECTION_WAKE,   /* likewise */
+    SECTION_WAKE,   /* see group_sleep.h */
     SECTION_ABSENT, /* the sender does not run this member of this group */
-    SECTION_ASK,    /* of a member that joins, ... */
-    SECTION_ROSTER, /* ... and the answer */
+    SECTION_ASK,    /* A member that joins asks for the roster. */
+    SECTION_ROSTER, /* This answers SECTION_ASK. */
     SECTION_REPORT,
     SECTION_CENSUS,
     SECTION_INQUIRY,
@@ -72,7 +74,8 @@ struct process_report {
     bool takes_leads;
     uint64_t leads; /* the number of groups that it leads */
     decree_node_id other;
-    uint64_t other_disk; /* what it has noted for the process `other`; 0: nothing */
+    /* This is the disk that the sender has noted for the process `other`, or 0. */
+    uint64_t other_disk;
 };
 
 struct process_address {
@@ -81,7 +84,10 @@ struct process_address {
     bool is_https;
 };
 
-/* A member asks another process what it has of the group on its disk. That process may not know where to answer. */
+/*
+ * A member asks another process which files of the group it has on its disk. The inquiry carries an
+ * address, because that process may not know where to answer.
+ */
 struct inquiry {
     uint64_t run, epoch;
     struct process_address address;
@@ -95,26 +101,29 @@ struct reply {
     enum holding holding;
     uint64_t life;
     const uint8_t *roster; /* borrowed */
-    size_t roster_size;    /* 0: there is none */
+    size_t roster_size;    /* 0 if the reply has no roster */
 };
 
 struct section {
     uint64_t key, wire_id, life;
     uint64_t kind;
     decree_node_id from, to;
-    const uint8_t *body; /* of one that was read; borrowed */
+    const uint8_t *body; /* section_read() sets this. It points into the bundle. */
     size_t size;
 };
 
 struct bundle {
-    struct decree_value value; /* first; it is complete after bundle_seal() */
+    struct decree_value value; /* This field must be first. It is complete after bundle_seal(). */
     struct bundle *next;
     size_t capacity;
     bool is_urgent;
     uint8_t bytes[];
 };
 
-/* Returns a bundle without sections, which free() frees; NULL without memory. room: for sections. */
+/*
+ * Returns an empty bundle with `room` bytes for sections, or NULL when out of memory. The caller
+ * frees it with free().
+ */
 struct bundle *bundle_new(uint64_t run, uint64_t number, size_t room);
 
 /* Adds a section whose body is in pieces, with section->size bytes in all. The bundle may move. Returns false without memory. */

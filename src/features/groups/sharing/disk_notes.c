@@ -40,7 +40,7 @@ void disk_notes_init(struct disk_notes *notes, uint64_t random, bool began_empty
         .disk = random | 2, .began_empty = began_empty, .changes = 1, .disk_change = 1};
 }
 
-/* Returns count for an unknown process. */
+/* Returns the index of the process's note, or notes->count if it has none. */
 static uint32_t notes_index(const struct disk_notes *notes, decree_node_id process)
 {
     uint32_t i = 0;
@@ -103,7 +103,7 @@ void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t d
     note->heard_ns = now_ns;
 }
 
-/* Hearsay never displaces a note. */
+/* A note from a third process never evicts another note. */
 void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk)
 {
     uint32_t index = notes_index(notes, process);

@@ -27,7 +27,10 @@
 
 #include "bytes.h"
 
-/* With 1,000 groups, a census wrongly contains about one in a thousand others. Those only wait for more answers. */
+/*
+ * This is the size of the Bloom filter. With 1,000 groups, it has about one false positive in a
+ * thousand. Such a group only waits for more answers.
+ */
 #define CENSUS_BYTES 4096u
 
 /* A process has at most 62 neighbours at a time. The note of the one that has been silent longest makes room for a new one. */
@@ -45,19 +48,22 @@ struct census {
 struct disk_note {
     decree_node_id process;
     uint64_t disk;
-    bool has_census;   /* the union contains that of this process */
+    bool has_census;   /* The census of this process has been merged in. */
     bool is_hearsay;   /* only other processes have met this one */
-    uint64_t change;   /* the note is durable when this change is */
-    uint64_t heard_ns; /* 0: not in this run */
+    uint64_t change;   /* The note is durable once kept_changes has reached this number. */
+    uint64_t heard_ns; /* when the process was last heard; 0: not in this run */
 };
 
 struct disk_notes {
     uint64_t disk;
     bool began_empty; /* the disk had no groups when it got its number */
     bool is_in_doubt;
-    /* Changes are counted from 1 in each run. The owner writes the file while the two differ. */
+    /*
+     * Each run counts its changes from 1. The owner must write the file while kept_changes is less
+     * than changes.
+     */
     uint64_t changes, kept_changes;
-    uint64_t disk_change; /* the number of the disk is durable when this change is */
+    uint64_t disk_change; /* `disk` is durable once kept_changes has reached this number. */
     uint32_t count;
     struct disk_note all[DISK_NOTES_MAX];
     struct census census;
@@ -70,7 +76,7 @@ bool census_may_have(const struct census *census, uint64_t key);
 /* Begins the notes of a disk that has none. */
 void disk_notes_init(struct disk_notes *notes, uint64_t random, bool began_empty);
 
-/* Returns the size. */
+/* Writes the bytes of the file, and returns their size. */
 size_t disk_notes_encode(const struct disk_notes *notes, uint8_t data[DISK_NOTES_BYTES_MAX]);
 
 /* Errors, after which the notes are undefined: VERSION, CORRUPT. */
@@ -80,17 +86,20 @@ int disk_notes_decode(struct disk_notes *notes, const uint8_t *data, size_t size
 uint64_t disk_notes_own(const struct disk_notes *notes);
 uint64_t disk_notes_of(const struct disk_notes *notes, decree_node_id process);
 
-/* A neighbour has shown its disk, and has said whether that began empty. */
+/* Notes the disk that a neighbour has reported, and whether that disk began empty. */
 void disk_notes_see(struct disk_notes *notes, decree_node_id process, uint64_t disk,
                     bool began_empty, uint64_t now_ns);
 
-/* A neighbour has passed on its note of a third process. */
+/* Notes the disk of a third process, which a neighbour has passed on. */
 void disk_notes_hear(struct disk_notes *notes, decree_node_id process, uint64_t disk);
 
 /* Returns true if that process itself has shown its disk to this one. */
 bool disk_notes_have_met(const struct disk_notes *notes, decree_node_id process);
 
-/* Returns true if a neighbour's number for this disk shows that it is not the first one. */
+/*
+ * Returns true if `told`, the number that a neighbour has noted for this process, shows that the
+ * process had another disk before.
+ */
 bool disk_notes_contradict(const struct disk_notes *notes, uint64_t told);
 
 void disk_notes_doubt(struct disk_notes *notes);

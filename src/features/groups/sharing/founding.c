@@ -2,7 +2,7 @@
 /* founding.c -- the numbers in comments are those of the rules in founding.h. */
 #include "founding.h"
 
-/* (2) */
+/* This is rule 2. */
 static bool route_has_cleared(const struct route *route)
 {
     return route != NULL &&
@@ -24,13 +24,13 @@ struct founding founding_judge(const struct tenant *tenant, const struct roster 
         if (member == self || (member->flags & ROSTER_REPLACED) != 0)
             continue;
         if ((tenant->is_in_doubt && !route_has_cleared(route)) ||
-            (tenant->waits_for_founders && (route == NULL || !route->is_met))) /* (3) */
+            (tenant->waits_for_founders && (route == NULL || !route->is_met))) /* rule 3 */
             founding.waits_for = member->id;
     }
     return founding;
 }
 
-/* (1, 2, 3) */
+/* This combines rules 1, 2 and 3. */
 bool founding_admits(struct founding founding, const struct route *route)
 {
     return !founding.is_unproved ||

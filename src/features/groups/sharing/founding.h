@@ -29,11 +29,14 @@
 #include "shared_links.h"
 
 struct founding {
-    bool is_unproved;         /* the rules concern this member */
-    decree_node_id waits_for; /* a member that has not cleared it; 0: rules 2 and 3 let it work */
+    bool is_unproved; /* The rules above apply to this member. */
+    /*
+     * This member has not cleared the founder yet. It is 0 if rules 2 and 3 let the founder work.
+     */
+    decree_node_id waits_for;
 };
 
-/* roster is the member's latest one. */
+/* Applies the rules to the tenant. `roster` is the latest one that the member has. */
 struct founding founding_judge(const struct tenant *tenant, const struct roster *roster);
 
 /* Returns true if messages other than greetings may pass on this route, which may be NULL. */

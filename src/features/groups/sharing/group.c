@@ -13,11 +13,19 @@
 #include "group_journal.h"
 
 #define MAIL_KEPT_BYTES (64u << 10)
-#define RISE_AGAIN_NS UINT64_C(10000000) /* without memory */
+/* A group that cannot wake for lack of memory tries again after this time. */
+#define RISE_AGAIN_NS UINT64_C(10000000)
 #define FRAME_TYPE_AT 3u
-#define PLACE_ELECTIONS 3u /* then a group that is still awake gives up its place in the line */
+/*
+ * A group that is still awake after this many election timeouts gives up its place in the waking
+ * line.
+ */
+#define PLACE_ELECTIONS 3u
 
-/* A founder that is not cleared after so many inquiries says so in the log. It would fall asleep after the next one. */
+/*
+ * A founder that is not cleared after this many inquiries logs a warning. It would fall asleep
+ * after the next one.
+ */
 #define QUIET_INQUIRIES 2u
 
 static const struct shared_links_limits *group_limits(const struct group *group)
@@ -39,7 +47,10 @@ static bool message_is_pulse(const struct peer_message *message)
                                                message->u.paxos->type == DECREE_HEARTBEAT_ACK);
 }
 
-/* A leader sends the same to each member. The pvalues cannot change before the flush. */
+/*
+ * A leader sends the same p2a to each member, so one frame serves them all. The pvalues cannot
+ * change before the flush.
+ */
 static bool message_repeats_p2a(const struct peer_message *message,
                                 const struct decree_message *last)
 {
@@ -58,7 +69,10 @@ static void group_drop_frame(struct group *group)
     group->frame = NULL;
 }
 
-/* The bundle has a checksum, so only the type stays of the frame's header. It moves to the header's last byte. */
+/*
+ * Encodes the message as a frame. The bundle has its own checksum, so only the type is needed from
+ * the frame's header. The type moves to the header's last byte.
+ */
 static const struct frame *group_encode(struct group *group, const struct peer_message *message)
 {
     struct frame *frame;
@@ -161,7 +175,7 @@ static struct reader group_mail(const struct group *group)
     return mail;
 }
 
-/* News of a neighbour that is back are outdated. */
+/* News that a neighbour has gone is outdated if the neighbour is back. */
 static bool route_has_gone(const struct route *route, unsigned news)
 {
     return (route->taken_news & news & (route->is_up ? 0u : ROUTE_SILENT | ROUTE_REFUSED)) != 0 ||
@@ -184,7 +198,7 @@ static void group_take_news(struct group *group)
     }
 }
 
-/* The group is awake afterwards, and has its news. */
+/* Wakes the group if it sleeps, and passes its news to the engine. */
 static void group_wake(struct group *group, uint64_t now_ns)
 {
     bool after_silence = false;
@@ -204,7 +218,7 @@ static void group_wake(struct group *group, uint64_t now_ns)
     group_take_news(group);
 }
 
-/* A group that has lost its leader goes first. */
+/* A group that has lost its leader gets a place in the waking line before the others. */
 static bool group_ask_for_place(struct group *group)
 {
     struct decree_status status;
@@ -407,8 +421,11 @@ static void group_take_roster(struct group *group, const struct reply *reply, ui
     free(roster);
 }
 
-/* A peer that has removed the group has no votes to protect, but it may know where the group has moved. So it clears this
- * member only when it has no later roster. A roster or a life changes the routes, so they come last. */
+/*
+ * A peer that has removed the group has no votes to protect, but it may know where the group has
+ * moved. So its reply clears this member only if it has no later roster. A new roster or life
+ * changes the routes, so these are handled last.
+ */
 static void group_take_reply(struct group *group, struct route *route,
                              const struct section *section, uint64_t now_ns)
 {
@@ -472,7 +489,10 @@ static void group_take_section(struct group *group, decree_node_id sender,
 
 /* ---- turns ---- */
 
-/* The hint only counts during a wait for a decision, which begins after it for a group that sleeps. */
+/*
+ * A link failure matters only while the core waits for a decision. A sleeping group begins any such
+ * wait after the failure, so it is not told.
+ */
 static void group_report_link_failures(struct group *group)
 {
     for (const struct route *route = group->tenant.routes; route != NULL; route = route->next)
@@ -537,7 +557,7 @@ static void group_free_buffers(struct group *group)
     byte_buffer_release(&group->mail);
 }
 
-/* Work is left only if the engine could not rise. */
+/* A sleeping group has work left only if its engine could not wake. */
 static uint64_t group_stay_asleep(struct group *group, uint64_t now_ns)
 {
     bool has_work;
@@ -663,7 +683,10 @@ int group_route(struct group *group, const struct route_wish *wishes, uint32_t c
     return error;
 }
 
-/* A peer of release 0.3.0 can expose a lost disk only in this way. */
+/*
+ * If the member turned out to have lost its data, the process is put in doubt. A peer of release
+ * 0.3.0 can expose a lost disk only in this way.
+ */
 void group_leave(struct group *group)
 {
     if (!group->has_entered)

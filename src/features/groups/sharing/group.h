@@ -18,34 +18,47 @@
 #include "sharing.h"
 
 struct group {
-    struct transport transport; /* first */
+    struct transport transport; /* must be first */
     /* The owner sets these, and the key of the tenant. */
     struct sharing *sharing;
     const char *name;
-    void *turn_task;             /* the executor's */
+    void *turn_task;             /* belongs to the executor */
     const struct logger *logger; /* may be NULL */
-    /* Makes another life durable as that of this group; see group_folders.h. Returns false if it cannot. */
+    /*
+     * Stores a new life number (group_folders.h) durably for this group. Returns false if it
+     * cannot.
+     */
     bool (*keep_life)(struct group *group, uint64_t life);
-    /* The member was added to a running group, and could not ask for its life. */
+    /*
+     * The member was added to a running group, and could not ask the others for the group's life
+     * number.
+     */
     bool takes_any_life;
 
     struct engine *engine;
     struct group_journal *journal;
     struct encoder encoder;
-    struct frame *frame;          /* the last one since the flush; NULL: none ... */
-    struct decree_message framed; /* ... and its message, if that is of the log */
+    struct frame *frame; /* This is the last frame that was encoded since the flush, or NULL. */
+    /* This is the message in that frame, if it belongs to the Paxos log. */
+    struct decree_message framed;
     struct decoder decoder;
     struct byte_buffer mail;
     struct group_sleep sleep;
-    bool has_news;          /* it is new, or its routes have news; that waits until it wakes */
-    uint64_t place_ends_ns; /* by the clock of the engine; 0: it knows of no place in the line */
+    bool has_news; /* The group is new, or its routes have news. It handles that when it wakes. */
+    /*
+     * The group gives up its place in the waking line at this time of the engine's clock. It is 0
+     * without a place.
+     */
+    uint64_t place_ends_ns;
     struct founding founding;
     struct group_lead lead;
     uint64_t inquiry_ns; /* the group sends no inquiry before this time */
-    unsigned inquiries;  /* that it has sent while it has waited to be cleared */
-    bool knows_other_life, knows_namesake, knows_removal, knows_rival; /* the log has them */
+    /* This counts the inquiries that the group has sent while it waited to be cleared. */
+    unsigned inquiries;
+    /* Each of these is set once its warning has been logged. */
+    bool knows_other_life, knows_namesake, knows_removal, knows_rival;
 
-    /* Under the lock. */
+    /* The lock guards the following fields. */
     struct tenant tenant;
     struct waking_ticket ticket;
     bool has_entered;
@@ -56,8 +69,10 @@ struct group {
 int group_enter(struct group *group, struct engine *engine, struct group_journal *journal,
                 decree_node_id self, uint64_t life);
 
-/* Instead of that, before the start of a member that joins: the group only asks for the roster. The owner sets the routes, and
- * ends it with group_leave(). */
+/*
+ * A member that joins calls this instead of group_enter(), before its start. The group then only
+ * asks for the roster. The owner sets the routes, and ends it with group_leave().
+ */
 int group_enter_asking(struct group *group);
 void group_ask(struct group *group);
 
@@ -65,20 +80,23 @@ void group_ask(struct group *group);
 void group_take_answers(struct group *group,
                         void (*take)(void *context, const struct section *answer), void *context);
 
-/* As shared_links_route(). In the group's turn. */
+/* Calls shared_links_route() for this group. Call it in the group's turn. */
 int group_route(struct group *group, const struct route_wish *wishes, uint32_t count);
 
-/* Returns true if the engine runs, and has the time. */
+/* Returns true if the group is awake in this turn. The engine's clock is then set. */
 bool group_begin_turn(struct group *group, uint64_t now_ns);
 
-/* Follows in both cases. is_busy: the owner has requests that the engine has not taken. Returns the time of the next turn, unless
- * wake_group() comes first; 0: at once. */
+/*
+ * Call this after each group_begin_turn(), whatever that has returned. is_busy says that the owner
+ * has requests which the engine has not taken. Returns the time of the next turn, unless
+ * wake_group() comes first. 0 means at once.
+ */
 uint64_t group_end_turn(struct group *group, uint64_t now_ns, bool is_busy);
 
-/* Does nothing unless it has entered. */
+/* Does nothing unless the group has entered. */
 void group_leave(struct group *group);
 
-/* The hook of the shared links. */
+/* This is the on_mail hook of struct shared_links. */
 void group_on_mail(struct tenant *tenant);
 
 #endif

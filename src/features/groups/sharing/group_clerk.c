@@ -17,7 +17,7 @@ static int clerk_begin_notes(struct disk_notes *notes, const struct group_folder
     return 0;
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void clerk_keep_notes(struct sharing *sharing, const struct group_folders *folders)
 {
     struct disk_notes *notes = &sharing->links.notes;
@@ -76,7 +76,7 @@ int group_clerk_start(struct sharing *sharing, const struct group_folders *folde
     return result;
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void clerk_log_doubt(struct sharing *sharing)
 {
     sharing->has_logged_doubt = true;
@@ -95,7 +95,7 @@ static void census_add_name(void *context, const char *name)
     census_add(context, shared_links_key(name));
 }
 
-/* With the lock. A neighbour that gets no census asks again. */
+/* The caller holds the lock. A neighbour that gets no census asks again. */
 static void clerk_take_census(struct sharing *sharing, const struct group_folders *folders,
                               struct neighbour *neighbour)
 {
@@ -122,7 +122,7 @@ static void clerk_take_census(struct sharing *sharing, const struct group_folder
 
 /* ---- inquiries ---- */
 
-/* Files that cannot be read get no reply, so they clear nobody. */
+/* If the group's files cannot be read, no reply is sent, so the inquirer is not cleared. */
 static void clerk_answer(struct sharing *sharing, const struct group_folders *folders,
                          decree_node_id sender, struct section section, struct group_trace *trace)
 {
@@ -160,7 +160,7 @@ static void clerk_answer(struct sharing *sharing, const struct group_folders *fo
     decree_value_unref(bytes);
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void clerk_answer_all(struct sharing *sharing, const struct group_folders *folders)
 {
     struct byte_buffer inquiries = sharing->links.inquiries;

@@ -6,7 +6,8 @@
  *       reply comes from the files, so the group may be open, closed or removed. A later roster in it tells the member that it
  *       has lost its directory, that it was removed, or where the group has moved.
  *
- * The clerk only reads the files of groups, and each of these is replaced at once. So it needs no claim on a group.
+ * The clerk only reads the files of groups, and each of these is replaced atomically. So it needs
+ * no claim on a group.
  */
 #ifndef DECREE_GROUPS_GROUP_CLERK_H
 #define DECREE_GROUPS_GROUP_CLERK_H
@@ -14,12 +15,17 @@
 #include "group_folders.h"
 #include "sharing.h"
 
-/* At the start, when the data directory is locked: reads the notes, or begins them. Damaged ones put the process in doubt.
- * Errors: IO, NOMEM, VERSION. */
+/*
+ * Reads the notes on disks, or creates them. Call it at the start, when the data directory is
+ * locked. Damaged notes put the process in doubt. Errors: IO, NOMEM, VERSION.
+ */
 int group_clerk_start(struct sharing *sharing, const struct group_folders *folders,
                       struct store_error *ret_error);
 
-/* With the lock, which it releases meanwhile. Returns when it is due again; UINT64_MAX: after the next wake_clerk(). */
+/*
+ * Does the work that is due. The caller holds the lock, which this function releases meanwhile.
+ * Returns the time of the next call, or UINT64_MAX if that only follows wake_clerk().
+ */
 uint64_t group_clerk_work(struct sharing *sharing, const struct group_folders *folders);
 
 #endif

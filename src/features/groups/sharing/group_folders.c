@@ -83,7 +83,7 @@ void group_folder_path(const struct group_folders *folders, const char *name, ch
 
 /* ---- lives ---- */
 
-/* Returns the size. */
+/* Returns the size of the file's contents, which is 0 for the life 0. */
 static size_t life_encode(uint64_t life, uint8_t data[LIFE_BYTES])
 {
     struct writer writer;
@@ -94,7 +94,7 @@ static size_t life_encode(uint64_t life, uint8_t data[LIFE_BYTES])
     return life == 0 ? 0 : LIFE_BYTES;
 }
 
-/* Also returns NOT_FOUND. */
+/* Returns NOT_FOUND if the file is missing. */
 static int life_read(struct fs *fs, const char *path, uint64_t *ret_life, struct store_error *error)
 {
     uint8_t data[LIFE_BYTES + 1] = {0}, expected[LIFE_BYTES];
@@ -208,7 +208,10 @@ static const char *members_ending(uint64_t life, char ending[MEMBERS_ENDING_BYTE
     return ending;
 }
 
-/* A member that was down while the group moved on asks here where it has gone. next follows the life that was removed before. */
+/*
+ * Keeps the roster of a removed group, because a member that was down while the group moved asks
+ * here where it has gone. `next` is one more than the life that was removed before.
+ */
 static int folder_leave_members(const struct group_folders *folders, const struct directory *folder,
                                 const char *name, uint64_t life, uint64_t next)
 {
@@ -233,7 +236,10 @@ static int folder_leave_members(const struct group_folders *folders, const struc
     return result == 0 ? 0 : fs_fail(folder->error, result, "rename to", to);
 }
 
-/* The file "life" becomes the trace, so that a full disk needs no new block. The life 0 has an empty one. */
+/*
+ * The file "life" is renamed to NAME.removed, so that a full disk needs no new block. The life 0
+ * gets an empty file.
+ */
 static int folder_leave_trace(const struct group_folders *folders, const struct directory *folder,
                               const char *name)
 {
@@ -260,7 +266,10 @@ static int folder_leave_trace(const struct group_folders *folders, const struct 
     return result == 0 ? 0 : fs_fail(folder->error, result, "sync directory", to);
 }
 
-/* The file "removing" is durable. Each step can be repeated, and that file goes last. */
+/*
+ * The file "removing" must already be durable. Each step can be repeated, and that file is deleted
+ * last.
+ */
 static int folder_finish_removal(const struct group_folders *folders,
                                  const struct directory *folder, const char *name)
 {
@@ -411,7 +420,7 @@ static int compare_names(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-/* wants_removed: lists the interrupted removals instead. */
+/* Lists the groups that exist, or with wants_removed those whose removal was interrupted. */
 static int folders_list(const struct group_folders *folders, bool wants_removed,
                         struct group_names *ret_names, struct store_error *error)
 {

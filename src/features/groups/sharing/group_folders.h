@@ -25,13 +25,15 @@
 #include "fs_util.h"
 #include "standing.h"
 
-/* The path of any file is at most so much longer than DATA_DIR. */
+/* The path of any file is at most this many bytes longer than DATA_DIR. */
 #define GROUP_PATH_BYTES_MORE 300u
 
-struct group_folders { /* all borrowed; any thread may use it, but only one for each name */
+/* All fields are borrowed. Any thread may use the struct, but only one at a time for each group. */
+struct group_folders {
     struct fs *fs;
     const char *data_dir;
-    int (*remove_directory)(const char *path); /* an empty one; may be NULL */
+    /* This removes an empty directory. It may be NULL. */
+    int (*remove_directory)(const char *path);
 };
 
 struct group_names { /* the caller frees names */
@@ -42,30 +44,36 @@ struct group_names { /* the caller frees names */
 /* Describes the files that this disk has of the group with a given name. */
 struct group_trace {
     enum holding holding;
-    uint64_t life; /* of the group, or the last one that was removed */
+    uint64_t life; /* This is the group's life, or the last life that was removed. */
     bool has_standing;
     struct standing standing;
 };
 
 bool group_name_is_valid(const char *name);
 
-/* Into path[FS_PATH_MAX]. */
+/* Writes the path of the group's directory into `path`, which has FS_PATH_MAX bytes. */
 void group_folder_path(const struct group_folders *folders, const char *name, char *path);
 
 /* All of the following return errors with a text: IO, NOMEM; CORRUPT for a damaged life. */
 
-/* At a start, with the lock: completes interrupted removals. */
+/* Completes interrupted removals. Call it at the start, when the data directory is locked. */
 int group_folders_tidy(const struct group_folders *folders, struct store_error *ret_error);
 
-/* The groups that exist, in the order of strcmp(). */
+/* Lists the groups that exist, in the order of strcmp(). */
 int group_folders_list(const struct group_folders *folders, struct group_names *ret_names,
                        struct store_error *ret_error);
 
-/* Returns whether the group exists, and its life; or else the life that it would begin. */
+/*
+ * Finds out whether the group exists, and its life. For a missing group, *ret_life is the life that
+ * a new one would have.
+ */
 int group_folder_find(const struct group_folders *folders, const char *name, bool *ret_exists,
                       uint64_t *ret_life, struct store_error *ret_error);
 
-/* Only reads, so another thread may use the name meanwhile. The trace is undefined after an error. Also returns VERSION. */
+/*
+ * Fills the trace, which is undefined after an error. It only reads, so another thread may use the
+ * group meanwhile. It can also return VERSION.
+ */
 int group_folder_inspect(const struct group_folders *folders, const char *name,
                          struct group_trace *trace, struct store_error *ret_error);
 
@@ -80,14 +88,17 @@ int group_folders_read_notes(const struct group_folders *folders, size_t bytes_m
 int group_folders_write_notes(const struct group_folders *folders, const uint8_t *data, size_t size,
                               struct store_error *ret_error);
 
-/* Durably. For a new group this comes before its first start. */
+/* Stores the group's life durably. For a new group, this comes before its first start. */
 int group_folder_keep_life(const struct group_folders *folders, const char *name, uint64_t life,
                            struct store_error *ret_error);
 
-/* After a first start has failed: deletes the directory, unless it has data. */
+/* Deletes the directory of a group whose first start has failed, unless it has data. */
 void group_folder_drop_unused(const struct group_folders *folders, const char *name);
 
-/* Of a closed group. After a crash it exists as before, or not at all. This needs no room on the disk. Also returns NOT_FOUND. */
+/*
+ * Removes a closed group. After a crash the group exists as before, or not at all. This needs no
+ * room on the disk. It can also return NOT_FOUND.
+ */
 int group_folder_remove(const struct group_folders *folders, const char *name,
                         struct store_error *ret_error);
 

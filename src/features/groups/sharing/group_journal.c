@@ -75,8 +75,11 @@ static void executor_wake(struct journal_driver *driver, enum worker worker)
 
 /* ---- the port ---- */
 
-/* With the lock. Records that wait long take new memory, and are cold when they are written. So a busy group writes them early,
- * and its file stays open until the next sync. */
+/*
+ * The caller holds the lock. Records that wait long take new memory, and have left the CPU's cache
+ * when they are written. So a busy group writes them early, and its file stays open until the next
+ * sync.
+ */
 static void journal_write_if_due(struct group_journal *journal)
 {
     struct journal_schedule *schedule = &journal->driver.schedule;
@@ -128,7 +131,10 @@ static void journal_finish_if_synced(struct group_journal *journal)
                                      journal->finish.again_bytes);
 }
 
-/* A start refuses a directory whose checkpoint needs records that only the shared journal has. */
+/*
+ * The checkpoint is finished only after a sync of the group's own journal. A start would refuse a
+ * checkpoint that needs records which only the shared journal has.
+ */
 static void port_finish_later(struct journal *port, decree_lsn first_lsn, uint64_t again_bytes)
 {
     struct group_journal *journal = journal_of(port);
@@ -204,7 +210,10 @@ void group_journal_start(struct group_journal *journal, struct sharing *sharing,
 
 /* ---- the work on the disk ---- */
 
-/* Zeros in a segment would only speed up syncs that no request waits for. */
+/*
+ * Segments are not filled with zeros in advance, because that would only speed up syncs that no
+ * request waits for.
+ */
 static bool journal_run_job(struct group_journal *journal, enum worker worker)
 {
     struct journal_schedule *schedule = &journal->driver.schedule;
@@ -248,7 +257,10 @@ static uint64_t journal_run_jobs(struct group_journal *journal, unsigned jobs_ma
     return jobs > before ? 0 : due_ns;
 }
 
-/* The descriptors and buffers of a thousand groups would be too many. */
+/*
+ * An idle journal frees its buffers and descriptors, because those of a thousand groups would be
+ * too many.
+ */
 static void journal_rest(struct group_journal *journal)
 {
     struct journal_schedule *schedule = &journal->driver.schedule;
@@ -294,7 +306,7 @@ static void journal_close_files(struct group_journal *journal)
     journal->state = is_whole ? GROUP_JOURNAL_LEAVING : GROUP_JOURNAL_ABANDONED;
 }
 
-/* The entry that voids the copies needs the shared journal. */
+/* A group leaves by writing an entry that voids its copies, so the shared journal must work. */
 static uint64_t journal_leave(struct group_journal *journal)
 {
     struct sharing *sharing = journal->sharing;

@@ -18,11 +18,14 @@ enum group_journal_state {
     GROUP_JOURNAL_DRAINING,
     GROUP_JOURNAL_STOPPING,
     GROUP_JOURNAL_LEAVING,
-    GROUP_JOURNAL_GONE,     /* its memory may be freed */
-    GROUP_JOURNAL_ABANDONED /* that must stay until the shared log is released */
+    GROUP_JOURNAL_GONE,     /* The journal's memory may be freed. */
+    GROUP_JOURNAL_ABANDONED /* The journal's memory must stay until the shared log is released. */
 };
 
-/* An order to finish a checkpoint. It waits until the own journal has all records up to after. */
+/*
+ * This is an order to finish a checkpoint. It waits until the group's own journal has all records
+ * up to `after`.
+ */
 struct waiting_finish {
     bool waits;
     decree_lsn after, first_lsn;
@@ -30,45 +33,58 @@ struct waiting_finish {
 };
 
 struct group_journal {
-    struct journal_driver driver; /* first */
+    struct journal_driver driver; /* must be first */
     struct journal_ops inner;     /* the driver's own functions */
     struct sharing *sharing;
     struct parked_fs *fs;
-    void *disk_task; /* the executor's; the owner sets it */
+    void *disk_task; /* belongs to the executor; the owner sets it */
 
-    /* The turn's. */
+    /* Only the group's turns use the following fields. */
     void (*persisted)(void *context, decree_lsn lsn);
     decree_lsn reported;
     bool has_default_bytes;
     struct waiting_finish finish;
 
-    /* Under the lock. */
-    struct group *group; /* NULL once it is closed */
+    /* The lock guards the following fields. */
+    struct group *group; /* NULL once the group is closed */
     enum group_journal_state state;
-    bool gives_up; /* the owner sets it for a removal: the journal does not wait for a full disk */
+    /* The owner sets this for a removal. The journal then does not wait for room on a full disk. */
+    bool gives_up;
     struct log_share share;
 };
 
-/* disk is open on fs and recovered, and belongs to the journal from here on. Of options, only sink, logger and
- * checkpoint_bytes count. The port is driver.port; its close() does nothing. */
+/*
+ * Takes ownership of `disk`, which must be open on `fs` and recovered. Only sink, logger and
+ * checkpoint_bytes of the options are used. The journal's port is driver.port, whose close() does
+ * nothing.
+ */
 void group_journal_start(struct group_journal *journal, struct sharing *sharing,
                          struct group *group, struct parked_fs *fs, struct disk_journal *disk,
                          const struct journal_thread_options *options);
 
-/* In the group's turn: delivers the news to the sink. durable: that of the share, read under the lock. */
+/*
+ * Delivers the journal's news to the sink, in the group's turn. `durable` is share.durable, which
+ * the caller has read under the lock.
+ */
 void group_journal_poll(struct group_journal *journal, decree_lsn durable);
 
-/* With the lock, when the engine is closed. */
+/* Call this with the lock held, when the engine is closed. */
 void group_journal_close(struct group_journal *journal);
 
-/* With the lock, when the directory of an ABANDONED journal is removed. It leaves after all. */
+/*
+ * Lets an ABANDONED journal leave the shared log, because its directory has been removed. The
+ * caller holds the lock.
+ */
 void group_journal_forget(struct group_journal *journal);
 
-/* With the lock, which it releases meanwhile: carries out up to jobs_max jobs. Returns when more are due; UINT64_MAX: after
- * the next wake_disk(). */
+/*
+ * Carries out up to jobs_max jobs on the disk. The caller holds the lock, which this function
+ * releases meanwhile. Returns the time when more jobs are due, or UINT64_MAX if they only follow
+ * wake_disk().
+ */
 uint64_t group_journal_work(struct group_journal *journal, unsigned jobs_max);
 
-/* The hooks of the shared log. */
+/* These fill struct shared_log_hooks. */
 void group_journal_sync(struct log_share *share, decree_lsn lsn);
 void group_journal_on_news(struct log_share *share);
 

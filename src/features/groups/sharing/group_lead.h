@@ -11,20 +11,27 @@
 #include "sharing.h"
 
 struct group_lead {
-    uint64_t publish_ns;      /* the process learns of the group's lead again at this time */
+    /* At this time, the group reports to its process again whether it leads. */
+    uint64_t publish_ns;
     decree_node_id successor; /* the process has asked for a hand-over to this member; 0: none */
-    bool hands_over;          /* in this turn, and for that reason */
+    bool hands_over; /* The group hands over in this turn because the process has asked for it. */
 };
 
-/* At the beginning of a turn of a group that is awake: carries out the wish of the process, if it is still right. */
+/*
+ * Starts the hand-over that the process has asked for, if it is still allowed. Call it at the
+ * beginning of each turn in which the group is awake.
+ */
 void group_lead_begin_turn(struct group_lead *lead, struct engine *engine,
                            const struct tenant *tenant);
 
-/* The engine sends this message. Without the lock. */
+/* Call this for each message that the engine sends, without holding the lock. */
 void group_lead_on_send(const struct group_lead *lead, struct sharing *sharing,
                         const struct engine *engine, const struct peer_message *message);
 
-/* At the end of such a turn, without the lock: tells the process whether the group leads, and who could take over. */
+/*
+ * Reports to the process whether the group leads, and who could take over. Call it at the end of
+ * each turn in which the group is awake, without holding the lock.
+ */
 void group_lead_end_turn(struct group_lead *lead, struct sharing *sharing,
                          const struct engine *engine, struct tenant *tenant, bool falls_asleep,
                          uint64_t now_ns);

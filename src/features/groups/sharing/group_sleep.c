@@ -7,9 +7,16 @@
 #include "engine_members.h"
 #include "engine_rest.h"
 
-#define MARGIN_HEARTBEATS 3u /* the members that run must not seem silent after a wake */
+/*
+ * After a wake, members that run must not seem silent. They get this many heartbeats before a
+ * timeout.
+ */
+#define MARGIN_HEARTBEATS 3u
 
-/* Returns true if the engine hears exactly the members that can be reached. *ret_any: there is one. */
+/*
+ * Returns true if the engine hears exactly the members that can be reached. *ret_any says whether
+ * any can be reached.
+ */
 static bool routes_agree(const struct tenant *tenant, const struct engine *engine, bool *ret_any)
 {
     *ret_any = false;
@@ -23,7 +30,7 @@ static bool routes_agree(const struct tenant *tenant, const struct engine *engin
     return true;
 }
 
-/* (2) */
+/* This is rule 2. */
 static bool sleep_may_follow(const struct group_sleep *sleep, const struct engine *engine,
                              const struct tenant *tenant)
 {
@@ -36,7 +43,7 @@ static bool sleep_may_follow(const struct group_sleep *sleep, const struct engin
            engine_is_calm(engine);
 }
 
-/* (1, 3) */
+/* This applies rules 1 and 3. */
 static enum sleep_step sleep_judge(const struct engine *engine, const struct tenant *tenant,
                                    struct sleep_notice *ret_notice)
 {
@@ -54,7 +61,10 @@ static enum sleep_step sleep_judge(const struct engine *engine, const struct ten
                : SLEEP_STAY;
 }
 
-/* The calm time begins anew with each activity. Records that nobody waits for come and go, so only its end must be calm. */
+/*
+ * Each activity restarts the wait for calm. Records that nobody waits for come and go, so the
+ * engine need only be calm at the end of that wait.
+ */
 enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *engine,
                              const struct tenant *tenant, const struct shared_links_limits *limits,
                              uint64_t now_ns, bool is_busy, struct sleep_notice *ret_notice)
@@ -90,7 +100,7 @@ void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_
     engine_rest(engine);
 }
 
-/* (4) */
+/* This is rule 4. */
 bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
                        uint64_t now_ns)
 {
@@ -98,7 +108,7 @@ bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_link
            now_ns - sleep->since_ns < limits->election_ns / 3;
 }
 
-/* (7) */
+/* This is rule 7. */
 void sleep_set_clock(struct engine *engine, const struct shared_links_limits *limits,
                      uint64_t now_ns)
 {
@@ -108,7 +118,7 @@ void sleep_set_clock(struct engine *engine, const struct shared_links_limits *li
     engine_set_now(engine, now_ns);
 }
 
-/* (5) */
+/* This is rule 5. */
 void sleep_end(struct group_sleep *sleep, struct engine *engine,
                const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence)
 {

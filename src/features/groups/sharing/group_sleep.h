@@ -28,39 +28,49 @@ struct sleep_notice {
 
 struct group_sleep {
     bool is_asleep;
-    bool has_announced; /* its start */
-    uint64_t since_ns;  /* asleep; 0: it has not run yet */
-    uint64_t check_ns;  /* it stays awake until then; 0: not set yet */
+    bool has_announced; /* The group has announced its start. */
+    uint64_t since_ns;  /* when the group fell asleep; 0: it has not run yet */
+    uint64_t check_ns;  /* The group stays awake until this time. It is 0 until it is first set. */
     uint64_t activity;
-    bool is_told; /* SLEEP has come in this turn, with this notice */
+    bool is_told; /* SLEEP has arrived in this turn, and `told` has its notice. */
     struct sleep_notice told;
-    uint64_t trimmed; /* changes with ballot and roster, which touch the unused parts of tables */
+    /*
+     * This value changes with the ballot and the roster, whose changes touch unused parts of
+     * tables. Those are then trimmed again.
+     */
+    uint64_t trimmed;
 };
 
 enum sleep_step {
     SLEEP_STAY = 1,
-    SLEEP_REFUSE, /* sends WAKE */
+    SLEEP_REFUSE, /* The member sends WAKE. */
     SLEEP_BEGIN,
-    SLEEP_LEAD /* sends SLEEP, and begins */
+    SLEEP_LEAD /* The leader sends SLEEP, and falls asleep. */
 };
 
-/* At the end of a turn of a group that is awake. Sets *ret_notice for SLEEP_LEAD. */
+/*
+ * Decides whether a group that is awake falls asleep at the end of this turn. Sets *ret_notice for
+ * SLEEP_LEAD.
+ */
 enum sleep_step sleep_decide(struct group_sleep *sleep, const struct engine *engine,
                              const struct tenant *tenant, const struct shared_links_limits *limits,
                              uint64_t now_ns, bool is_busy, struct sleep_notice *ret_notice);
 
-/* The engine rests from here on. */
+/* Puts the group to sleep, and lets its engine rest. */
 void sleep_begin(struct group_sleep *sleep, struct engine *engine, uint64_t now_ns);
 
 /* Returns true if a pulse that comes now is dropped. */
 bool sleep_drops_pulse(const struct group_sleep *sleep, const struct shared_links_limits *limits,
                        uint64_t now_ns);
 
-/* At the beginning of a turn of a group that is awake. */
+/*
+ * Advances the engine's clock by rule 7. Call it at the beginning of each turn in which the group
+ * is awake.
+ */
 void sleep_set_clock(struct engine *engine, const struct shared_links_limits *limits,
                      uint64_t now_ns);
 
-/* Sets the clock of the engine, which has risen. */
+/* Wakes the group, and sets its engine's clock by rule 5. The engine must have left its rest. */
 void sleep_end(struct group_sleep *sleep, struct engine *engine,
                const struct shared_links_limits *limits, uint64_t now_ns, bool after_silence);
 

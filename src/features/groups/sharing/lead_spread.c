@@ -11,18 +11,21 @@
 
 #define DOUBLINGS_MAX 5u
 
-/* A move wakes its group for more than a round. So many leave most places of the waking line to others. */
+/*
+ * A move keeps its group awake for more than a round. This limit leaves most places of the waking
+ * line to other groups.
+ */
 #define ROUND_MOVES_MAX 32u
 
 /* A neighbour that may get leads in this round. */
 struct receiver {
     struct neighbour *neighbour;
-    uint64_t leads;         /* with those that it is getting */
-    uint64_t quota;         /* it may get so many more */
+    uint64_t leads;         /* This includes the leads that it is getting. */
+    uint64_t quota;         /* It may get this many more leads. */
     struct list_link *next; /* the first of its routes that was not considered yet */
 };
 
-/* (2) */
+/* Tracks how steadily the neighbour runs, for rule 2. */
 static void neighbour_watch(struct neighbour *neighbour, uint64_t election_ns, uint64_t now_ns)
 {
     struct steadiness *steadiness = &neighbour->steadiness;
@@ -48,7 +51,10 @@ static bool neighbour_takes_leads(const struct neighbour *neighbour, uint64_t el
            now_ns - steadiness->since_ns >= STEADY_ELECTIONS * election_ns << doublings;
 }
 
-/* (3) Returns false if no further group can move to the receiver. */
+/*
+ * Asks one group to hand over to the receiver, within rule 3. Returns false if no further group can
+ * move there.
+ */
 static bool receiver_get_one(struct receiver *receiver, const struct shared_links *links,
                              uint64_t now_ns)
 {
@@ -68,7 +74,7 @@ static bool receiver_get_one(struct receiver *receiver, const struct shared_link
     return false;
 }
 
-/* (1) Returns their number. */
+/* Finds the neighbours that may get leads, with their shares by rule 1. Returns their number. */
 static uint32_t spread_find_receivers(const struct shared_links *links, uint64_t now_ns,
                                       struct receiver receivers[NEIGHBOURS_MAX])
 {
@@ -124,7 +130,7 @@ void lead_spread_tick(struct lead_spread *spread, struct shared_links *links, bo
     spread_run_round(links, now_ns);
 }
 
-/* (4) */
+/* This is rule 4. */
 void lead_spread_decline(struct lead_spread *spread, struct shared_links *links, uint64_t now_ns)
 {
     spread->declines_until_ns = now_ns + REST_ELECTIONS * links->limits.election_ns;

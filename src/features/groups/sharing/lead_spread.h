@@ -20,14 +20,20 @@
 
 struct lead_spread {
     uint64_t round_ns;          /* the time of the next round */
-    uint64_t declines_until_ns; /* by rule 4 */
+    uint64_t declines_until_ns; /* By rule 4, the process takes no leads until this time. */
 };
 
-/* Call it once in a heartbeat. It sets the successors of tenants. is_well: this process can write to its disk, and stays. */
+/*
+ * Chooses the groups that should hand over, and sets their tenants' successors. Call it once in a
+ * heartbeat. is_well says that this process can write to its disk, and is not about to stop.
+ */
 void lead_spread_tick(struct lead_spread *spread, struct shared_links *links, bool is_well,
                       uint64_t now_ns);
 
-/* A group of this process has given up its lead, and lead_spread_tick() has not asked for that. */
+/*
+ * Applies rule 4. Call it when a group has given up its lead although lead_spread_tick() has not
+ * asked for that.
+ */
 void lead_spread_decline(struct lead_spread *spread, struct shared_links *links, uint64_t now_ns);
 
 /* Notes whether the tenant leads. */

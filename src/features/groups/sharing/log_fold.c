@@ -8,10 +8,13 @@
 
 #include "checksum.h"
 
-/* A fold ends when it has got no line for so many election timeouts, which is longer than a wait in the waking line. */
+/*
+ * A fold ends when it has got no line for this many election timeouts, which is longer than a wait
+ * in the waking line.
+ */
 #define QUIET_ELECTIONS 4u
 
-/* It also ends when it is so old. */
+/* A fold also ends when it is this many election timeouts old. */
 #define OLDEST_ELECTIONS 30u
 
 static uint64_t line_key(const struct group_line *line)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_fold.h -- lets a process speak once when many of its groups log the same warning. It is pure.
+/* log_fold.h -- writes one summary when many of its groups log the same warning. It is pure.
  *
  * The first group's line is written at once. Equal lines of other groups are counted, until they have stopped coming. Then one
  * line stands for them all:
@@ -13,7 +13,7 @@
 #include "disk_notes.h"
 #include "logger.h"
 
-/* So many different lines are folded at a time. Further ones are written as they come. */
+/* At most this many different lines are folded at a time. Further ones are written as they come. */
 #define FOLDS_MAX 32u
 
 #define FOLD_EVENT_BYTES 48u
@@ -23,7 +23,8 @@
 struct group_line {
     enum decree_log_level level;
     const char *event, *details;
-    const char *name, *path; /* of the group; lines that differ only in the path are equal */
+    /* These are the group's name and path. Lines that differ only in the path count as equal. */
+    const char *name, *path;
 };
 
 struct fold {
@@ -31,13 +32,13 @@ struct fold {
     uint64_t first_key; /* the checksum of the first group's name */
     uint64_t first_ns, last_ns;
     enum decree_log_level level;
-    uint64_t count;        /* of the other groups */
+    uint64_t count;        /* the number of further groups with this line */
     struct census counted; /* a group that repeats its line is counted once */
     bool lacks_names;
     char event[FOLD_EVENT_BYTES], names[FOLD_NAMES_BYTES], details[FOLD_DETAILS_BYTES];
 };
 
-struct log_fold { /* all zero but for election_ns: empty */
+struct log_fold { /* It is empty if all fields but election_ns are zero. */
     uint64_t election_ns;
     struct fold folds[FOLDS_MAX];
 };
@@ -45,7 +46,10 @@ struct log_fold { /* all zero but for election_ns: empty */
 /* Returns true if the line was counted, and must not be written. */
 bool log_fold_add(struct log_fold *log, const struct group_line *line, uint64_t now_ns);
 
-/* Takes out a fold that is due for its line, and returns false if there is none. At UINT64_MAX, all are due. */
+/*
+ * Takes out a fold whose summary is due, and returns false if there is none. If now_ns is
+ * UINT64_MAX, all are due.
+ */
 bool log_fold_take(struct log_fold *log, uint64_t now_ns, struct fold *ret_fold);
 
 void fold_write(const struct fold *fold, const struct logger *logger);

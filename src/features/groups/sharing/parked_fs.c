@@ -173,7 +173,10 @@ static void parked_uncache(struct fs *fs, int index)
 
 /* ---- names ---- */
 
-/* The open files with this path are about to lose it. */
+/*
+ * Keeps the files with this path open, because the path is about to be renamed, replaced or
+ * deleted.
+ */
 static void parked_keep_open(struct fs *fs, const char *path)
 {
     for (int i = 0; i < LOCK_FILE; i++) {

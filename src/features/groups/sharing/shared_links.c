@@ -7,14 +7,23 @@
 #include "arithmetic.h"
 #include "checksum.h"
 
-#define URGENT_BYTES_MAX (32u << 10) /* a transport takes only small messages from a stranger */
+/*
+ * Urgent bundles stay small, because a transport takes only small messages from an unknown sender.
+ */
+#define URGENT_BYTES_MAX (32u << 10)
 #define ORDINARY_BYTES_MAX (256u << 10)
 #define BUNDLE_FIRST_BYTES 900u
 
-/* A neighbour without routes stays for so many election timeouts, and gets the last notices. */
+/*
+ * A neighbour without routes is kept for this many election timeouts, so that it gets the last
+ * notices.
+ */
 #define LINGER_ELECTIONS 5u
 
-/* So many bytes of inquiries may wait, which is some thousands. A member repeats one that is dropped. */
+/*
+ * This limits the inquiries that wait, to some thousands. A member repeats an inquiry that is
+ * dropped.
+ */
 #define INQUIRIES_BYTES_MAX (512u << 10)
 
 decree_node_id shared_links_id(const char *process_name)
@@ -80,7 +89,10 @@ static void neighbour_close_bundle(struct neighbour *neighbour, struct bundle **
     *open = NULL;
 }
 
-/* Returns NULL without memory. A bundle without the report would pass for one of release 0.3.0. */
+/*
+ * Returns NULL when out of memory. An urgent bundle must begin with the report, or the receiver
+ * would take the sender for release 0.3.0.
+ */
 static struct bundle *neighbour_begin_urgent(const struct shared_links *links,
                                              struct neighbour *neighbour)
 {
@@ -280,7 +292,7 @@ void shared_links_doubt(struct shared_links *links)
         neighbour_tell(links, links->neighbours[i], ROUTE_STIRRED);
 }
 
-/* sections begins behind the head of an urgent bundle. */
+/* `sections` must point behind the head of an urgent bundle. */
 static void neighbour_take_report(struct shared_links *links, struct neighbour *neighbour,
                                   struct reader sections, uint64_t now_ns)
 {
@@ -332,7 +344,10 @@ static void neighbour_hear(const struct shared_links *links, struct neighbour *n
         neighbour_tell(links, neighbour, ROUTE_STIRRED);
 }
 
-/* While this process was held up, it could not hear. */
+/*
+ * Time by which this tick is late does not count as a neighbour's silence, because this process
+ * could not hear meanwhile.
+ */
 void shared_links_tick(struct shared_links *links, uint64_t now_ns)
 {
     const struct shared_links_limits *limits = &links->limits;
@@ -391,7 +406,10 @@ static uint32_t neighbour_take_place(struct shared_links *links, struct neighbou
     return index;
 }
 
-/* Meets a process for the sake of the processes themselves. The addresses of routes go first. */
+/*
+ * Makes a process a neighbour without a route of any group. The address is used only for a new
+ * neighbour, so that those of routes take precedence.
+ */
 static int links_visit(struct shared_links *links, decree_node_id id,
                        const struct process_address *address, struct neighbour **ret_neighbour)
 {
@@ -516,7 +534,7 @@ int shared_links_enter(struct shared_links *links, struct tenant *tenant)
     return 0;
 }
 
-/* other_life: as in the body of the section. */
+/* other_life is the body of the section "absent"; see bundle.h. */
 static void neighbour_report_absent(const struct shared_links *links, struct neighbour *neighbour,
                                     struct section section, uint64_t other_life)
 {
@@ -635,7 +653,10 @@ bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section
     return section_read(inbox, ret_section);
 }
 
-/* A section that finds no room may have been a notice. */
+/*
+ * A section that finds no room may have been a notice to sleep or wake, so the group gets news
+ * instead.
+ */
 static void tenant_deliver(const struct shared_links *links, struct tenant *tenant,
                            decree_node_id sender, const uint8_t *section, size_t size)
 {

@@ -27,15 +27,17 @@
 #include "linked_list.h"
 #include "roster.h"
 
-#define NEIGHBOURS_MAX (2 * DECREE_MEMBERS_MAX) /* as many as a transport has links */
-#define NEIGHBOUR_PLACES 3u /* groups may differ in its address while it moves */
+/* A transport has at most this many links. */
+#define NEIGHBOURS_MAX (2 * DECREE_MEMBERS_MAX)
+/* A neighbour can have several addresses, because groups may disagree about it while it moves. */
+#define NEIGHBOUR_PLACES 3u
 
 struct shared_links_limits {
     uint64_t heartbeat_ns, election_ns;
-    size_t small_bytes;  /* of a message that shares a bundle */
-    size_t window_bytes; /* large messages wait while a link has more to do */
-    size_t queue_bytes;  /* of the large messages for one neighbour */
-    size_t inbox_bytes;  /* of one group */
+    size_t small_bytes;  /* A message up to this size shares a bundle with others. */
+    size_t window_bytes; /* Large messages wait while a link has more than this to deliver. */
+    size_t queue_bytes;  /* This limits the large messages that wait for one neighbour. */
+    size_t inbox_bytes;  /* This limits the inbox of one group. */
 };
 
 enum route_news {
@@ -58,42 +60,45 @@ struct neighbour_place {
 /* How reliably a neighbour has run; see lead_spread.h. */
 struct steadiness {
     uint64_t run;
-    uint64_t since_ns; /* 0: it is down */
+    uint64_t since_ns; /* since when it has been up; 0: it is down */
     uint32_t losses;   /* how often it has gone down since it was last steady for long */
 };
 
 struct neighbour {
     decree_node_id id;
     struct neighbour_place places[NEIGHBOUR_PLACES];
-    uint32_t last_place; /* the one that stays in use without a route */
+    uint32_t last_place; /* This indexes the address that stays in use when no route is left. */
     struct list_link routes;
     uint64_t unused_ns; /* since when it has no route; 0: not noticed yet */
-    bool is_kept;       /* it stays without a route */
+    bool is_kept;       /* It stays a neighbour even without a route. */
 
     uint64_t run, heard_ns, received;
     bool is_up, has_refused;
-    struct process_report report; /* its latest one; all zero if it runs release 0.3.0 */
-    bool has_noted_disk;          /* that of this process; also true if it runs release 0.3.0 */
+    /* This is its latest report. It is all zero if the neighbour runs release 0.3.0. */
+    struct process_report report;
+    /* The neighbour has noted the disk of this process, or runs release 0.3.0. */
+    bool has_noted_disk;
     bool is_owed_census;
     uint64_t census_again_ns; /* it gets no further census before this time */
     struct steadiness steadiness;
 
     bool is_linked; /* the transport knows it; the owner sets this */
     uint64_t sent;
-    struct bundle *urgent, *ordinary; /* being filled */
+    struct bundle *urgent, *ordinary; /* These two bundles are being filled. */
     struct bundle_queue ready;
     struct list_link flows; /* routes with large messages, in the order of their turns */
     uint32_t flow_count;
     size_t flow_bytes;
-    uint64_t link_bytes; /* that the link has not delivered yet, at most */
+    uint64_t link_bytes; /* The link has at most this many bytes left to deliver. */
 };
 
 struct route {
-    struct route *next; /* of its tenant */
+    struct route *next; /* the next route of the same tenant */
     struct tenant *tenant;
     decree_node_id member;
     struct neighbour *neighbour;
-    uint32_t place; /* NEIGHBOUR_PLACES: there was no room for its address */
+    /* This indexes the neighbour's places. It is NEIGHBOUR_PLACES if the address found no room. */
+    uint32_t place;
     struct list_link of_neighbour, flow;
     struct bundle_queue queue;
     unsigned news;
@@ -111,14 +116,14 @@ struct tenant {
     uint64_t wire_id, life;
     decree_node_id self; /* 0: the group only asks for a roster */
     struct route *routes;
-    struct byte_buffer inbox; /* for each section: the sender's id in 4 bytes, and the section */
+    struct byte_buffer inbox; /* Each entry has the sender's id in 4 bytes, and then a section. */
     bool has_news;
     bool has_namesake; /* a neighbour has a group of this name with another wire id */
 
     /* See lead_spread.h. */
     bool leads;
     decree_node_id successor; /* the group is asked to hand over to this member; 0: it is not */
-    uint64_t rests_until_ns;  /* it is not asked again before this time */
+    uint64_t rests_until_ns;  /* The group is not asked to hand over again before this time. */
 
     /* Only the group's turns use these; see founding.h. */
     bool is_in_doubt, is_in_census, waits_for_founders;
@@ -133,7 +138,10 @@ struct route_wish {
 
 struct shared_links {
     struct shared_links_limits limits;
-    /* The tenant has something in its inbox, or news. This must not call the links. */
+    /*
+     * This is called when the tenant has something in its inbox, or news. It must not call the
+     * functions of this file.
+     */
     void (*on_mail)(struct tenant *tenant);
     decree_node_id self;
     uint64_t run;
@@ -145,11 +153,11 @@ struct shared_links {
 
     /* The owner sets these after the init. */
     struct process_address address; /* where the others reach this process */
-    bool demands_tls;               /* of the address in an inquiry */
+    bool demands_tls;               /* The address in an inquiry must use TLS. */
     bool waits_for_founders;        /* see founding.h */
     struct disk_notes notes;
 
-    struct byte_buffer inquiries; /* for the clerk, in the form of an inbox */
+    struct byte_buffer inquiries; /* These wait for the clerk, and have the form of an inbox. */
     uint64_t leads;               /* the number of tenants that lead */
     bool takes_leads;
 };
@@ -157,12 +165,17 @@ struct shared_links {
 decree_node_id shared_links_id(const char *process_name);
 uint64_t shared_links_key(const char *group_name);
 
-/* run: random. All tenants leave before the release. */
+/*
+ * `run` is a random number that identifies this start of the process. All tenants must leave before
+ * the release.
+ */
 void shared_links_init(struct shared_links *links, const struct shared_links_limits *limits,
                        void (*on_mail)(struct tenant *tenant), const char *name, uint64_t run);
 void shared_links_release(struct shared_links *links);
 
-/* Makes a process of the cluster a neighbour for good. Errors: NOMEM; FULL: too many neighbours. */
+/*
+ * Makes a process of the cluster a permanent neighbour. Errors: NOMEM; FULL: too many neighbours.
+ */
 int shared_links_keep(struct shared_links *links, const char *name,
                       const struct process_address *address);
 
@@ -171,17 +184,26 @@ void shared_links_doubt(struct shared_links *links);
 
 /* ---- a group ---- */
 
-/* The tenant has its first four fields, and zeros. Errors: NOMEM; CONFLICT: another one has its key. */
+/*
+ * Adds a tenant, whose first four fields are set and whose others are zero. Errors: NOMEM;
+ * CONFLICT: another tenant has its key.
+ */
 int shared_links_enter(struct shared_links *links, struct tenant *tenant);
 
-/* Tells its members that it is absent, and frees its routes and its inbox. */
+/*
+ * Removes the tenant, tells the group's other members that it is absent, and frees its routes and
+ * its inbox.
+ */
 void shared_links_leave(struct shared_links *links, struct tenant *tenant);
 
-/* Makes these the routes. Errors, after which some are missing: NOMEM; FULL: too many neighbours. */
+/*
+ * Replaces the tenant's routes. After an error some of them are missing. Errors: NOMEM; FULL: too
+ * many neighbours.
+ */
 int shared_links_route(struct shared_links *links, struct tenant *tenant,
                        const struct route_wish *wishes, uint32_t count);
 
-/* NULL: none. */
+/* Returns NULL if the tenant has no route to this member. */
 struct route *tenant_route(const struct tenant *tenant, decree_node_id member);
 
 struct posting {
@@ -192,7 +214,10 @@ struct posting {
     size_t size;
 };
 
-/* They may lose the section. The second one answers the process with that id. */
+/*
+ * Both queue a section, which may get lost. The first sends it on a route, and the second to the
+ * process with this id.
+ */
 void shared_links_post(struct shared_links *links, struct route *route,
                        const struct posting *posting);
 void shared_links_answer(struct shared_links *links, const struct tenant *tenant, decree_node_id id,
@@ -208,7 +233,10 @@ bool inbox_next(struct reader *inbox, decree_node_id *ret_sender, struct section
 
 /* ---- the clerk ---- */
 
-/* Sends an urgent section to a process. Unless address is NULL, a stranger becomes a neighbour for a while. */
+/*
+ * Sends an urgent section to a process. If that is no neighbour and `address` is not NULL, it
+ * becomes one for a while.
+ */
 void shared_links_send(struct shared_links *links, decree_node_id id,
                        const struct process_address *address, const struct section *section,
                        const struct posting *posting);

@@ -8,7 +8,8 @@
 #include "value.h"
 
 #define ENTRY_HEAD_BYTES_MAX (8u + 4u * VARINT_BYTES_MAX)
-#define RECORD_MEMORY_BYTES 256u /* about what a waiting record takes beside its bytes */
+/* A waiting record takes about this much memory in addition to its bytes. */
+#define RECORD_MEMORY_BYTES 256u
 
 void shared_log_init(struct shared_log *log, const struct shared_log_limits *limits,
                      const struct shared_log_hooks *hooks, decree_lsn lsn)
@@ -46,7 +47,7 @@ static uint8_t *batch_reserve(struct shared_log *log, size_t size)
     return room + head;
 }
 
-/* size: of the records. Returns false without memory. */
+/* `size` is the number of bytes of the records. Returns false when out of memory. */
 static bool batch_add(struct shared_log *log, struct log_share *share,
                       const struct decree_record *records, uint32_t count, size_t size)
 {
@@ -76,7 +77,7 @@ static bool batch_add(struct shared_log *log, struct log_share *share,
     return true;
 }
 
-/* A cut needs a record at its place, even an empty one. */
+/* A cut needs a record at its lsn, so an empty batch is written if there is no other. */
 struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_sync_lsn)
 {
     struct decree_value *value = NULL;
@@ -99,7 +100,7 @@ struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_syn
 
 /* ---- what is durable ---- */
 
-/* (1, 2) */
+/* Computes the last durable record by rules 1 and 2. */
 static void share_update(const struct shared_log *log, struct log_share *share)
 {
     decree_lsn durable = share->own < share->bypassed ? share->own
@@ -215,7 +216,7 @@ void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn)
         memmove(log->flights, log->flights + done, log->flight_count * sizeof(*log->flights));
 }
 
-/* (4) */
+/* This is rule 4. */
 bool shared_log_leave(struct shared_log *log, struct log_share *share)
 {
     assert(share->own == share->appended && !share->is_leaving);

@@ -35,46 +35,59 @@
 #include "bytes.h"
 #include "linked_list.h"
 
-struct shared_log_limits { /* the first two count bytes on disk, the others memory */
+/* The first two fields count bytes on disk, and the others bytes of memory. */
+struct shared_log_limits {
     size_t entry_bytes, batch_bytes;
-    uint64_t spill_bytes; /* a group's own journal writes when so much waits for it */
-    uint64_t backlog_bytes, backlogs_bytes; /* so much may wait for one, and for all */
+    uint64_t spill_bytes; /* A group's own journal writes when this much waits for it. */
+    /* At most this much may wait for one group's journal, and for all of them. */
+    uint64_t backlog_bytes, backlogs_bytes;
 };
 
-struct log_share { /* of one group; lsns are those of its own journal, unless said */
+/* This is one group's part of the log. Its lsns are those of the group's own journal. */
+struct log_share {
     uint64_t key;
     decree_lsn appended;
-    decree_lsn own;       /* durable in its own journal */
-    decree_lsn copied;    /* the last record in a batch ... */
-    decree_lsn shared;    /* ... and in a durable one */
-    decree_lsn bypassed;  /* the last record without a copy */
-    decree_lsn durable;   /* by rule 1 */
-    decree_lsn cut_needs; /* the cut waits until the own journal has this record; 0: it does not */
-    uint64_t backlog;     /* memory of the records that wait for the own journal, at most */
-    /* The own journal was asked to sync this record, which frees spill_bytes; 0: it was not. */
+    decree_lsn own;      /* the last record that is durable in the group's own journal */
+    decree_lsn copied;   /* the last record that was copied into a batch */
+    decree_lsn shared;   /* the last record whose copy is durable */
+    decree_lsn bypassed; /* the last record without a copy */
+    decree_lsn durable;  /* the last record that is durable by rule 1 */
+    /*
+     * The cut waits until the group's own journal has this record. It is 0 if the cut does not
+     * wait.
+     */
+    decree_lsn cut_needs;
+    /* The records that wait for the group's own journal take at most this much memory. */
+    uint64_t backlog;
+    /*
+     * The group's own journal was asked to sync up to this record, which will free spill_bytes. It
+     * is 0 if no such sync is pending.
+     */
     decree_lsn spill_lsn;
     uint64_t spill_bytes;
-    bool has_copies;           /* in this run */
-    bool is_leaving, has_left; /* by rule 4 */
+    bool has_copies; /* The group has copied records into the shared journal in this run. */
+    bool is_leaving, has_left; /* see rule 4 */
     /* The share is in this list while it has a copy of a record that its own journal lacks. */
     struct list_link unspilled;
 };
 
-struct shared_log_hooks { /* they must not call the log */
+struct shared_log_hooks { /* The hooks must not call the functions of this file. */
     void (*sync_own)(struct log_share *share, decree_lsn lsn);
     void (*on_news)(struct log_share *share); /* durable or has_left has changed */
 };
 
 struct log_flight { /* an entry that is not durable yet */
     struct log_share *share;
-    decree_lsn last; /* of the group; 0: the entry voids */
+    /* This is the group's last record in the entry, or 0 if the entry voids earlier ones. */
+    decree_lsn last;
     decree_lsn batch;
 };
 
 struct shared_log { /* lsns are those of the shared journal */
     struct shared_log_limits limits;
     struct shared_log_hooks hooks;
-    struct byte_buffer batch; /* room for the struct of its value, and then the entries */
+    /* It begins with room for a struct decree_value, and then has the entries. */
+    struct byte_buffer batch;
     decree_lsn appended, persisted;
     bool wants_sync;
     struct log_flight *flights;
@@ -82,32 +95,44 @@ struct shared_log { /* lsns are those of the shared journal */
     struct list_link unspilled;
     uint64_t backlog;
     decree_lsn cut_lsn; /* the first record that stays; 0: no cut is under way */
-    uint32_t cut_waits; /* for so many groups */
+    uint32_t cut_waits; /* the number of groups for which the cut waits */
 };
 
-/* The shared journal is durable up to lsn, and all its entries are void. */
+/* The shared journal must be durable up to lsn, and all its entries must be void. */
 void shared_log_init(struct shared_log *log, const struct shared_log_limits *limits,
                      const struct shared_log_hooks *hooks, decree_lsn lsn);
 void shared_log_release(struct shared_log *log);
 
 /* ---- a group ---- */
 
-/* Its own journal is durable up to lsn. The share must stay until it has left, or the log is released. */
+/*
+ * The group's own journal must be durable up to lsn. The share must stay in memory until it has
+ * left, or the log is released.
+ */
 void log_share_init(struct log_share *share, uint64_t key, decree_lsn lsn);
 
-/* The own journal has been given these records. sync: all of the group's records are awaited. */
+/*
+ * Call this with the records that the group's own journal has just been given. `sync` says that the
+ * group waits for all its records to be durable.
+ */
 void shared_log_append(struct shared_log *log, struct log_share *share,
                        const struct decree_record *records, uint32_t count, bool sync);
 
-/* The own journal is durable up to lsn. */
+/* Reports that the group's own journal is durable up to lsn. */
 void shared_log_on_own(struct shared_log *log, struct log_share *share, decree_lsn lsn);
 
-/* When the own journal has all records. Returns false without memory. */
+/*
+ * Voids the group's copies by rule 4. Its own journal must have all records. Returns false when out
+ * of memory.
+ */
 bool shared_log_leave(struct shared_log *log, struct log_share *share);
 
 /* ---- the shared journal ---- */
 
-/* Returns the next record's value, with one reference; NULL: there is none. *ret_sync_lsn is for append() in both cases. */
+/*
+ * Returns the next batch for the shared journal with one reference, or NULL if there is none. In
+ * both cases the caller passes *ret_sync_lsn to append().
+ */
 struct decree_value *shared_log_take(struct shared_log *log, decree_lsn *ret_sync_lsn);
 void shared_log_on_persisted(struct shared_log *log, decree_lsn lsn);
 
@@ -125,7 +150,7 @@ struct shared_entry {
     uint64_t key;
     decree_lsn first, own;
     uint64_t count;
-    struct reader records; /* in the batch */
+    struct reader records; /* points into the batch */
 };
 
 /* Writes the entry that voids all earlier ones. */

@@ -17,19 +17,20 @@
 struct found_entry {
     struct shared_entry entry;
     size_t order;
-    struct decree_value *batch; /* a reference on its bytes */
+    struct decree_value *batch; /* This reference keeps the entry's bytes alive. */
 };
 
 struct replay {
     const struct replay_options *options;
     struct store_error *error;
     struct disk_journal *disk;
-    struct found_entry *entries; /* once all are read, by key and then in their order */
+    /* Once all entries are read, they are sorted by key, and then by their order in the journal. */
+    struct found_entry *entries;
     size_t count, room;
     bool is_damaged;
 };
 
-struct replay_round { /* threads share it; they only read the replay */
+struct replay_round { /* Several threads share this struct. They only read the replay. */
     const struct replay *replay;
     struct group_names names;
     atomic_size_t next;
@@ -196,8 +197,11 @@ static int pile_add(struct record_pile *pile, struct shared_entry entry, decree_
     return 0;
 }
 
-/* disk: the group's own journal; NULL if it cannot be read. Records after a gap were never reported as durable: the gap is of
- * records that have bypassed the shared journal. */
+/*
+ * `disk` is the group's own journal, or NULL if that cannot be read. A gap among the copies
+ * consists of records that have bypassed the shared journal, so the records after it were never
+ * reported as durable.
+ */
 static int replay_move(struct replay *replay, const char *path, uint64_t key,
                        struct disk_journal *disk)
 {
@@ -236,7 +240,7 @@ static bool error_ends_replay(int error)
     return error == DECREE_IO || error == DECREE_NOMEM || error == DECREE_LOCKED;
 }
 
-/* Also after an error, the caller closes the journal. */
+/* The caller closes the journal, even after an error. */
 static int replay_open_group(struct replay *replay, const char *path,
                              const struct identity *identity, struct disk_journal **ret_disk)
 {
@@ -333,7 +337,10 @@ static int replay_groups(const struct replay *replay)
     return round.result;
 }
 
-/* A new journal would hide that the old one is gone, so this comes first. */
+/*
+ * This check comes before the shared journal is opened, because a new journal would hide that the
+ * old one is gone.
+ */
 static int replay_check_missing(struct replay *replay)
 {
     const struct group_folders *folders = replay->options->folders;

@@ -7,10 +7,11 @@
  * After a crash all steps are repeated, and a group skips the records that it has. A group whose first open was interrupted is
  * erased, so each listed group knows its members.
  *
- * DAMAGE. Nobody knows whose records a damaged or missing shared journal has lost. So all groups are condemned
- * (disk_journal_small.h), each with the records that were salvaged for it, and their starts set about the usual repair. The files
- * that were set aside stay until then, and make the next start do the same. A group whose own journal is damaged, or ends before
- * a record that was durable there, is condemned alone.
+ * DAMAGE. If the shared journal is damaged or missing, nobody knows which groups have lost records.
+ * So all groups are marked as damaged (disk_journal_small.h), each with the records that were
+ * salvaged for it, and their starts begin the usual repair. The files that were set aside stay
+ * until then, and make the next start do the same. A group whose own journal is damaged, or ends
+ * before a record that was durable there, is the only one to be marked.
  */
 #ifndef DECREE_GROUPS_SHARED_REPLAY_H
 #define DECREE_GROUPS_SHARED_REPLAY_H
@@ -21,8 +22,8 @@
 
 struct replay_options {
     const struct group_folders *folders;
-    const char *name, *token;                /* of the process */
-    struct disk_journal_options shared, own; /* only the sizes */
+    const char *name, *token;                /* These identify the process. */
+    struct disk_journal_options shared, own; /* Only the sizes in these options are used. */
     const struct logger *logger;             /* may be NULL */
     /* Calls work on several threads at once, so that the syncs of the groups overlap, and waits for them. May be NULL. */
     void (*run_together)(void (*work)(void *context), void *context);

@@ -114,7 +114,7 @@ void sharing_flush_journal(struct sharing *sharing)
 
 /* ---- the transport ---- */
 
-/* With the lock. After a failed write of the notes, the clerk comes back by itself. */
+/* The caller holds the lock. After a failed write of the notes, the clerk retries by itself. */
 static void sharing_wake_clerk_if_due(struct sharing *sharing)
 {
     const struct shared_links *links = &sharing->links;

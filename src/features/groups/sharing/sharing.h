@@ -7,7 +7,8 @@
  *     the clerk        one at a time; see group_clerk.h
  *
  * An executor runs them under one lock, which is never held during a system call or a call of the user: threads
- * (threads/), or a simulation. Values are never shared between them, only bytes.
+ * (threads/), or a simulation. The four never share a reference-counted value, and only pass bytes
+ * to each other.
  */
 #ifndef DECREE_GROUPS_SHARING_H
 #define DECREE_GROUPS_SHARING_H
@@ -28,22 +29,26 @@ struct sharing_executor {
     void (*lock)(struct sharing *sharing);
     void (*unlock)(struct sharing *sharing);
     uint64_t (*now_ns)(struct sharing *sharing);
-    /* With the lock. They ask for the work, which follows later. */
+    /* These are called with the lock held. They only schedule the work, which runs later. */
     void (*wake_centre)(struct sharing *sharing);
     void (*wake_group)(struct sharing *sharing, struct group *group);
     void (*wake_disk)(struct sharing *sharing, struct group_journal *journal);
     void (*wake_clerk)(struct sharing *sharing);
-    /* With the lock: failure or is_stuck has changed. */
+    /* This is called with the lock held, when `failure` or `is_stuck` has changed. */
     void (*on_trouble)(struct sharing *sharing);
 };
 
 struct sharing_limits {
     struct shared_log_limits log;
     struct shared_links_limits links;
-    /* These are for the groups' own journals. Their checkpoint_bytes is the least default. */
+    /*
+     * These limits are for the groups' own journals. Their checkpoint_bytes is the lower bound of
+     * the default.
+     */
     struct schedule_limits own;
-    uint64_t segment_bytes; /* their segments grow to this size */
-    uint32_t write_records; /* a group's own journal writes so many, without a sync */
+    uint64_t segment_bytes; /* The segments of those journals grow to this size. */
+    /* A group's own journal writes without a sync when this many records wait. */
+    uint32_t write_records;
     uint32_t waking_places; /* see waking_line.h */
 };
 
@@ -52,22 +57,29 @@ struct sharing {
     struct sharing_limits limits;
     const struct logger *logger; /* may be NULL */
 
-    /* Under the lock. */
+    /* The lock guards the following fields. */
     struct shared_log log;
     struct shared_links links;
     struct waking_line line;
     struct lead_spread spread;
-    /* The clerk has failed to write the notes, and tries again at this time; 0: it has not. */
+    /*
+     * After the clerk has failed to write the notes, it tries again at this time. Otherwise this is
+     * 0.
+     */
     uint64_t notes_again_ns;
     bool has_logged_doubt;
-    struct store_error failure; /* of any journal; it ends all groups. code 0: none; written once */
-    bool is_stuck;              /* the shared journal cannot write */
-    bool is_closing;            /* a group's journal does not wait for a full disk any more */
+    /*
+     * The first failure of any journal is kept here, and ends all groups. Its code is 0 until then.
+     */
+    struct store_error failure;
+    bool is_stuck;   /* the shared journal cannot write */
+    bool is_closing; /* a group's journal does not wait for a full disk any more */
 
-    /* The centre's. */
-    struct journal *journal; /* the shared one; the owner sets it */
+    /* Only the centre uses the following fields. */
+    struct journal *journal; /* the shared journal; the owner sets it */
     bool is_cutting;
-    decree_lsn cut_lsn; /* while the journal writes the piece of the checkpoint for it */
+    /* This is the place of the cut while the journal writes the checkpoint for it. */
+    decree_lsn cut_lsn;
 };
 
 static inline void sharing_lock(struct sharing *sharing)
@@ -80,7 +92,7 @@ static inline void sharing_unlock(struct sharing *sharing)
     sharing->executor->unlock(sharing);
 }
 
-/* With the lock. */
+/* Records the first failure. The caller holds the lock. */
 static inline void sharing_fail(struct sharing *sharing, const struct store_error *failure)
 {
     if (sharing->failure.code != 0)
@@ -89,10 +101,10 @@ static inline void sharing_fail(struct sharing *sharing, const struct store_erro
     sharing->executor->on_trouble(sharing);
 }
 
-/* The owner has set the first three fields, and zeroed the others. run: random. */
+/* The owner has set the first three fields, and zeroed the others. `run` is a random number. */
 void sharing_init(struct sharing *sharing, const char *name, uint64_t run);
 
-/* This comes before the first group opens. lsn: see shared_log_init(). */
+/* Call this before the first group opens. `lsn` is passed to shared_log_init(). */
 void sharing_begin_log(struct sharing *sharing, decree_lsn lsn);
 void sharing_release(struct sharing *sharing);
 
@@ -102,7 +114,7 @@ struct transport_sink sharing_transport_sink(struct sharing *sharing);
 /* The transport's watch calls this, with the sharing as its context. */
 void sharing_on_link_failure(void *context, decree_node_id peer);
 
-/* With the lock, at the tick_ns of the links. */
+/* Call this at links.tick_ns, with the lock held. */
 void sharing_tick(struct sharing *sharing, uint64_t now_ns);
 
 /* Passes the bundles to the transport, and flushes it. The owner calls sharing_tick() before, when that is due. */

@@ -29,10 +29,13 @@ void waking_ticket_init(struct waking_ticket *ticket);
 /* Returns true if the ticket has a place. Otherwise it waits. */
 bool waking_line_ask(struct waking_line *line, struct waking_ticket *ticket, bool is_urgent);
 
-/* The ticket leaves the line, but keeps a place that it has. */
+/* The ticket stops waiting. If it already has a place, it keeps that. */
 void waking_line_step_out(struct waking_ticket *ticket);
 
-/* It also gives up its place. Returns the ticket that has that place now, or NULL. */
+/*
+ * The ticket stops waiting, and gives up its place. Returns the ticket that gets this place, or
+ * NULL.
+ */
 struct waking_ticket *waking_line_leave(struct waking_line *line, struct waking_ticket *ticket);
 
 #endif

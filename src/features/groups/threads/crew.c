@@ -10,14 +10,21 @@
 #include "thread_util.h"
 
 #define MS_NS UINT64_C(1000000)
-#define FLUSH_NS (MS_NS / 2) /* in a long row of turns */
-#define ROW_NS (4 * MS_NS)   /* then it is interrupted for a poll */
+/* During a long series of turns, the lead flushes at this interval. */
+#define FLUSH_NS (MS_NS / 2)
+/* After this time, the lead interrupts a series of turns for a poll. */
+#define ROW_NS (4 * MS_NS)
+/* The watcher checks the lead at this interval. */
 #define WATCH_NS (5 * MS_NS)
+/* The watcher becomes the lead when a turn has lasted this long. */
 #define TAKE_OVER_NS (10 * MS_NS)
-#define QUIET_WATCHES 20u /* then the watcher sleeps until the next turn */
+/* After this many checks without a turn, the watcher sleeps until the next turn. */
+#define QUIET_WATCHES 20u
 #define HELPERS_MAX 8u
-#define SLOW_DISK_NS (20 * MS_NS) /* for one run of a writer's task */
-#define FAR_STEPS 4u              /* of the grid */
+/* The disk counts as slow if one run of a writer's task takes this long. */
+#define SLOW_DISK_NS (20 * MS_NS)
+/* A timer is rounded to the grid if it is this many grid steps away. */
+#define FAR_STEPS 4u
 
 /* The system may stop any turn for some milliseconds. So a group is slow only if one of eight turns is long, or one is very long. */
 #define LONG_TURN_NS (2 * MS_NS)
@@ -172,7 +179,7 @@ static uint64_t crew_fire(struct crew *crew, struct crew_queue *queue, uint64_t 
     return first == NULL ? UINT64_MAX : first->at_ns;
 }
 
-/* Returns the time after it. */
+/* Runs the task's turn, and returns the time at which it has ended. */
 static uint64_t crew_run_turn(struct crew *crew, struct crew_task *task)
 {
     uint64_t began_ns, due_ns, now_ns;
@@ -415,7 +422,7 @@ void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t gri
     list_init(&crew->slow);
 }
 
-/* Without a second turner, the crew still works, but a slow turn delays the others. */
+/* With only one thread for turns, the crew still works, but a slow turn delays the others. */
 int crew_start(struct crew *crew)
 {
     bool has_started;

@@ -23,14 +23,17 @@
 #define CREW_WRITERS_MAX 16u
 #define CREW_TURNERS_MAX 32u
 
-struct crew_task {           /* one thread at a time runs it */
-    struct timer_node timer; /* first */
-    /* Returns when it is due again, unless it is woken; 0: at once. A writer's task is called with the lock. */
+struct crew_task {           /* Only one thread at a time runs a task. */
+    struct timer_node timer; /* must be first */
+    /*
+     * Returns the time when the task is due again unless it is woken earlier, or 0 for at once. A
+     * writer's task is called with the lock held.
+     */
     uint64_t (*run)(struct crew_task *task, uint64_t now_ns);
     struct crew_queue *queue;
     struct list_link link;
     bool is_running, is_woken;
-    bool is_watched; /* each of its runs ends with a signal of changed */
+    bool is_watched; /* The end of each run signals the condition `changed`. */
     unsigned slowness;
 };
 
@@ -40,24 +43,25 @@ struct crew_queue {
     uint32_t tasks;
 };
 
-struct crew_centre { /* for the lead, without the lock */
+struct crew_centre { /* The lead calls these without holding the lock. */
     void *context;
     uint64_t (*flush)(void *context, uint64_t now_ns); /* returns when it is due again */
-    void (*poll)(void *context, uint64_t until_ns);    /* 0: does not wait */
-    void (*interrupt)(void *context, bool is_lead);    /* the poll; any thread */
+    void (*poll)(void *context, uint64_t until_ns); /* If until_ns is 0, the poll does not wait. */
+    /* This ends a poll early. Any thread may call it. */
+    void (*interrupt)(void *context, bool is_lead);
     void (*close)(void *context);
 };
 
 struct crew {
     pthread_mutex_t lock;
-    pthread_cond_t changed; /* for the owner */
+    pthread_cond_t changed; /* The owner waits on this condition. */
     pthread_cond_t for_watcher, for_helpers, for_writers;
     struct crew_centre centre;
     uint64_t grid_ns; /* timers that are far away fire together, at multiples of this */
 
     struct crew_queue turns, disks;
     struct list_link slow; /* turns that are ready, and wait for a helper */
-    const void *lead;      /* NULL: the place is free */
+    const void *lead;      /* identifies the lead thread; NULL: there is none */
     uint64_t lead_turn_ns; /* when the lead has begun its present turn; 0: it is in none */
     uint64_t lead_turns;
     bool is_polling, is_centre_due, owes_interrupt, is_stopping;
@@ -66,17 +70,20 @@ struct crew {
     uv_thread_t turners[CREW_TURNERS_MAX], writers[CREW_WRITERS_MAX];
 };
 
-/* crew is all zero. Tasks may be added before the start. */
+/* The struct must be all zero. Tasks may be added before the start. */
 void crew_init(struct crew *crew, const struct crew_centre *centre, uint64_t grid_ns);
 
-/* Errors: IO. Then the owner closes the centre itself, after crew_stop(). */
+/*
+ * Starts the threads. After the error IO, the owner calls crew_stop() and then closes the centre
+ * itself.
+ */
 int crew_start(struct crew *crew);
 
-/* The tasks of all groups have ended. The lead closes the centre. */
+/* Stops the threads. The tasks of all groups must have ended. The lead closes the centre. */
 void crew_stop(struct crew *crew);
 void crew_release(struct crew *crew);
 
-/* Calls work on this thread and on as many others as a crew has writers at most, and waits for them. */
+/* Calls `work` on this thread and on up to CREW_WRITERS_MAX others, and waits for them. */
 void crew_run_together(void (*work)(void *context), void *context);
 
 void crew_lock(struct crew *crew);
@@ -89,13 +96,16 @@ bool crew_add(struct crew_queue *queue, struct crew_task *task,
               uint64_t (*run)(struct crew_task *task, uint64_t now_ns));
 void crew_let_run(struct crew *crew, struct crew_task *task);
 
-/* Waits until the task does not run. It must not be woken afterwards. is_held: crew_let_run() was never called. */
+/*
+ * Removes the task, and waits until it does not run. It must not be woken afterwards. is_held says
+ * that crew_let_run() was never called.
+ */
 void crew_end(struct crew *crew, struct crew_task *task, bool is_held);
 
 void crew_wake(struct crew *crew, struct crew_task *task);
 void crew_wake_centre(struct crew *crew);
 
-/* Waits for changed, but not beyond this time. Returns false then. */
+/* Waits for the condition `changed`. Returns false if until_ns comes first. */
 bool crew_wait(struct crew *crew, uint64_t until_ns);
 
 #endif

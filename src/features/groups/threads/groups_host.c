@@ -19,10 +19,16 @@
 #define SECOND_NS (1000 * MS_NS)
 #define KIB (UINT64_C(1) << 10)
 #define MIB (UINT64_C(1) << 20)
-#define GRID_STEPS 8u   /* in a heartbeat */
-#define TRIM_GROUPS 32u /* when so many have fallen asleep, and they were most */
+/* The grid of the crew's timers has this many steps in a heartbeat. */
+#define GRID_STEPS 8u
+/*
+ * The heap is trimmed when at least this many groups, and three quarters of those awake, have
+ * fallen asleep.
+ */
+#define TRIM_GROUPS 32u
 #define CUT_BYTES (32 * MIB)
-#define MEASURED_BYTES (256 * KIB) /* a link that may have more to do is asked */
+/* The transport is asked for a link's backlog once the estimate reaches this size. */
+#define MEASURED_BYTES (256 * KIB)
 
 static struct groups_host *host_of(struct sharing *sharing)
 {
@@ -52,7 +58,10 @@ static void executor_wake_centre(struct sharing *sharing)
     crew_wake_centre(&host_of(sharing)->crew);
 }
 
-/* A group that asks for its roster has no turns yet; its opener waits. */
+/*
+ * A group that still asks for its roster has no turns yet, so the thread that opens it is woken
+ * instead.
+ */
 static void executor_wake_group(struct sharing *sharing, struct group *group)
 {
     if (group->has_entered && group->tenant.self == 0)
@@ -128,7 +137,7 @@ static bool host_has_sockets(const struct groups_host *host)
     return host->options.hub == NULL && host->options.listen_port != 0;
 }
 
-/* With the lock. Without memory, the next flush tries again. */
+/* The caller holds the lock. If memory runs out, the next flush tries again. */
 static void host_update_links(struct groups_host *host)
 {
     struct shared_links *links = &host->sharing.links;
@@ -151,7 +160,7 @@ static void host_update_links(struct groups_host *host)
     links->has_moved = links->has_moved || !is_set;
 }
 
-/* With the lock. Returns true if large messages wait for a link. */
+/* The caller holds the lock. Returns true if large messages wait for a link. */
 static bool host_measure_links(struct groups_host *host)
 {
     struct shared_links *links = &host->sharing.links;
@@ -210,7 +219,10 @@ static uint64_t host_run_clerk(struct crew_task *task, uint64_t now_ns)
     return group_clerk_work(&host->sharing, &host->folders);
 }
 
-/* The buffers that groups free for their sleep lie between blocks that stay. The C library would keep them. */
+/*
+ * Groups free their buffers when they fall asleep. These lie between blocks that stay, so the C
+ * library would not return them to the system by itself.
+ */
 static uint64_t host_trim(struct crew_task *task, uint64_t now_ns)
 {
     struct crew *crew = &list_owner(task, struct groups_host, trim)->crew;
@@ -235,7 +247,7 @@ static void host_trim_if_due(struct groups_host *host)
     crew_wake(&host->crew, &host->trim);
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void host_tick(struct groups_host *host, uint64_t now_ns)
 {
     struct journal_metrics metrics = {.journal_bytes = 0};
@@ -251,7 +263,10 @@ static void host_tick(struct groups_host *host, uint64_t now_ns)
     host->journal_bytes = metrics.journal_bytes;
 }
 
-/* Messages go first: the peers' writes have further to go. */
+/*
+ * Messages are flushed before the journal, because the peers' writes also have to cross the
+ * network.
+ */
 static uint64_t centre_flush(void *context, uint64_t now_ns)
 {
     struct groups_host *host = context;
@@ -275,7 +290,7 @@ static uint64_t centre_flush(void *context, uint64_t now_ns)
 
 static void on_timer(uv_timer_t *timer)
 {
-    uv_stop(timer->loop); /* or the loop would wait after this */
+    uv_stop(timer->loop); /* Otherwise the loop would wait after this timer. */
 }
 
 static void centre_poll(void *context, uint64_t until_ns)
@@ -361,7 +376,10 @@ static struct decree_value *give_no_roster(void *context)
     return NULL;
 }
 
-/* With a source of rosters, the links admit strangers. A node that calls this port has another cluster id. */
+/*
+ * The links accept unknown senders only if they have a source of rosters. The cluster id differs
+ * from that of a plain node, so none can connect by mistake.
+ */
 static int host_open_transport(struct groups_host *host, char *sentence)
 {
     static const struct transport_ops nobody_ops = {
@@ -501,7 +519,7 @@ int groups_host_remove(struct groups_host *host, const char *name, struct store_
     return error;
 }
 
-/* The processes of the cluster report to each other without a group. */
+/* The processes of the cluster exchange reports even if they share no group. */
 static int host_meet_cluster(struct groups_host *host, char *sentence)
 {
     const struct cluster_spec *cluster = host->options.cluster;

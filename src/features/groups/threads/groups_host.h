@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* groups_host.h -- what the groups of a process share (sharing.h), with a real clock, disk and network, on the threads of
- * crew.h. hosted_group.h has the single groups. */
+/* groups_host.h -- gives the shared state of all groups (sharing.h) a real clock, disk and network,
+ * and runs it on the threads of crew.h. hosted_group.h has the single groups.
+ */
 #ifndef DECREE_IO_GROUPS_HOST_H
 #define DECREE_IO_GROUPS_HOST_H
 
@@ -20,9 +21,11 @@
 /* Most groups are small, so their first segment is too. */
 #define GROUP_FIRST_SEGMENT_BYTES (32u << 10)
 
-struct groups_host_options { /* borrowed until the host is closed, without defaults */
+/* The options are borrowed until the host is closed. No defaults are filled in. */
+struct groups_host_options {
     const char *name, *token, *data_dir;
-    const struct cluster_spec *cluster; /* the processes that are always neighbours, and this one */
+    /* This lists this process, and those that are always its neighbours. */
+    const struct cluster_spec *cluster;
     struct fs *fs;
     enum peer_network network;
     const char *listen_host;
@@ -35,38 +38,43 @@ struct groups_host_options { /* borrowed until the host is closed, without defau
 };
 
 struct listed_group {       /* a part of struct hosted_group */
-    struct hash_entry name; /* first */
+    struct hash_entry name; /* must be first */
     struct list_link link;
     struct crew_task turn, disk;
 };
 
 struct groups_host {
-    struct sharing sharing; /* first */
+    struct sharing sharing; /* must be first */
     struct groups_host_options options;
     struct group_folders folders;
     struct crew crew;
     atomic_uint open_files, awake;
 
-    /* A start on a full disk leaves the records in the shared journal, and only keeps the directory locked. This mutex comes
-     * before the lock of the crew. It is held for another attempt, and for each removal until an attempt has succeeded. */
+    /*
+     * A start on a full disk leaves the records in the shared journal, and only keeps the directory
+     * locked. This mutex is held for each further attempt, and for each removal of a group until an
+     * attempt has succeeded. It is taken before the lock of the crew.
+     */
     pthread_mutex_t starting;
     struct disk_journal *unreplayed; /* NULL: the start is complete, or has failed for good */
 
     pthread_mutex_t folding;
     struct log_fold fold;
 
-    /* Under the lock. */
-    struct hash_table names; /* of struct listed_group */
-    struct list_link groups; /* the same, and removed ones whose journal has not left yet */
+    /* The lock guards the following fields. */
+    struct hash_table names; /* finds a struct listed_group by its name */
+    /* This lists the same groups, and removed ones whose journal has not left yet. */
+    struct list_link groups;
     uint32_t running;
     struct crew_task clerk;
-    struct journal_thread *started_journal;  /* NULL until the start is complete */
-    uint32_t most_awake;                     /* since the last trim ... */
-    struct crew_task trim;                   /* ... of the heap */
+    struct journal_thread *started_journal; /* NULL until the start is complete */
+    uint32_t most_awake;   /* the most groups that were awake since the last trim */
+    struct crew_task trim; /* This task returns free heap memory to the system. */
     struct machine_threads *machine_threads; /* NULL until a group has a machine on disk */
-    uint64_t syncs, journal_bytes;           /* of the shared journal, as of the last heartbeat */
+    /* These are the shared journal's metrics, as of the last heartbeat. */
+    uint64_t syncs, journal_bytes;
 
-    /* The lead's. */
+    /* Only the lead thread uses the following fields. */
     uv_loop_t loop;
     bool is_in_loop;
     uv_timer_t timer;
@@ -77,7 +85,10 @@ struct groups_host {
     struct value_source no_roster;
 };
 
-/* host is all zero. Errors, with a sentence of SENTENCE_BYTES: as decree_node_open(). */
+/*
+ * The struct must be all zero. The errors are those of decree_node_open(), and `sentence` needs
+ * SENTENCE_BYTES.
+ */
 int groups_host_open(struct groups_host *host, const struct groups_host_options *options,
                      char *sentence);
 
@@ -91,7 +102,10 @@ int groups_host_remove(struct groups_host *host, const char *name, struct store_
 /* Returns true if the process writes the line later, together with equal ones of other groups. Any thread may call this. */
 bool groups_host_fold(struct groups_host *host, const struct group_line *line);
 
-/* Ends the threads, when no group has work left. Closing follows when all groups are freed. */
+/*
+ * Ends the threads, when no group has work left. Call groups_host_close() after all groups are
+ * freed.
+ */
 void groups_host_stop(struct groups_host *host);
 void groups_host_close(struct groups_host *host);
 

@@ -13,13 +13,16 @@
 #include "system_pages.h"
 #include "thread_util.h"
 
+/* A member that joins repeats its request for the roster at this interval. */
 #define ASK_AGAIN_NS UINT64_C(100000000)
 #define ASK_TIMES 40u
 #define MACHINE_THREADS_MAX 32u
-#define LOG_SLOTS 32768u       /* must be the same at all members, and never change */
-#define LOG_BYTES (512u << 10) /* of decided commands that stay in memory for peers */
+/* This must be the same at all members, and never change. */
+#define LOG_SLOTS 32768u
+/* This many bytes of decided commands stay in memory for peers that lag. */
+#define LOG_BYTES (512u << 10)
 
-struct group_logger { /* adds the group's name */
+struct group_logger { /* This logger adds the group's name to each line. */
     struct logger logger;
     const struct logger *target;
     struct hosted_group *group;
@@ -27,7 +30,7 @@ struct group_logger { /* adds the group's name */
 };
 
 struct hosted_group {
-    struct listed_group listed; /* first */
+    struct listed_group listed; /* must be first */
     struct host_carrier carrier;
     struct groups_host *shared;
     char name[GROUP_NAME_BYTES];
@@ -35,14 +38,14 @@ struct hosted_group {
     uint64_t life;
     struct group_logger host_logger, journal_logger; /* the journal may outlive the node's logger */
 
-    /* The turn's. */
+    /* Only the group's turns use the following fields. */
     struct host *host; /* NULL: not open */
     const struct host_owner_calls *calls;
     void *context;
     bool erases, counts_awake, shares_log;
     struct group group;
 
-    /* Under the lock. */
+    /* The lock guards the following fields. */
     bool is_claimed, is_named, has_run, has_journal;
     bool is_called, must_close, is_closed;
 
@@ -570,7 +573,7 @@ static bool group_journal_is_waited_for(const struct hosted_group *group)
                                           : !group->journal.driver.schedule.trouble.is_stuck;
 }
 
-/* With the lock. */
+/* The caller holds the lock. */
 static void group_begin_close(struct hosted_group *group)
 {
     group->listed.turn.is_watched = group->listed.disk.is_watched = true;
@@ -604,7 +607,7 @@ void hosted_group_close(struct hosted_group *group)
     crew_unlock(crew);
 }
 
-/* All begin at once, so their syncs overlap. */
+/* All groups begin to close at once, so that their syncs overlap. */
 void hosted_groups_close(struct groups_host *host)
 {
     struct list_link *groups = &host->groups, *next;

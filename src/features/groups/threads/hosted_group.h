@@ -30,7 +30,7 @@ void hosted_group_share_log(struct hosted_group *group);
 int hosted_group_open(struct hosted_group *group, struct host_options *options,
                       struct host **ret_host, char *sentence);
 
-/* Its turns begin. */
+/* Lets the crew run the group's turns. */
 void hosted_group_run(struct hosted_group *group, const struct host_owner_calls *calls,
                       void *context);
 

@@ -14,11 +14,12 @@
 #include "screen.h"
 #include "table.h"
 
+/* The command probes each member for this long, with a pause between the probes. */
 #define PROBE_NS UINT64_C(700000000)
 #define PROBE_PAUSE_MS 150
 
 struct diagnose_arguments {
-    struct survey_settings survey; /* first: see command_line_default() */
+    struct survey_settings survey; /* This field must be first; see command_line_default(). */
     bool skips_probe;
 };
 
@@ -49,7 +50,10 @@ static error_t diagnose_parse_option(int key, char *argument, struct argp_state 
     return command_line_default(options, key, argument, state);
 }
 
-/* 0.3.0 lacks Probe. There a revocation of the lease 0, which never exists, passes through the log too. */
+/*
+ * Release 0.3.0 lacks the method Probe. There the probe revokes the lease 0, which never exists,
+ * because that also passes through the log.
+ */
 static enum grpc_status probe_once(struct client *client)
 {
     Decree__V1__ProbeRequest probe = DECREE__V1__PROBE_REQUEST__INIT;

@@ -13,12 +13,13 @@
 #include "table.h"
 #include "usage_scan.h"
 
+/* The default timeout is long, because the server reads all keys with the prefix. */
 #define TIMEOUT_MS 600000u
 
 enum { KEY_DEPTH = 0x100, KEY_LIMIT, KEY_SEPARATOR };
 
 struct du_arguments {
-    struct client_settings client; /* first: see command_line_default() */
+    struct client_settings client; /* This field must be first; see command_line_default(). */
     Decree__V1__UsageRequest request;
     bool has_prefix;
 };
@@ -92,7 +93,10 @@ static void du_begin_table(struct table *table, const char *last_head)
     table_init(table, heads, sizeof(heads) / sizeof(heads[0]));
 }
 
-/* The largest entry of this depth from first on, before its parent ends; SIZE_MAX: all are shown. */
+/*
+ * Returns the largest entry of this depth that is not shown yet, between `first` and the end of its
+ * parent. Returns SIZE_MAX if all are shown.
+ */
 static size_t du_next_child(const Decree__V1__UsageReport *report, const bool *is_shown,
                             size_t first, uint32_t depth)
 {
@@ -111,7 +115,10 @@ static size_t du_next_child(const Decree__V1__UsageReport *report, const bool *i
     return best;
 }
 
-/* As deep as the tree, which has USAGE_LIMIT_MAX entries at most. rest begins as the parent. */
+/*
+ * The recursion is as deep as the tree, which has at most USAGE_LIMIT_MAX entries. `rest` starts
+ * with the parent's sums.
+ */
 static void du_add_children(struct table *table, const Decree__V1__UsageReport *report,
                             bool *is_shown, size_t first, uint32_t depth,
                             Decree__V1__UsageEntry rest)
@@ -187,7 +194,7 @@ int cmd_du(int argc, char **argv)
     command_line_parse(&argp, "decree du", argc, argv, &arguments);
     if (arguments.client.timeout_ms == 0) {
         arguments.client.timeout_ms = TIMEOUT_MS;
-        client_options_use_pings(&arguments.client); /* they find a server that has stopped */
+        client_options_use_pings(&arguments.client); /* Pings detect a server that has stopped. */
     }
     status = client_connect(&arguments.client, &client);
     if (status != EXIT_OK)

@@ -13,14 +13,16 @@
 #include "table.h"
 
 #define LIMIT_DEFAULT 50u
+/* Equal events of two members within this time are shown as one. */
 #define SAME_EVENT_MS 2000u
+/* The command warns of a member's clock that is off by more than this. */
 #define SKEW_MS 10000u
 #define MINUTE_MS 60000u
 
 enum { KEY_SINCE = 0x100, KEY_LIMIT };
 
 struct events_arguments {
-    struct survey_settings survey; /* first: see command_line_default() */
+    struct survey_settings survey; /* This field must be first; see command_line_default(). */
     uint64_t since_ms;             /* 0: not given */
     size_t limit;                  /* 0: all */
     bool has_limit, has_figures;
@@ -29,7 +31,7 @@ struct events_arguments {
 struct timeline_entry {
     const Decree__V1__MemberEvent *event;
     const struct survey_member *member;
-    size_t order;     /* among equal times */
+    size_t order;     /* This orders entries with equal times. */
     uint64_t members; /* a bit for each member of the survey that has this event */
     char seen_by[SHOWN_BYTES];
 };
@@ -103,7 +105,10 @@ static bool entry_is(const struct timeline_entry *entry, const char *kind, const
            (subject == NULL || strcmp(entry->event->subject, subject) == 0);
 }
 
-/* Drops the peer's loss of the member that is back in this entry, if it has one. */
+/*
+ * entries[back] says that a member has found a peer again. This drops the earlier entry in which it
+ * lost that peer.
+ */
 static void entries_drop_loss(struct timeline_entry *entries, size_t back)
 {
     for (size_t i = back; i-- > 0;) {
@@ -137,8 +142,10 @@ static void entries_fold_stall(struct timeline_entry *entries, size_t count, siz
     }
 }
 
-/* The earlier entry of another member for the same event; NULL: there is none. A member that was away learns of a leader long
- * after its election. */
+/*
+ * Returns another member's earlier entry for the same event, or NULL. A change of leader may match
+ * after any time, because a member that was away learns of it late.
+ */
 static struct timeline_entry *timeline_find_same(const struct timeline *timeline,
                                                  const struct timeline_entry *entry)
 {
@@ -157,7 +164,7 @@ static struct timeline_entry *timeline_find_same(const struct timeline *timeline
     return NULL;
 }
 
-/* The caller frees the entries, which are NULL without memory. */
+/* The caller frees the entries, which are NULL when out of memory. */
 static struct timeline timeline_of(const struct survey *survey, size_t limit)
 {
     struct timeline timeline = {NULL, 0, 0};
@@ -232,7 +239,7 @@ static uint64_t larger(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* sync_us becomes a sum. */
+/* sync_us is a mean in `more`, but a total in `sum`. */
 static void figures_add(Decree__V1__Figures *sum, const Decree__V1__Figures *more)
 {
     sum->ms += more->ms;

@@ -10,6 +10,7 @@
 #include "screen.h"
 
 #define WINDOW_MS_DEFAULT 10000u
+/* Members keep the load of one minute only. */
 #define WINDOW_MS_MAX 60000u
 #define INTERVAL_MS_DEFAULT 2000u
 #define ROWS_DEFAULT 10u
@@ -19,8 +20,8 @@
 enum { KEY_BY = 0x100, KEY_SORT, KEY_WINDOW, KEY_INTERVAL, KEY_LIMIT };
 
 struct top_arguments {
-    struct survey_settings survey; /* first: see command_line_default() */
-    enum load_section only;        /* 0: all */
+    struct survey_settings survey; /* This field must be first; see command_line_default(). */
+    enum load_section only;        /* the only section to show; 0: all */
     enum load_order order;
     uint64_t window_ms, interval_ms;
     size_t limit; /* 0: not given */
@@ -101,7 +102,7 @@ static error_t top_parse_option(int key, char *argument, struct argp_state *stat
     }
 }
 
-/* A small screen shows the top, so the tables that say most come first. */
+/* A small screen shows only the beginning, so the most useful tables come first. */
 static int top_print(const struct top_arguments *arguments, const struct load_view *view,
                      struct screen_size size, FILE *stream)
 {
@@ -165,7 +166,7 @@ static size_t count_lines(const char *text)
     return count;
 }
 
-/* Takes the most rows at which all tables fit, but two at least. */
+/* Draws with the largest number of rows at which all tables fit, but with at least two. */
 static int top_draw(const struct top_arguments *arguments, struct load_view view)
 {
     struct screen_size size = screen_size();

@@ -6,7 +6,7 @@
 #include "client.h"
 #include "insight.pb-c.h"
 
-/* As client_request(). */
+/* Works like client_request(), for the methods of this service. */
 enum grpc_status insight_ask(struct client *client, const ProtobufCMessage *request,
                              ProtobufCMessage **ret_response);
 

@@ -7,7 +7,8 @@
 
 #include "message_json.h"
 
-#define INDENT 10 /* the width of the severity */
+/* This is the width of the column with the severity. */
+#define INDENT 10
 
 struct shown shown_date(uint64_t at_ms)
 {

@@ -6,8 +6,8 @@
 #include "survey.h"
 
 struct findings_style {
-    size_t width; /* at which lines are broken; 0: they are not */
-    size_t limit; /* of findings; 0: all */
+    size_t width; /* Lines are broken at this width, unless it is 0. */
+    size_t limit; /* the most findings to print; 0: all */
     bool has_advice, has_notices;
 };
 
@@ -21,13 +21,16 @@ void survey_print_errors(const struct survey *survey, FILE *stream, size_t width
 /* Prints the members "quorum" and "findings" of an object. */
 void judgement_print_json(const struct judgement *judgement);
 
-/* Returns the word of a table for a member that is cut off, or that the best informed one does not hear. */
+/*
+ * Returns the word that a table shows for a member that is cut off, or that the best informed
+ * member does not hear.
+ */
 const char *judgement_absence(const struct judgement *judgement, size_t place);
 
 /* Breaks the sentence at the width, and indents its lines if there is a label. */
 void paragraph_print(FILE *stream, const char *label, const char *sentence, size_t width);
 
-/* "2026-03-01 17:02:11", in UTC as in the log. */
+/* Formats the time as "2026-03-01 17:02:11", in UTC as in the log. */
 struct shown shown_date(uint64_t at_ms);
 
 #endif

@@ -10,7 +10,8 @@
 #include "message_json.h"
 #include "table.h"
 
-#define CALL_BYTES 1024.0 /* what a call and a millisecond count for in the order "load" */
+/* In the order "load", each call and each millisecond weighs as much as this many bytes. */
+#define CALL_BYTES 1024.0
 #define MS_BYTES 256.0
 
 struct view_row {
@@ -27,8 +28,9 @@ struct view_rows {
 };
 
 static const struct {
-    const char *name, *field; /* in JSON; of LoadReport */
-    const char *head;         /* of a list with one text */
+    /* These are the section's name in JSON, and its field in LoadReport. */
+    const char *name, *field;
+    const char *head; /* This is the heading, if the section's rows have a single text. */
 } SECTION_ROWS[SECTIONS] = {
     [SECTION_MEMBERS] = {"totals", "total", "MEMBER"},
     [SECTION_FLOWS] = {"flows", "flows", NULL},
@@ -116,7 +118,7 @@ static int compare_rows(const void *a, const void *b)
     return (first < second) - (first > second);
 }
 
-/* The caller frees the list, which is NULL after an error text. */
+/* The caller frees the list. It is NULL if an error has been printed. */
 static struct view_rows rows_of(const struct load_view *view, enum load_section section)
 {
     const struct survey *survey = view->survey;
@@ -266,7 +268,10 @@ int load_view_print(const struct load_view *view, enum load_section section, FIL
 
 /* ---- JSON ---- */
 
-/* The messages have only texts, numbers of 64 bits and switches. Numbers of a LoadRow are the merged ones. */
+/*
+ * The messages have only strings, 64-bit numbers and booleans. For a LoadRow, the merged numbers
+ * are printed.
+ */
 static void print_row_json(const struct view_row *row)
 {
     const ProtobufCMessageDescriptor *descriptor = row->message->descriptor;

@@ -21,10 +21,10 @@ enum load_section {
 enum load_order { ORDER_LOAD = 0, ORDER_CALLS, ORDER_BYTES, ORDER_TIME };
 
 struct load_view {
-    const struct survey *survey; /* whose answers are LoadReports */
+    const struct survey *survey; /* Its answers are LoadReports. */
     enum load_order order;
-    size_t limit; /* of the rows of a section */
-    size_t width; /* of the terminal; 0: there is none */
+    size_t limit; /* the most rows of a section */
+    size_t width; /* the width of the terminal; 0: there is none */
 };
 
 /* Prints an empty line and the section, or nothing if it has no rows. Returns the exit status. */

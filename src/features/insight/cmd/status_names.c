@@ -16,7 +16,8 @@
 struct status_row {
     char endpoint[ENDPOINT_URL_BYTES], error[SHOWN_BYTES];
     Etcdserverpb__StatusResponse *response; /* NULL: it has not answered */
-    Decree__V1__Diagnosis *diagnosis;       /* likewise, or it is etcd or an earlier release */
+    /* This is NULL too if the server is etcd or an earlier release. */
+    Decree__V1__Diagnosis *diagnosis;
 };
 
 struct status_rows {
@@ -66,7 +67,10 @@ static const Decree__V1__MemberView *status_view_of(const struct status_row *row
     return NULL;
 }
 
-/* Whether the member is not among the endpoints, and the best informed member does not hear it. */
+/*
+ * Returns true if the member is not among the endpoints, and the best informed member does not hear
+ * it.
+ */
 static bool status_is_missed(const struct status_rows *rows, const Decree__V1__MemberView *view)
 {
     for (size_t i = 0; i < rows->count; i++)

@@ -9,6 +9,7 @@
 #include "insight_calls.h"
 #include "message_json.h"
 
+/* By default, each member gets this long to answer. */
 #define TIMEOUT_MS 3000u
 
 static const struct argp_option options[] = {
@@ -44,7 +45,10 @@ static void member_forget_answers(struct survey_member *member)
     member->answer = NULL;
 }
 
-/* A member that has failed may have restarted, and then lacks the token. */
+/*
+ * A member whose last call has failed may have restarted and forgotten the token, so it gets a new
+ * client and login.
+ */
 static int member_prepare(const struct survey *survey, struct survey_member *member)
 {
     struct client_settings settings = survey->settings.client;

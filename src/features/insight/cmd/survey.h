@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* survey.h -- asks all members at once, each for itself, so that one which is silent delays the others only once.
+/* survey.h -- asks all members in parallel, so that silent ones cost only one timeout.
  *
  * The endpoints are asked first, and their answers name the other members. Each member gets a login of its own,
  * which needs no quorum.
@@ -16,7 +16,7 @@
 #define SURVEY_MEMBERS_MAX (ENDPOINTS_MAX + DECREE_MEMBERS_MAX)
 
 struct survey_settings {
-    struct client_settings client; /* first: see command_line_default() */
+    struct client_settings client; /* This field must be first; see command_line_default(). */
     bool is_local;                 /* only the endpoints are asked */
 };
 
@@ -25,14 +25,14 @@ extern const struct argp_child survey_options[];
 
 struct survey_member {
     char url[ENDPOINT_URL_BYTES];
-    struct shown name; /* its URL, while that is unknown */
+    struct shown name; /* This is the URL while the member's name is unknown. */
     uint64_t id;       /* 0: unknown */
     struct client *client;
     struct client_login login;
     const ProtobufCMessage *request;
-    enum grpc_status code;            /* of the last call */
+    enum grpc_status code;            /* the status of the last call */
     Decree__V1__Diagnosis *diagnosis; /* NULL: it has not answered */
-    ProtobufCMessage *answer;         /* to the request; likewise */
+    ProtobufCMessage *answer;         /* This answers `request`, or is NULL. */
 };
 
 struct survey {
@@ -41,13 +41,16 @@ struct survey {
     struct survey_member members[SURVEY_MEMBERS_MAX];
 };
 
-/* These return 0, or an exit status after an error text. */
+/* The functions that return an int return 0, or print an error and return an exit status. */
 int survey_open(struct survey **ret_survey, const struct survey_settings *settings);
 
 /* Asks for the diagnosis, and then sends the request, which may be NULL. Members that fail are no error. */
 int survey_ask(struct survey *survey, const ProtobufCMessage *request);
 
-/* Calls work with each struct survey_member from this place on, all at the same time, and waits for them. */
+/*
+ * Calls `work` in parallel for each struct survey_member from the index `first` on, and waits for
+ * all calls.
+ */
 void survey_each(struct survey *survey, size_t first, void *(*work)(void *member));
 
 /* Fails unless a member has answered in full. */
@@ -56,13 +59,13 @@ int survey_check(const struct survey *survey);
 /* Joins the diagnoses. The judgement borrows from them, until the next survey_ask(). */
 void survey_judge(const struct survey *survey, struct judgement *ret_judgement);
 
-/* Why the member's answer is missing; NULL if it is not. */
+/* Returns why the member's answer is missing, or NULL if it has answered. */
 const char *survey_error(const struct survey_member *member);
 
 /* Prints {"name":...,"endpoint":..., and perhaps "error", without the closing brace. */
 void survey_print_json_open(const struct survey_member *member);
 
-/* The URL without its scheme. */
+/* Returns the URL without its scheme. */
 const char *url_address(const char *url);
 
 void survey_free(struct survey *survey); /* NULL is fine */

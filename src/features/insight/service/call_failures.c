@@ -6,10 +6,13 @@
 
 #define FAILURES_MANY 3u
 #define REFUSALS_MANY 20u
-#define RECOVERED_MS 3000u /* without a failure */
+/* A method counts as recovered after this time without a failure. */
+#define RECOVERED_MS 3000u
 
-/* Clients ask whether a register has a version or an election a leader, and revoke leases that may have ended. The other methods need
- * what they name. */
+/*
+ * Some errors are ordinary answers: a register has no version, an election has no leader, or a
+ * revoked lease had already ended. For other methods, a missing object is a mistake.
+ */
 static bool is_ordinary_answer(const char *path, enum grpc_status status)
 {
     if (status == GRPC_NOT_FOUND || status == GRPC_ALREADY_EXISTS)

@@ -28,14 +28,20 @@ struct call_failures {
     uint64_t last_ms[CALL_REFUSED + 1], in_row[CALL_REFUSED + 1];
 };
 
-/* path names the method, as in "/etcdserverpb.KV/Put". */
+/*
+ * Adds the calls that have ended since the last reading. `path` names the method, as in
+ * "/etcdserverpb.KV/Put".
+ */
 void call_failures_take(struct call_failures *failures, const char *path, bool is_stream,
                         const uint64_t handled[GRPC_STATUSES], uint64_t now_ms);
 
 uint64_t call_failures_count(const struct call_failures *failures, enum call_end end);
 
-/* Whether many calls have ended in this way, and the method has not recovered since. Three failures are many, in a row or as a tenth of
- * all calls. Twenty refusals are many, in a row or as half of all calls. */
+/*
+ * Returns true if many calls have ended in this way, and the method has not recovered since. Many
+ * means three failures, in a row or as a tenth of all calls. For refusals it means twenty, in a row
+ * or as half of all calls.
+ */
 bool call_failures_are_grave(const struct call_failures *failures, enum call_end end,
                              uint64_t now_ms);
 

@@ -11,6 +11,7 @@
 #define EVENT_BYTES 512u
 #define FIGURES_BYTES 128u
 #define FIGURES_AT (CHRONICLE_PLACES * EVENT_BYTES)
+/* Only events within this time can be folded as repeats. */
 #define FOLD_MS 300000u
 #define UNFOLDED_MAX 3u
 #define NUMBER_MAX (UINT64_C(1) << 62)
@@ -26,7 +27,7 @@ static void chronicle_touch(struct chronicle *chronicle, size_t offset)
 
 /* ---- events ---- */
 
-/* The event that takes this one as a repeat; NULL: it gets a place of its own. */
+/* Returns the event of which this one is a repeat, or NULL if it needs a place of its own. */
 static struct chronicle_event *find_fold(struct chronicle *chronicle,
                                          const struct chronicle_event *event)
 {
@@ -236,6 +237,7 @@ void chronicle_load(struct chronicle *chronicle, const uint8_t *data, size_t siz
             chronicle->next_figures = (i + 1) % CHRONICLE_PLACES;
         }
     }
-    if (size < CHRONICLE_BYTES) /* the file takes its room while the disk has some */
+    /* The whole file is written early, while the disk still has room. */
+    if (size < CHRONICLE_BYTES)
         chronicle->changed_pages = (UINT64_C(1) << CHRONICLE_PAGES) - 1;
 }

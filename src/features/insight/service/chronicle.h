@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* chronicle.h -- what a member remembers for its operator: its last 384 events, and an hour of figures.
+/* chronicle.h -- a member's history for `decree events`: its last 384 events, and an hour of
+ * metrics ("figures").
  *
  * One kind of event cannot push out the others. Frequent repeats are folded into one event, and a new event takes
  * the place of the oldest one of the most numerous kind.
@@ -26,6 +27,7 @@
 #define CHRONICLE_PAGES 60u
 #define CHRONICLE_BYTES (CHRONICLE_PAGES * CHRONICLE_PAGE_BYTES)
 #define CHRONICLE_TEXT_BYTES 384u
+/* Each set of figures covers this interval. */
 #define FIGURES_MS 10000u
 
 enum figure { /* the fields of Figures in insight.proto, in their order */
@@ -62,10 +64,11 @@ struct chronicle_event {
 struct chronicle { /* all zero at first */
     uint64_t last_number;
     uint64_t changed_pages; /* a bit for each page that differs from the file */
-    bool is_due;            /* they should be written now; new figures alone can wait */
+    bool is_due;            /* Those pages should be written now. New figures alone can wait. */
     bool has_crashed; /* the last run ended without a stop, and the next start has to say so */
     uint32_t next_figures;
-    uint32_t link_breaks[ROSTER_SEATS]; /* connections to each peer that have ended; not stored */
+    /* This counts the connections to each peer that have ended. It is not stored in the file. */
+    uint32_t link_breaks[ROSTER_SEATS];
     /* These count the stuck connections for commands to each peer, and are not stored either. */
     uint32_t link_replacements[ROSTER_SEATS];
     struct chronicle_event events[CHRONICLE_PLACES];
@@ -84,10 +87,10 @@ void chronicle_add_figures(struct chronicle *chronicle, const struct figures *fi
 size_t chronicle_list(const struct chronicle *chronicle,
                       const struct chronicle_event *ret_events[CHRONICLE_PLACES]);
 
-/* The latest event of this kind; NULL: there is none. */
+/* Returns the latest event of this kind, or NULL. */
 const struct chronicle_event *chronicle_latest(const struct chronicle *chronicle, const char *kind);
 
-/* Whether an event of the first kind has come after the latest one of the second kind, or without one. */
+/* Returns true if there is an event of `kind` that no event of `end_kind` has followed yet. */
 bool chronicle_is_open(const struct chronicle *chronicle, const char *kind, const char *end_kind);
 
 /* Fills an empty chronicle from the bytes of its file, which may be anything. */

@@ -7,13 +7,18 @@
 #include "memory_budget.h"
 #include "publisher.h"
 
+/* From these counts on, recent breaks, replaced connections, leaders and starts give a finding. */
 #define BREAKS_MANY 3u
 #define REPLACEMENTS_MANY 2u
 #define LEADERS_MANY 3u
 #define STARTS_MANY 3u
-#define DISK_NOTABLE_US 10500u /* a shorter time would be printed as 10 ms, which is fine */
+/* A shorter time would be printed as 10 ms, which is a healthy value. */
+#define DISK_NOTABLE_US 10500u
+/* A disk counts as stuck when a write has waited this long. */
 #define DISK_STUCK_MS 500u
+/* Commands that wait this long without any decision give a finding. */
 #define UNDECIDED_MS 2000u
+/* A link counts as slow from this round trip on. */
 #define LINK_SLOW_US 50000u
 #define BEHIND_SLOTS 10000u
 
@@ -95,7 +100,7 @@ static void find_no_quorum(struct findings *findings, struct backend *backend,
     const struct vitals *vitals = &findings->insight->vitals;
     struct quorum_view quorum = insight_quorum(backend, status);
     uint64_t undecided_ms = vitals_undecided_ms(vitals);
-    /* A probe shows it sooner than the stall that makes a member unready. */
+    /* A probe shows that nothing is decided sooner than status->stall does. */
     bool is_undecided = status->stall != NULL ||
                         (undecided_ms != 0 && vitals->now_ms - undecided_ms >= UNDECIDED_MS);
     char text[2 * SHOWN_BYTES];

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* findings_list.c -- keeps findings in the order of their severity, and among equals in that of their coming. */
+/* findings_list.c -- keeps findings sorted by severity, and equal ones in the order in which they
+ * were added.
+ */
 #include <stdarg.h>
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
 /* findings_load.c -- the clients that load this member most, and the keys that fill the store, in sentences.
  *
  * A cluster may well have one busy client. So a large share alone gives a notice, and a warning needs more: ranges
- * that are read again and again, or one connection with a rate that few programs mean. Watches are
- * what clients should use, so their bytes give no finding.
+ * that are read again and again, or one connection with a rate that few programs intend. Watches
+ * are what clients should use, so their bytes give no finding.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,21 +13,32 @@
 #include "watch_lag.h"
 
 #define MINUTE (PERIODS - 1)
-#define LATELY 2u /* periods */
+/* "Lately" means the present period and this many before it. */
+#define LATELY 2u
 #define NAMED_MAX 3u
 
 #define LARGE_READS_MIN 5u
 #define LARGE_READ_BYTES 100000u
 #define LARGE_READS_BYTES 4000000u
+/* A client's bytes count from this rate on, if they are most of all bytes. */
 #define BYTES_PER_SECOND_HIGH 1000000u
+/* A client's calls count from this rate on, if they are at least half of all calls. */
 #define CALLS_PER_SECOND_NOTABLE 100u
-#define OTHER_CALLS_PER_SECOND_NOTABLE 500u /* that are no reads */
+/* Calls other than reads are worth a finding from this rate on. */
+#define OTHER_CALLS_PER_SECOND_NOTABLE 500u
+/* One connection with this rate and most of all calls gives a warning. */
 #define CALLS_PER_SECOND_HIGH 1000u
+/* Reads count as slow from this mean time on. */
 #define SLOW_READ_MS 10u
-#define REFUSALS_NOTABLE 10u /* within a minute */
+/* This many refusals within a minute are worth a finding. */
+#define REFUSALS_NOTABLE 10u
 
 #define KEY_WRITES_MIN 5u
-#define KEY_RISES_MIN 7u /* in a row; sizes that only vary do that once in 40,000 times */
+/*
+ * A key counts as growing after this many rises in a row. Sizes that only vary do that once in
+ * 40,000 times.
+ */
+#define KEY_RISES_MIN 7u
 #define KEY_RISE_BYTES 2000u
 #define KEY_BYTES 1000000u
 #define PREFIX_BYTES 2000000u
@@ -37,9 +48,9 @@
 
 struct heavy_search {
     enum load_table table;
-    struct amounts total; /* lately */
+    struct amounts total; /* the load of all clients lately */
     uint64_t covered_ms;
-    bool is_cluster_slow; /* so the time of a call is not its client's fault */
+    bool is_cluster_slow; /* If so, a call's time is not its client's fault. */
     bool is_grave_only;
 };
 
@@ -130,7 +141,9 @@ static bool has_grave_client(const struct findings *findings)
     return false;
 }
 
-/* Upkeep and failed calls make no call slow. */
+/*
+ * Returns true if a finding could explain slow calls. Those about upkeep and failed calls cannot.
+ */
 static bool has_slowing_finding(const struct findings *findings)
 {
     static const char *const HARMLESS[] = {"certificate", "disk_near", "leases", "calls_fail"};
@@ -253,7 +266,7 @@ void findings_of_clients(struct findings *findings, bool with_watchers)
 /* ---- keys ---- */
 
 struct growth_search {
-    uint64_t free_bytes; /* of the quota */
+    uint64_t free_bytes; /* the free part of the quota */
     uint64_t covered_ms, horizon_ms;
 };
 
@@ -273,7 +286,7 @@ static bool describe_pace(const struct growth_search *search, uint64_t bytes, ch
     return ms < search->horizon_ms;
 }
 
-/* Returns the bytes that it has named. */
+/* Returns the bytes of the key if it has added a finding for it, and otherwise 0. */
 static uint64_t find_growing_key(struct findings *findings, const struct growth_search *search,
                                  const struct hitter *row)
 {
@@ -300,7 +313,10 @@ static uint64_t find_growing_key(struct findings *findings, const struct growth_
     return bytes;
 }
 
-/* named_bytes: of single keys. A prefix that has little more is left out. */
+/*
+ * named_bytes are those of the single keys that already have a finding. A prefix that has little
+ * more is left out.
+ */
 static bool find_growing_prefix(struct findings *findings, const struct growth_search *search,
                                 const struct hitter *row, uint64_t named_bytes)
 {
@@ -315,7 +331,7 @@ static bool find_growing_prefix(struct findings *findings, const struct growth_s
     if (describe_pace(search, sum.of[GROWTH_BYTES], pace, sizeof(pace)) &&
         hitters_sum(&findings->insight->growth.prefixes, row, 1).of[GROWTH_BYTES] > 0)
         head.severity = SEVERITY_WARNING;
-    else if (search->horizon_ms < GROWTH_HORIZON_MS_MAX) /* compactions keep up */
+    else if (search->horizon_ms < GROWTH_HORIZON_MS_MAX) /* Compactions free the room in time. */
         return false;
     findings_add(findings, &head,
                  "The prefix \"%s\" grows: about %" PRIu64

@@ -12,7 +12,9 @@
 #define DISK_FREE_BYTES_MIN (UINT64_C(16) << 20)
 
 #define LEASES_SAMPLED 512u
+/* This many leases without a key give a finding. */
 #define KEYLESS_LEASES_MANY 1000u
+/* This many leases of any kind give a finding too. */
 #define LEASES_NOTABLE 10000u
 
 /* ---- certificates ---- */

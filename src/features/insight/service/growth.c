@@ -6,7 +6,8 @@
 
 #include "request_keys.h"
 
-#define EXACT_CHANGES_PER_SECOND 256u /* below that rate, no finding depends on chance */
+/* Up to this many changes a second, each one is counted, so no finding depends on chance. */
+#define EXACT_CHANGES_PER_SECOND 256u
 #define GAP_BYTES_MIN 4096u
 #define GAP_BYTES_MAX 262144u
 #define CHANGES_PER_SAMPLE_MAX 256u
@@ -62,8 +63,11 @@ static bool growth_on_change(void *context, const struct kv_change *change)
     return --growth->changes_left > 0;
 }
 
-/* A command that is as large as the mean gap stands for itself, and leaves the gap of the smaller ones open. It widens
- * their later gaps only as any sample does, or one large value would hide all other keys for the rest of the second. */
+/*
+ * A command that is at least as large as the mean gap between samples is counted by itself, and the
+ * smaller ones keep their pending bytes. It widens later gaps only as much as any sample does.
+ * Otherwise one large value would hide all other keys for the rest of the second.
+ */
 __attribute__((noinline)) static void growth_sample(struct growth *growth, size_t size)
 {
     const struct kv *kv = growth->backend->ops->kv(growth->backend);
@@ -100,8 +104,10 @@ static void growth_on_command(void *context, size_t size, const struct kv_result
 
 /* ---- the prefix that has filled the store ---- */
 
-/* The deepest folder with more than half of the bytes, or else the largest one. NULL: keys outside of folders have
- * more. */
+/*
+ * Returns the deepest folder with more than half of the bytes, or else the largest one. Returns
+ * NULL if the keys outside of folders have more.
+ */
 static const struct usage_entry *culprit_folder(const struct usage_scan *scan)
 {
     const struct usage_entry *best = NULL;
@@ -167,7 +173,10 @@ static void growth_continue_scan(struct task *task)
     growth->has_scanned = true;
 }
 
-/* A store may be calm and yet full: of registers, or in memory. All its keys count then. */
+/*
+ * A store may be full although its keys are below three quarters of the quota, because of registers
+ * or of memory. The scan then counts all keys.
+ */
 static void growth_begin_scan(struct growth *growth)
 {
     const struct usage_options options = {.separator = '/',

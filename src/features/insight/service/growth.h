@@ -20,10 +20,13 @@
 #define GROWTH_TEXT_BYTES 384u
 #define GROWTH_HORIZON_MS_MAX 3600000u
 
-/* The last two are the changes in the size of a key's value. */
+/* RISEN and FALLEN count the bytes by which a key's value has grown and shrunk. */
 enum growth_amount { GROWTH_WRITES = 0, GROWTH_BYTES, GROWTH_RISEN, GROWTH_FALLEN };
 
-/* The mark of a key's row has the last size of its value, and how often in a row that has risen. */
+/*
+ * The mark of a key's row holds the last size of its value, and how often in a row that size has
+ * grown.
+ */
 static inline uint64_t growth_value_size(const struct hitter *row)
 {
     return (row->mark & UINT32_MAX) - 1;
@@ -35,35 +38,45 @@ static inline uint64_t growth_rises(const struct hitter *row)
 }
 
 struct growth {
-    int64_t revision;                  /* of the last command */
-    uint64_t pending_bytes, gap_bytes; /* since the last sample, and until the next */
+    int64_t revision; /* the revision of the last command */
+    /*
+     * These count the bytes since the last sample, and the bytes between that sample and the next.
+     */
+    uint64_t pending_bytes, gap_bytes;
     uint64_t second_ms, second_bytes, second_samples, period_ms;
-    uint64_t sample_bytes, command_bytes, changes_left; /* while a sample is taken */
+    /* These are valid only while a sample is taken. */
+    uint64_t sample_bytes, command_bytes, changes_left;
     struct prng prng;
     struct backend *backend;
     struct tasks *tasks;
-    uint64_t quota_bytes;  /* 0: none */
-    int64_t calm_revision; /* the last at which the store was below three quarters; 0: unknown */
+    uint64_t quota_bytes; /* 0: none */
+    /*
+     * This is the last revision at which the store was below three quarters of its quota, or 0 if
+     * unknown.
+     */
+    int64_t calm_revision;
     bool is_calm, has_ticked;
     int64_t compacted;
-    uint64_t compacted_ms, compactions_ms; /* of the last compaction, or 0; between the last two */
+    /* These are the time of the last compaction (or 0), and the interval between the last two. */
+    uint64_t compacted_ms, compactions_ms;
     struct task task;
-    struct usage_scan *scan;         /* NULL: none runs */
+    struct usage_scan *scan;         /* NULL while no scan runs */
     char culprit[GROWTH_TEXT_BYTES]; /* what the scan for the present alarm has found */
     bool has_scanned;
     struct hitters keys, prefixes;
-    struct hitters filling; /* by prefix, since the store was calm; it has one endless period */
+    /* This sums the bytes by prefix since calm_revision. Its period never advances. */
+    struct hitters filling;
 };
 
-/* growth is all zero. quota_bytes: negative if there is no limit. */
+/* The struct must be all zero. quota_bytes is negative if there is no limit. */
 void growth_init(struct growth *growth, struct backend *backend, struct tasks *tasks,
                  int64_t quota_bytes);
 void growth_release(struct growth *growth);
 
-/* To be called several times a second. is_full: the alarm NOSPACE is raised. */
+/* Call this several times a second. is_full says that the alarm NOSPACE is raised. */
 void growth_tick(struct growth *growth, bool is_full);
 
-/* How long the store must probably last until its next compaction has freed room; an hour at most. */
+/* Estimates the time until the next compaction frees room in the store, up to an hour. */
 uint64_t growth_horizon_ms(const struct growth *growth);
 
 /* Writes a sentence that names what has filled the store. Returns false if that is unknown. */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* hitters.c -- see hitters.h. Rows are searched one by one, so chosen labels cannot make that slower. */
+/* hitters.c -- see hitters.h. The search for a row is linear, so a client cannot slow it down by
+ * its choice of labels.
+ */
 #include "hitters.h"
 
 #include <assert.h>

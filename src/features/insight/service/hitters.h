@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* hitters.h -- sums of the last minute for the heaviest of any number of labels, in a table of fixed size.
+/* hitters.h -- finds the heavy hitters: the labels with the largest sums in the last minute, in a
+ * table of fixed size.
  *
  * This is Space-Saving (Metwally, Agrawal and El Abbadi, 2005): a new label takes the row with the least weight, and
  * inherits that weight. So a label with more than 1/64 of all weight always has a row. Sums are not inherited, and so
- * are never too high. Weights shrink with each period, so that the past gives way.
+ * are never too high. Weights shrink with each period, so that old labels make room for new ones.
  */
 #ifndef DECREE_ETCD_HITTERS_H
 #define DECREE_ETCD_HITTERS_H
@@ -14,8 +15,10 @@
 
 #define HITTERS_ROWS 64u
 #define HITTER_LABEL_BYTES 184u
+/* Sums are kept for periods of this length. */
 #define PERIOD_MS 5000u
-#define PERIODS 13u /* the present one, and a minute before it */
+/* A table keeps the present period, and the minute before it. */
+#define PERIODS 13u
 #define AMOUNTS 4u
 
 struct amounts { /* the owner gives them their meanings */
@@ -24,7 +27,7 @@ struct amounts { /* the owner gives them their meanings */
 
 struct hitter {
     struct amounts periods[PERIODS];
-    uint64_t mark; /* the owner's; 0 in a new row */
+    uint64_t mark; /* free for the owner's use; 0 in a new row */
     size_t label_size;
     uint8_t label[HITTER_LABEL_BYTES];
 };
@@ -41,14 +44,17 @@ static inline void amounts_add(struct amounts *sum, const struct amounts *more)
         sum->of[i] += more->of[i];
 }
 
-/* Returns the label's row, which is valid until the next call. A longer label is cut. */
+/*
+ * Adds the weight and the amounts to the label's row. Returns that row, which is valid until the
+ * next call. A label that is too long is cut.
+ */
 struct hitter *hitters_add(struct hitters *hitters, const void *label, size_t size, uint64_t weight,
                            const struct amounts *amounts);
 
 /* Begins the next period, and drops the rows that have nothing left. */
 void hitters_advance(struct hitters *hitters);
 
-/* The sum of the present period and so many before it. */
+/* Returns the row's sum over the present period and `periods` earlier ones. */
 struct amounts hitters_sum(const struct hitters *hitters, const struct hitter *row,
                            uint32_t periods);
 

@@ -14,11 +14,16 @@
 #include "request_keys.h"
 #include "rights.h"
 
+/* The service takes a reading at this interval. */
 #define TICK_MS 200u
+/* The service looks for findings at this interval, or at each tick during an alarm. */
 #define JUDGE_MS 1000u
-#define FORGET_MS 30000u /* a finding that pauses for less is still the same */
-#define RECORD_MS 10000u /* between two findings of one kind in the log */
+/* A finding that returns within this time counts as the same one. */
+#define FORGET_MS 30000u
+/* Findings of one kind are logged at most once in this time. */
+#define RECORD_MS 10000u
 #define LARGE_DELETION_KEYS 100u
+/* Starts within this time count as recent. */
 #define STARTS_MS 600000u
 
 static void insight_record(struct insight *insight, const struct chronicle_news *news)
@@ -67,7 +72,10 @@ static void insight_note_deletion(const struct grpc_call *call, int64_t revision
 
 /* ---- links, disk and leaders ---- */
 
-/* A disk may be slow for too short a time to be recorded, and then its recovery is no news. Otherwise its next trouble is a new one. */
+/*
+ * Returns true if the slow disk was recorded as an event, because only then is its recovery worth
+ * one. The finding is then forgotten, so that the next trouble counts as new.
+ */
 static bool insight_end_slow_disk(struct insight *insight)
 {
     const struct chronicle *chronicle = insight_lock(insight);
@@ -149,7 +157,7 @@ static void read_vitals(struct insight *insight, const struct backend_status *st
 
 /* ---- figures ---- */
 
-/* The counters since the start, at the places of their figures. */
+/* Returns the counters since the start, each at the index of its figure. */
 static struct figures read_sums(const struct insight *insight)
 {
     const struct grpc_method_counters *method;
@@ -218,7 +226,9 @@ static void gather_figures(struct insight *insight, const struct backend_status 
     insight->applied = status->applied;
 }
 
-/* The tools' own calls are no client's trouble. */
+/*
+ * The calls of the diagnostic tools are left out, because their failures are no client's trouble.
+ */
 static void follow_calls(struct insight *insight, uint64_t now_ms)
 {
     const struct grpc_method_counters *method;
@@ -231,7 +241,10 @@ static void follow_calls(struct insight *insight, uint64_t now_ms)
 
 /* ---- findings that begin ---- */
 
-/* The others have events of their own, or repeat what the chronicle has. */
+/*
+ * Returns true if the finding should become an event. Other kinds have events of their own, or
+ * repeat what is recorded already.
+ */
 static bool is_recorded(const struct insight *insight, const struct finding *finding)
 {
     static const char *const KINDS[] = {"heavy_client", "key_grows",   "prefix_grows", "quota_near",
@@ -247,7 +260,7 @@ static bool is_recorded(const struct insight *insight, const struct finding *fin
     return false;
 }
 
-/* NULL: there is no room. */
+/* Returns the entry that remembers this finding, or NULL if there is no room for a new one. */
 static struct known_finding *know_finding(struct insight *insight, const struct finding *finding,
                                           uint64_t now_ms)
 {
@@ -268,7 +281,7 @@ static struct known_finding *know_finding(struct insight *insight, const struct 
     return room;
 }
 
-/* Clients can make findings, so these must not fill the log. */
+/* Clients can cause findings, so their rate in the log is limited. */
 static bool may_record(const struct insight *insight, const char *kind, uint64_t now_ms)
 {
     for (size_t i = 0; i < FINDINGS_MAX; i++) {
@@ -326,7 +339,7 @@ static void follow_findings(struct insight *insight, uint64_t now_ms)
     }
 }
 
-/* Returns true if that has changed. */
+/* Returns true if the first alarm was raised, or the last one was disarmed. */
 static bool follow_alarms(struct insight *insight)
 {
     struct backend *backend = insight->services->backend;
@@ -406,7 +419,10 @@ static bool hint_at_disk(struct backend *backend, char ret_hint[GRPC_HINT_BYTES]
     return true;
 }
 
-/* Clients compare the text of NOSPACE, so the cause travels beside it. Not every user may know that. */
+/*
+ * Clients compare the text of the error NOSPACE, so its cause is sent in a separate hint. Only root
+ * gets that hint.
+ */
 static bool insight_hint(const struct grpc_call *call, const char *text,
                          char ret_hint[GRPC_HINT_BYTES])
 {

@@ -31,9 +31,9 @@ enum audience { AUDIENCE_STRANGER = 1, AUDIENCE_USER, AUDIENCE_ROOT };
 enum severity { SEVERITY_NOTICE = 1, SEVERITY_WARNING, SEVERITY_CRITICAL };
 
 struct finding {
-    const char *kind, *advice; /* static */
+    const char *kind, *advice; /* Both are static strings. */
     enum severity severity;
-    uint64_t subject, other; /* with the kind, they tell findings apart */
+    uint64_t subject, other; /* Together with the kind, these identify the finding. */
     uint64_t since_ms;       /* by the clock of the tasks; 0: unknown */
     char text[FINDING_TEXT_BYTES];
 };
@@ -46,7 +46,7 @@ struct findings {
     struct finding list[FINDINGS_MAX];
 };
 
-struct known_finding { /* one that was found lately */
+struct known_finding { /* This is a finding that was seen recently. */
     const char *kind;
     uint64_t subject, other;
     uint64_t since_ms, seen_ms; /* since_ms is 0 between two episodes. */
@@ -55,7 +55,7 @@ struct known_finding { /* one that was found lately */
 
 struct quorum_view {
     uint32_t voters, running, needed, needed_by_leader;
-    /* It reaches enough voters for an election, or has a leader that it can still use. */
+    /* The member reaches enough voters for an election, or has a leader that it can still use. */
     bool can_serve;
 };
 
@@ -63,18 +63,20 @@ struct insight {
     const struct services *services;
     struct grpc_server *calls;
     struct insight_port port;
-    struct chronicle *own_chronicle; /* NULL: the port has one */
+    struct chronicle *own_chronicle; /* NULL if the port supplies the chronicle */
     const struct logger *logger;
     struct task tick;
     uint64_t started_ms, judged_ms;
-    uint32_t recent_starts; /* within ten minutes before this one, and this one */
-    uint32_t scans;         /* calls of Usage that run */
+    /* This counts the member's starts within ten minutes, including the present one. */
+    uint32_t recent_starts;
+    uint32_t scans; /* the number of running calls of Usage */
     bool has_alarm;
-    uint64_t applied;             /* at the last tick */
-    uint64_t figures_ms;          /* when the present figures began */
-    struct figures figures, sums; /* those that are gathered tick by tick; counters at that time */
+    uint64_t applied;    /* the applied slot at the last tick */
+    uint64_t figures_ms; /* when the present figures began */
+    /* `figures` is gathered tick by tick. `sums` has the counters as they were at figures_ms. */
+    struct figures figures, sums;
     struct known_finding known[FINDINGS_MAX];
-    struct findings findings; /* of the last judgement */
+    struct findings findings; /* the result of the last findings_judge() */
     struct vitals vitals;
     struct growth growth;
     struct load_meter meter;
@@ -93,7 +95,7 @@ static inline void insight_unlock(const struct insight *insight)
         insight->port.unlock(insight->port.context);
 }
 
-/* From the clock of the tasks to milliseconds since 1970. 0 stays 0. */
+/* Converts a time of the tasks' clock to milliseconds since 1970. 0 stays 0. */
 static inline uint64_t insight_wall_ms(const struct insight *insight, uint64_t ms)
 {
     return ms == 0 ? 0
@@ -103,15 +105,18 @@ static inline uint64_t insight_wall_ms(const struct insight *insight, uint64_t m
 
 /* ---- insight.c ---- */
 
-/* Brings all up to the present, as each tick does. */
+/* Updates all measurements, as each tick does. */
 void insight_take_reading(struct insight *insight);
 
 /* ---- findings.c ---- */
 
-/* Fills insight->findings, the gravest first. Watchers cost a walk over all streams. */
+/*
+ * Fills insight->findings, the gravest first. with_watchers also checks the watchers, which costs a
+ * walk over all streams.
+ */
 void findings_judge(struct insight *insight, enum audience audience, bool with_watchers);
 
-/* Whether it is among the running voters. */
+/* Returns true if the member counts as a running voter. */
 bool insight_is_counted(struct backend *backend, const struct roster_member *member);
 struct quorum_view insight_quorum(struct backend *backend, const struct backend_status *status);
 void quorum_describe(struct quorum_view quorum, const char *self, char *text, size_t size);
@@ -131,7 +136,10 @@ void findings_of_upkeep(struct findings *findings, const struct backend_status *
 
 /* ---- findings_list.c ---- */
 
-/* head has all but the text. If the list is full, the mildest finding is dropped. */
+/*
+ * Adds a finding with the fields of `head` and the formatted text. If the list is full, the mildest
+ * finding is dropped.
+ */
 __attribute__((format(printf, 3, 4))) void findings_add(struct findings *findings,
                                                         const struct finding *head,
                                                         const char *format, ...);

@@ -7,15 +7,16 @@
 #include "roster.h"
 #include "service_feature.h"
 
+/* A sync that takes more than this counts as long. */
 #define NODE_LONG_SYNC_MS 256u
 
 struct backend;
 struct chronicle;
 
-struct node_figures { /* sums since the start */
+struct node_figures { /* The counters are sums since the start. */
     uint64_t syncs, sync_ns, long_syncs;
     uint64_t durable;    /* the number of the last durable record */
-    bool waits_for_disk; /* a vote or promise does */
+    bool waits_for_disk; /* A vote or a promise waits for the disk. */
     uint64_t decided;    /* the last slot that is decided */
     bool has_proposals;  /* commands of this member wait for their decision */
     uint64_t leader_changes;
@@ -40,7 +41,10 @@ struct machine_figures {
     struct tls_figures {
         /* For each role, this is the certificate or list that ends first. */
         struct certificate_figures {
-            /* It ends at the first time, and should be renewed from the second on. Both are seconds since 1970, and 0 if there is none. */
+            /*
+             * `end` is the time of its expiry, and `due` the time from which it should be renewed.
+             * Both are seconds since 1970, and 0 if there is none.
+             */
             int64_t end, due;
             const char *name, *path; /* borrowed until the task ends */
         } files[CERTIFICATE_FILES];
@@ -58,8 +62,11 @@ struct insight_port {
     /* Fills in the figures, which are all zero before. It never waits for a disk. May be NULL. */
     void (*read_machine)(void *machine, struct machine_figures *figures);
     void *machine;
-    /* Other threads add to the chronicle too, so it is used only between these two, which never wait for a disk.
-     * NULL: the service keeps a chronicle of its own, in memory. */
+    /*
+     * Other threads add to the chronicle too, so the service uses it only between lock() and
+     * unlock(). These never wait for a disk. If they are NULL, the service keeps a chronicle of its
+     * own in memory.
+     */
     struct chronicle *(*lock)(void *context);
     void (*unlock)(void *context);
     void *context;

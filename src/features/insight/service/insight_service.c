@@ -21,12 +21,14 @@
 METHODS_DECLARE(INSIGHT_METHODS)
 
 #define LOAD_SECONDS_DEFAULT 10u
+/* Answers leave out figures that are older than this. */
 #define FIGURES_KEPT_MS 3600000u
 #define SCANS_MAX 8u
 #define DEPTH_DEFAULT 3u
 #define LIMIT_DEFAULT 30u
 #define PREFIX_BYTES_MAX 65536u
-#define JUDGED_FINDINGS_MAX 64u /* of one diagnosis */
+/* Judge accepts at most this many findings in one diagnosis. */
+#define JUDGED_FINDINGS_MAX 64u
 #define JUDGED_BYTES_MAX 524288u
 
 static void bytes_write(struct byte_buffer *out, uint32_t field, const void *data, size_t size)
@@ -45,7 +47,7 @@ static void text_write(struct byte_buffer *out, uint32_t field, const char *text
     bytes_write(out, field, text, strlen(text));
 }
 
-/* Returns the request. NULL: the call is answered. */
+/* Returns the decoded request, or NULL if the call has been answered with an error. */
 static const void *insight_request(struct grpc_call *call,
                                    const ProtobufCMessageDescriptor *descriptor,
                                    const uint8_t *message, size_t size)
@@ -56,7 +58,10 @@ static const void *insight_request(struct grpc_call *call,
     return NULL;
 }
 
-/* The password of a login without a quorum may be outdated, so it does not even open the names of keys. */
+/*
+ * A login without a quorum may have used an outdated password, so it must not even reveal the names
+ * of keys.
+ */
 static bool login_may_be_stale(const struct grpc_call *call)
 {
     struct kv_bytes token;
@@ -479,7 +484,7 @@ int insight_events_call(struct grpc_call *call, const uint8_t *message, size_t s
 
 /* ---- Usage ---- */
 
-struct usage_call { /* in the state of the call */
+struct usage_call { /* This lives in the state of the call. */
     struct deferred_call deferred;
     struct usage_scan *scan;
 };

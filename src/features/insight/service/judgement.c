@@ -63,7 +63,7 @@ const char *judgement_state(const struct judgement *judgement, uint32_t place)
 
 /* ---- the views ---- */
 
-/* Ages count by each member's own clock, so a wrong clock changes none. */
+/* Each age is measured by one member's clock, so it is right even if that clock is off. */
 static uint64_t finding_age_ms(const Decree__V1__Diagnosis *diagnosis,
                                const Decree__V1__Finding *finding)
 {
@@ -185,7 +185,7 @@ static void judgement_set_states(struct judgement *judgement, const struct views
     judgement->alive = views->alive;
 }
 
-/* "n1", "n1 and n2", "n1, n2 and n3" */
+/* Joins the names as "n1", "n1 and n2", or "n1, n2 and n3". */
 static struct shown views_names(const struct views *views, uint32_t set, const char *last_joint)
 {
     struct shown names = {""};
@@ -223,7 +223,10 @@ static uint32_t views_failed_disks(const struct views *views)
     return views_with(views, "disk_full", 0) | views_with(views, "disk_stuck", DISK_FAILED_MS);
 }
 
-/* A member that has not answered is taken to hear those that have. is_hopeful: it also hears the other silent ones. */
+/*
+ * A member that has not answered is assumed to hear those that have. With is_hopeful, it also hears
+ * the other silent ones.
+ */
 static struct margin views_margin(const struct views *views, uint32_t voters, bool is_hopeful)
 {
     uint32_t needed = views->best->quorum->needed;
@@ -368,7 +371,10 @@ static void judgement_set_assumption(struct judgement *judgement, const struct v
             trusts_votes ? " still arrive" : "");
 }
 
-/* No election could succeed with these voters, but a leader goes on. */
+/*
+ * Describes a cluster whose leader still works, although no election could succeed with these
+ * voters.
+ */
 static void judgement_describe_last_leader(struct judgement *judgement, const struct views *views,
                                            uint32_t voters)
 {
@@ -549,7 +555,10 @@ void judgement_add_silence(struct judgement *judgement, uint64_t member_id)
 
 /* ---- cut links ---- */
 
-/* Links of one member that are cut in the same way. So one of the two sets has a single member. */
+/*
+ * This describes links of one member that are cut in the same way. So one of the two sets has a
+ * single member.
+ */
 struct cut {
     uint32_t senders, receivers;
     bool is_mutual;

@@ -17,13 +17,17 @@
 
 struct judgement_finding {
     const char *kind, *key, *severity, *text, *advice;
-    uint64_t since_at_ms, age_ms; /* by the clock of the first member to find it; 0: unknown */
+    /* Both come from the clock of the first member that found it, and are 0 if unknown. */
+    uint64_t since_at_ms, age_ms;
     char seen_by[SHOWN_BYTES];
 };
 
 /* It borrows from the diagnoses and points into itself, so it cannot be copied. */
 struct judgement {
-    /* The diagnosis of the member that reaches most, and among equals the leader's. NULL: there is none, and all is empty. */
+    /*
+     * This is the diagnosis of the member that reaches the most voters, and among equals the
+     * leader's. If it is NULL, all other fields are empty.
+     */
     const Decree__V1__Diagnosis *best;
     /* These sets have a bit for each of best->members. A member is alive if it has answered, or if another one hears it. A living member
      * with a cut link is cut off if that keeps it from serving, and indirect otherwise. */
@@ -48,16 +52,19 @@ struct judgement {
 void judgement_of(struct judgement *ret_judgement, Decree__V1__Diagnosis *const *diagnoses,
                   size_t count);
 
-/* Tells that the member was asked as a client asks it, and gave no answer. That is a finding if its peers hear it. */
+/*
+ * Records that the member did not answer a client's call. That becomes a finding if its peers hear
+ * it.
+ */
 void judgement_add_silence(struct judgement *judgement, uint64_t member_id);
 
 /* Returns the state of the member at this place of best->members, in the words of MemberVerdict.state. */
 const char *judgement_state(const struct judgement *judgement, uint32_t place);
 
-/* 0 for a notice, 1 for a warning, 2 if it is critical. */
+/* Returns 0 for a notice, 1 for a warning, and 2 for a critical finding. */
 int judgement_gravity(const struct judgement_finding *finding);
 
-/* Whether there is more than notices. */
+/* Returns true if any finding is a warning or critical. */
 bool judgement_is_grave(const struct judgement *judgement);
 
 /* Appends a name to a list with commas, as far as it fits. */

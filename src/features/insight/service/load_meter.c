@@ -16,12 +16,15 @@
 
 #define EXACT_CALLS_PER_SECOND 32u
 #define TOOL_CALLS_PER_SECOND \
-    100u               /* more calls of the methods for tools are a load like any other */
-#define GAP_DIVISOR 8u /* the mean gap is this part of the second's calls so far */
+    100u /* Calls of the diagnostic methods count as load only above this rate. */
+/* The mean gap between samples is the number of calls in this second, divided by this. */
+#define GAP_DIVISOR 8u
 #define GAP_MEAN_MAX 128u
 #define LARGE_BYTES 65536u
-#define CALL_WEIGHT 1024u /* in bytes, like the next */
+/* A call weighs as much as this many bytes. The next constant is in bytes too. */
+#define CALL_WEIGHT 1024u
 #define MS_WEIGHT 256u
+/* The limit on logged slow requests applies to intervals of this length. */
 #define SLOW_LINES_MS 10000u
 #define SLOW_LINES_OF_SOURCE_MAX 3u
 #define FLOW_HEAD_BYTES 3u
@@ -72,7 +75,7 @@ static size_t host_size(const char *address)
     return colon != NULL ? (size_t)(colon - address) : strlen(address);
 }
 
-/* "KV/Range" */
+/* Returns a name such as "KV/Range". */
 static const char *method_name(size_t index)
 {
     return strrchr(method_table[index].path, '.') + 1;
@@ -199,7 +202,7 @@ static struct slow_request *quickest_of_period(struct load_meter *meter)
     return quickest;
 }
 
-/* One source gets only a part of the lines, so that it hides no other. */
+/* One host and method gets only a part of the log lines, so that it cannot hide the others. */
 static bool slow_line_is_allowed(struct load_meter *meter, const struct grpc_call *call)
 {
     const char *address;
@@ -249,7 +252,7 @@ static bool is_measured(struct load_meter *meter, const struct grpc_call *call)
     return !call_method(call)->observes || ++meter->second_observations > TOOL_CALLS_PER_SECOND;
 }
 
-/* Kept apart, so that the usual call saves no registers for them. */
+/* This is not inlined, so that a call without a sample need not save registers for it. */
 __attribute__((noinline)) static void count_sample(struct load_meter *meter,
                                                    const struct grpc_call *call, uint64_t ms)
 {
@@ -338,7 +341,7 @@ void load_meter_tick(struct load_meter *meter, uint64_t now_ms)
     update_notable(meter);
 }
 
-/* The clock has steps of a millisecond, so the least limit means all requests. */
+/* The clock has steps of a millisecond, so a limit of 1 ms selects all requests. */
 static uint64_t slow_limit(uint64_t ms)
 {
     return ms > 1 ? ms : 0;

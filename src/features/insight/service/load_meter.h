@@ -18,13 +18,15 @@
 #define LOAD_USER_BYTES_MAX 56u
 #define SLOWEST_PER_PERIOD 8u
 #define SLOW_KEY_BYTES 160u
-#define SLOW_LINES_MAX 20u            /* in ten seconds */
-#define LOAD_SEVERAL_PORTS UINT64_MAX /* the mark of a flow, which otherwise is its port */
+/* At most this many slow requests are logged in ten seconds. */
+#define SLOW_LINES_MAX 20u
+/* The mark of a flow's row is the client's port, or this value if there are several. */
+#define LOAD_SEVERAL_PORTS UINT64_MAX
 
 enum load_amount { LOAD_CALLS = 0, LOAD_RECEIVED, LOAD_SENT, LOAD_MS };
 
 enum load_table {
-    LOAD_TOTAL = 0, /* one row */
+    LOAD_TOTAL = 0, /* This table has a single row. */
     LOAD_CLIENTS,
     LOAD_CONNECTIONS,
     LOAD_USERS,
@@ -35,7 +37,7 @@ enum load_table {
 };
 
 struct slow_request {
-    uint64_t ms; /* 0: the place is free */
+    uint64_t ms; /* 0 if this entry is free */
     uint64_t ended_ms, received_bytes, sent_bytes;
     const char *method;
     enum grpc_status status;
@@ -45,12 +47,12 @@ struct slow_request {
 };
 
 struct load_meter {
-    uint64_t notable_ms;    /* the least of the three times below */
+    uint64_t notable_ms;    /* the least of slow_ms, slowest_ms and unusual_ms */
     uint32_t gap_left, gap; /* calls until the next sample, and since the last one */
     uint64_t slow_ms, slowest_ms, unusual_ms;
     uint64_t slow_keys_ms, slow_other_ms;
     uint64_t second_ms, second_calls, second_time_ms, second_observations;
-    struct amounts sums; /* since the start */
+    struct amounts sums; /* the totals since the start */
     uint64_t began_ms, period_ms, now_ms;
     uint64_t slow_count, slow_in_period[PERIODS];
     struct prng prng;
@@ -71,27 +73,27 @@ struct load_row { /* texts are empty if the table does not have them */
 
 struct settings;
 
-/* meter is all zero. logger is borrowed. */
+/* The struct must be all zero. The logger is borrowed. */
 void load_meter_init(struct load_meter *meter, const struct settings *settings,
                      const struct logger *logger, uint64_t now_ms);
 
-/* As grpc_meter.count; context is the meter. */
+/* This is the function `count` of struct grpc_meter. Its context is the load_meter. */
 void load_meter_count(void *context, const struct grpc_call *call, enum grpc_status status,
                       uint64_t ms);
 
-/* To be called several times a second. */
+/* Call this several times a second. */
 void load_meter_tick(struct load_meter *meter, uint64_t now_ms);
 
-/* The time that the present period and so many before it cover; not 0. */
+/* Returns the time that the present period and `periods` earlier ones cover. It is never 0. */
 uint64_t load_meter_covered_ms(const struct load_meter *meter, uint32_t periods);
 
 struct amounts load_meter_total(const struct load_meter *meter, uint32_t periods);
 struct load_row load_meter_row(enum load_table table, const struct hitter *row);
 
-/* The slow requests of the period of this age. */
+/* Returns the slowest requests of the period that lies `age` periods back. */
 const struct slow_request *load_meter_slowest(const struct load_meter *meter, uint32_t age);
 
-/* The name of the call's user, or else the common name of its certificate. */
+/* Returns the name of the call's user, or else the common name of its certificate. */
 struct shown load_user_of(const struct grpc_call *call);
 
 #endif

@@ -10,7 +10,9 @@ enum { TXN_COMPARE = 1, TXN_SUCCESS, TXN_FAILURE };
 enum { OP_RANGE = 1, OP_PUT, OP_DELETE_RANGE, OP_TXN };
 enum { COMPARE_KEY = 3 };
 
-/* The first field of bytes with this number, or as much of it as the message has. */
+/*
+ * Returns the first length-delimited field with this number, or as much of it as the message has.
+ */
 static struct kv_bytes field_of(struct kv_bytes message, uint64_t number)
 {
     struct reader reader;
@@ -86,7 +88,7 @@ static size_t prefix_without_folder(const uint8_t *key, size_t size)
     return size;
 }
 
-/* A second folder with a digit is probably one of many. */
+/* The second folder is left out if it has a digit, because it is then probably one of many. */
 struct kv_bytes key_prefix(struct kv_bytes key)
 {
     size_t size = key.size < KEY_PREFIX_BYTES_MAX ? key.size : KEY_PREFIX_BYTES_MAX;

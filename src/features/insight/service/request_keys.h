@@ -12,12 +12,16 @@ struct request_keys { /* borrowed from the request */
     struct kv_bytes key, range_end;
 };
 
-/* The message may be any bytes, and may be cut off. A txn has the keys of its first operation, or else of its first
- * compare. Both are empty if there are none. */
+/*
+ * Finds the keys in an encoded request, which may be invalid or cut off. A txn has the keys of its
+ * first operation, or else of its first compare. Both results are empty if there are no keys.
+ */
 struct request_keys request_keys_find(enum method_keys place, struct kv_bytes message);
 
-/* The beginning that similar keys share: "/registry/pods/", "jobs/" for jobs/17/state, "session:" for session:ab,
- * "key" for key17. It is empty only for an empty key. */
+/*
+ * Returns the beginning that similar keys share: "/registry/pods/", "jobs/" for jobs/17/state,
+ * "session:" for session:ab, "key" for key17. It is empty only for an empty key.
+ */
 struct kv_bytes key_prefix(struct kv_bytes key);
 
 #endif

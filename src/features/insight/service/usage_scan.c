@@ -74,7 +74,7 @@ static bool folder_has_key(const struct usage_entry *folder, struct kv_bytes key
     return key.size >= folder->size && memcmp(key.data, folder->name, folder->size) == 0;
 }
 
-/* The size of the name of the key's next folder; 0: it has none. */
+/* Returns the size of the name of the key's next folder, or 0 if it has none. */
 static size_t scan_next_folder(const struct usage_scan *scan, struct kv_bytes key)
 {
     size_t from = scan->open_count > 0 ? scan->open[scan->open_count - 1].size
@@ -129,7 +129,7 @@ bool usage_scan_step(struct usage_scan *scan, const struct kv *kv)
 
 /* ---- opening ---- */
 
-/* room has the prefix's size and one byte more. */
+/* Returns the end of the prefix's range. `room` needs one byte more than the prefix. */
 static struct kv_bytes prefix_end(struct kv_bytes prefix, uint8_t *room)
 {
     size_t size = prefix.size;

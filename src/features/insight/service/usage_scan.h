@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* usage_scan.h -- sums up the keys of a prefix by folders, in one pass and in memory that does not depend on them.
+/* usage_scan.h -- sums up the keys of a prefix by folders, in one pass and with a fixed amount of
+ * memory.
  *
  * Keys come in order, so only the folders of the present key are open. A folder that ends is kept if it is among the
  * largest so far. A parent is never smaller than its child and wins a tie, so the folders that remain form a tree.
@@ -15,18 +16,19 @@
 #define USAGE_KEYS_LISTED 10u
 
 struct usage_options {
-    struct kv_bytes prefix, start; /* copied; start may be empty */
+    struct kv_bytes prefix, start; /* The scan copies both. `start` may be empty. */
     uint8_t separator;
-    uint32_t depth, limit; /* from 1 to their maximum */
-    bool lists;       /* the first entries of one level, keys too, instead of the largest folders */
-    int64_t revision; /* folders are ranked by the bytes that are newer */
+    uint32_t depth, limit; /* Each is at least 1, and at most USAGE_DEPTH_MAX or USAGE_LIMIT_MAX. */
+    /* The scan lists the first folders and keys of one level, instead of the largest folders. */
+    bool lists;
+    int64_t revision; /* Folders are ranked by their bytes that are newer than this revision. */
 };
 
 struct usage_entry {
     struct kv_usage usage;
     uint64_t rank;
-    uint32_t depth; /* 0: a key */
-    size_t size;    /* of the whole name */
+    uint32_t depth; /* 0 if the entry is a key */
+    size_t size;    /* the size of the name before it was cut */
     uint8_t name[USAGE_NAME_BYTES];
 };
 
@@ -40,13 +42,16 @@ enum usage_order { USAGE_LARGEST = 0, USAGE_MOST_REWRITTEN, USAGE_MOST_HISTORY, 
 
 struct usage_scan {
     struct usage_options options;
-    struct kv_usage_reader reader; /* at the end, its key is that of the next page */
+    /* When the scan has ended, the reader's key is the start of the next page. */
+    struct kv_usage_reader reader;
     struct kv_usage total;
-    struct usage_list folders;            /* at the end, in the order of names */
-    struct usage_list keys[USAGE_ORDERS]; /* at the end, the highest first */
+    struct usage_list folders; /* When the scan has ended, these are sorted by name. */
+    /* When the scan has ended, each list has its highest rank first. */
+    struct usage_list keys[USAGE_ORDERS];
     uint32_t open_count;
     struct usage_entry open[USAGE_DEPTH_MAX];
-    struct usage_entry entries[]; /* of the lists; then the prefix and the end of its range */
+    /* This is the storage of the lists. The prefix and the end of its range follow it. */
+    struct usage_entry entries[];
 };
 
 /* Returns NULL when out of memory. */

@@ -2,11 +2,15 @@
 /* vitals.c -- see vitals.h. */
 #include "vitals.h"
 
-#define STALL_MS 1500u /* between two readings */
-#define LATE_MS 450u   /* likewise; the peers' silence may then be this member's fault */
+/* A gap of this length between two readings counts as a stall of the member. */
+#define STALL_MS 1500u
+/* After a gap of this length, the silence of peers may be this member's fault. */
+#define LATE_MS 450u
+/* A lost leader is reported only after this time, and a mended link needs as long to settle. */
 #define SETTLE_MS 1000u
 #define ROOM_SETTLE_MS 5000u /* A lack of room still shows for so long after its end. */
 #define SYNCS_ENOUGH 5u
+/* This many long syncs within a minute make a disk count as slow. */
 #define LONG_SYNCS_MANY 3u
 
 enum { SYNC_COUNT = 0, SYNC_NS, SYNC_LONG };
@@ -49,7 +53,10 @@ static void follow_link(const struct vitals *vitals, struct peer_vitals *peer, b
     }
 }
 
-/* Members of a cluster start at about the same time, so one that was never heard gets a grace. */
+/*
+ * Members of a cluster start at about the same time, so one that was never heard gets a grace
+ * period.
+ */
 static void follow_hearing(struct vitals *vitals, uint32_t seat, bool is_heard)
 {
     struct peer_vitals *peer = &vitals->peers[seat];
@@ -90,7 +97,7 @@ static void follow_peer(struct vitals *vitals, const struct vitals_reading *read
     if (vitals->now_ms < vitals->blind_until_ms)
         return;
     follow_hearing(vitals, seat, (reading->heard >> seat & 1) != 0);
-    /* A peer that is silent altogether is another trouble. */
+    /* A peer that is completely silent is reported in another way. */
     if (was_replaced && !peer->is_broken && !peer->is_silent) {
         occasions_add(&peer->replacements, vitals->now_ms);
         vitals->on_change(vitals->context, VITALS_LINK_REPLACED, seat, 0);
@@ -135,7 +142,10 @@ struct disk_verdict vitals_disk(const struct vitals *vitals)
     return verdict;
 }
 
-/* A single sync must be long to count. A slow disk must become twice as quick as the limit to recover. */
+/*
+ * A single sync counts only if it is long. A slow disk has recovered when its mean is below half of
+ * the limit.
+ */
 static void judge_disk(struct vitals *vitals)
 {
     struct disk_verdict disk = vitals_disk(vitals);
@@ -159,8 +169,7 @@ static void follow_disk(struct vitals *vitals, const struct node_figures *node, 
                                   node->sync_ns - vitals->last.sync_ns,
                                   node->long_syncs - vitals->last.long_syncs}};
 
-    if (!has_stalled ||
-        more.of[SYNC_COUNT] > 1) /* a sync seems to last as long as the process rests */
+    if (!has_stalled || more.of[SYNC_COUNT] > 1) /* a pause of the process looks like a long sync */
         amounts_add(&vitals->syncs[vitals->period], &more);
     if (!node->waits_for_disk)
         vitals->disk_waits_ms = 0;

@@ -11,14 +11,17 @@
 #include "hitters.h"
 #include "insight_port.h"
 
+/* Breaks, stalls and changes of leader count as recent for this long. */
 #define VITALS_RECENT_MS 180000u
 #define OCCASIONS_MAX 32u
+/* A disk counts as slow if its syncs take this long on average. */
 #define DISK_SLOW_US 25000u
 
-struct occasions { /* the times of the latest ones */
+struct occasions { /* This keeps the latest times at which something has happened. */
     uint64_t times_ms[OCCASIONS_MAX];
     uint64_t count;
-    uint64_t series_ms; /* of the first one after a quiet time of VITALS_RECENT_MS */
+    /* This is the time of the first occasion after a quiet interval of VITALS_RECENT_MS. */
+    uint64_t series_ms;
 };
 
 struct peer_vitals {
@@ -34,14 +37,15 @@ struct peer_vitals {
 };
 
 struct disk_verdict {
-    uint64_t syncs, mean_us; /* of the latest syncs within a minute */
-    uint64_t long_syncs;     /* within a minute */
+    uint64_t syncs, mean_us; /* These describe the latest syncs, which are at most a minute old. */
+    uint64_t long_syncs;     /* the number of long syncs within a minute */
 };
 
 struct vitals_reading {
     uint64_t now_ms;
-    decree_node_id peers[ROSTER_SEATS]; /* by seat; 0: none, or this member */
-    uint32_t heard;                     /* a bit for each seat */
+    /* This is indexed by seat. It is 0 for a free seat, and for this member. */
+    decree_node_id peers[ROSTER_SEATS];
+    uint32_t heard; /* has a bit for the seat of each peer that is heard */
     uint32_t link_breaks[ROSTER_SEATS], link_replacements[ROSTER_SEATS];
     bool has_leader, has_quorum;
     bool is_disk_low, is_disk_full;
@@ -61,11 +65,17 @@ enum vitals_change {
 
 struct vitals {
     uint64_t silence_ms, grace_ms;
-    /* seat: of the peer. ms: how long the state before has lasted. */
+    /*
+     * `seat` names the peer, if the change concerns one. `ms` is how long the previous state has
+     * lasted.
+     */
     void (*on_change)(void *context, enum vitals_change change, uint32_t seat, uint64_t ms);
     void *context;
     uint64_t began_ms, now_ms, period_ms, blind_until_ms;
-    uint64_t leaderless_ms, quorumless_ms; /* since when; 0: it has one */
+    /*
+     * The member has lacked a leader, or a quorum, since these times. They are 0 while it has one.
+     */
+    uint64_t leaderless_ms, quorumless_ms;
     /* These are the times of the last reading without a quorum, and of the last decision under a leader. */
     uint64_t last_quorumless_ms, decided_ms;
     bool is_quorum_reported;
@@ -77,7 +87,7 @@ struct vitals {
     uint64_t undecided_ms;
     /* The owner sets this to the time at which the oldest open probe began, and to 0 when a probe is decided. */
     uint64_t probe_ms;
-    uint64_t stall_length_ms; /* of the last one */
+    uint64_t stall_length_ms; /* the length of the last stall */
     struct occasions leaders, stalls;
     struct node_figures last;
     uint32_t period;
@@ -85,14 +95,17 @@ struct vitals {
     struct peer_vitals peers[ROSTER_SEATS];
 };
 
-/* vitals is all zero, but for on_change and its context. */
+/* The struct must be all zero, except for on_change and its context. */
 void vitals_init(struct vitals *vitals, uint32_t heartbeat_ms, uint32_t election_ms);
 void vitals_take(struct vitals *vitals, const struct vitals_reading *reading);
 
 /* Returns since when commands of this member have waited for a leader that it knows; 0: none waits. */
 uint64_t vitals_undecided_ms(const struct vitals *vitals);
 
-/* Whether the member has had a quorum for long enough to elect a leader, and knows none. */
+/*
+ * Returns true if the member has had a quorum for long enough to elect a leader, and still knows
+ * none.
+ */
 bool vitals_election_is_overdue(const struct vitals *vitals);
 
 /* Returns true if the disk is full, or was so lately that the member may still be catching up. */
@@ -103,7 +116,7 @@ bool vitals_disk_lacked_room(const struct vitals *vitals);
 
 struct disk_verdict vitals_disk(const struct vitals *vitals);
 
-/* How many lie within VITALS_RECENT_MS, up to OCCASIONS_MAX. */
+/* Returns how many occasions lie within the last VITALS_RECENT_MS, up to OCCASIONS_MAX. */
 uint32_t occasions_recent(const struct occasions *occasions, uint64_t now_ms);
 
 #endif

@@ -4,7 +4,8 @@
 
 #include "kv_inside.h"
 
-#define RECORDS_PER_STEP 64u /* each may need a page from the disk */
+/* A step reads few records, because each may need a page from the disk. */
+#define RECORDS_PER_STEP 64u
 
 /* Adds the key's next revisions to the reader's sums. Returns true after the last one. */
 static bool usage_count(struct kv_usage_reader *reader, const struct kv *kv,

@@ -10,17 +10,20 @@
 #include "byte_buffer.h"
 #include "kv.h"
 
-struct kv_usage { /* bytes are those of keys and values */
+struct kv_usage { /* The bytes count keys and values. */
     uint64_t keys, live_bytes, history_bytes, revisions;
-    uint64_t recent_bytes; /* the part of both that is newer than the reader's revision */
+    /* This is the part of the live and history bytes that is newer than the reader's revision. */
+    uint64_t recent_bytes;
 };
 
-struct kv_usage_reader {       /* all zero, but for the first three */
-    struct byte_buffer key;    /* the next one, or where to look for it; its owner releases it */
-    struct kv_bytes range_end; /* as in a range; not empty */
+struct kv_usage_reader { /* The owner sets the first three fields, and zeroes the rest. */
+    /* The reading continues at or after this key. The owner releases the buffer. */
+    struct byte_buffer key;
+    /* This has the meaning that it has in a range request, and must not be empty. */
+    struct kv_bytes range_end;
     int64_t revision;
-    uint32_t counted;  /* revisions of that key so far */
-    int64_t compacted; /* of the store, when they were counted */
+    uint32_t counted;  /* how many revisions of that key are counted so far */
+    int64_t compacted; /* the store's compacted revision when they were counted */
     struct kv_usage usage;
 };
 

@@ -15,22 +15,26 @@
 #include "chronicle_events.h"
 #include "data_files.h"
 
-#define PAUSE_NS UINT64_C(50000000)   /* between two writes */
-#define RETRY_NS UINT64_C(5000000000) /* after a failed one */
+/* The thread pauses this long between two writes. */
+#define PAUSE_NS UINT64_C(50000000)
+/* The thread waits this long after a failed write. */
+#define RETRY_NS UINT64_C(5000000000)
+/* A process that ends at once waits about this long for the file to be written. */
 #define END_NS UINT64_C(500000000)
 #define STACK_BYTES ((size_t)256 << 10)
 
 struct chronicle_file {
     struct event_tap tap;
     char path[PATH_MAX];
-    int descriptor; /* of the thread, like the next; -1: not open yet */
+    /* Only the thread uses this field and the next. It is -1 until the file is open. */
+    int descriptor;
     bool has_failed;
     bool has_thread;
     uv_thread_t thread;
     uv_cond_t changed, written;
-    uv_mutex_t mutex; /* guards the rest */
+    uv_mutex_t mutex; /* guards the following fields */
     bool is_stopping, is_writing;
-    char name[ROSTER_NAME_BYTES]; /* of the member, once it has started */
+    char name[ROSTER_NAME_BYTES]; /* the member's name, once it has started */
     struct chronicle chronicle;
 };
 
@@ -101,7 +105,10 @@ static int page_store(struct chronicle_file *file, uint32_t page, const uint8_t 
     return count < 0 ? errno : count < (ssize_t)CHRONICLE_PAGE_BYTES ? ENOSPC : 0;
 }
 
-/* Called with the mutex, which it gives up for each write. Returns false if a page is left. */
+/*
+ * The caller holds the mutex, which this function releases for each write. Returns false if a page
+ * remains unwritten.
+ */
 static bool file_write_pages(struct chronicle_file *file)
 {
     struct chronicle *chronicle = &file->chronicle;
@@ -199,7 +206,7 @@ struct chronicle_file *chronicle_file_open(const char *directory, const struct l
     return file;
 }
 
-/* Called with the mutex. */
+/* The caller holds the mutex. */
 static void record_stop(struct chronicle_file *file, const char *reason)
 {
     char text[2 * CHRONICLE_TEXT_BYTES];

@@ -15,19 +15,25 @@ struct chronicle_file;
 /* Reads the file, if there is one. logger is borrowed. Returns NULL when out of memory. */
 struct chronicle_file *chronicle_file_open(const char *directory, const struct logger *logger);
 
-/* A logger that passes lines on to that one, and records the events of member_event.h. */
+/*
+ * Returns a logger that passes lines on to the logger of chronicle_file_open(), and records the
+ * events of member_event.h.
+ */
 const struct logger *chronicle_file_logger(struct chronicle_file *file);
 
-/* Sets the lock and its context. */
+/* Sets lock, unlock and context in the port. */
 void chronicle_file_fill_port(struct chronicle_file *file, struct insight_port *port);
 
-/* The member has locked its folder, so the file may be written from now on. May be called again. */
+/* Allows writes to the file, because the member has locked its folder. It may be called again. */
 void chronicle_file_begin(struct chronicle_file *file);
 
-/* For a process that ends at once: records why, and waits briefly until that is written. Any thread may call it. */
+/*
+ * Records why the process is about to end at once, and waits briefly until that is written. Any
+ * thread may call it.
+ */
 void chronicle_file_note_end(struct chronicle_file *file, const char *reason);
 
-/* Records the stop, and writes all. reason: NULL after an orderly one. */
+/* Records the stop, and writes all changed pages. `reason` is NULL after an orderly stop. */
 void chronicle_file_close(struct chronicle_file *file, const char *reason);
 
 #endif

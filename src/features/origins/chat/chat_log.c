@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* chat_log.c -- an array of texts in order, and a table that finds them; see chat_log.h.
  *
- * The table has room for twice the texts, is a power of two, and holds index + 1 of a text at the
- * first free place from where its checksum points.
+ * The hash table uses linear probing. Its size is a power of two, and twice that of the array. Each
+ * entry holds the index of a text plus 1.
  */
 #include "chat_log.h"
 
@@ -27,13 +27,13 @@ struct chat_text {
 struct chat_log {
     struct chat_text *texts;
     size_t count, room; /* room: a power of two */
-    size_t *table;      /* of 2 * room */
-    size_t bytes;       /* of all texts */
+    size_t *table;      /* has 2 * room entries */
+    size_t bytes;       /* the size of all texts */
     decree_slot answer; /* what apply returned last */
-    uint64_t loads;     /* states that were loaded; each replaces all texts */
+    uint64_t loads;     /* This counts the states that were loaded. Each replaces all texts. */
 };
 
-/* The place in the table that has the text, or where it would be put. */
+/* Returns the entry of the table that has the text, or where it would be put. */
 static size_t *place_of(const struct chat_log *log, const void *text, size_t size)
 {
     size_t mask = 2 * log->room - 1;
@@ -170,9 +170,9 @@ static void save_end(void *context, void *save)
 struct chat_load {
     struct state_reader state;
     struct chat_log *log;
-    uint64_t left; /* texts */
+    uint64_t left; /* the number of texts still to read */
     bool began, done;
-    int error; /* after which nothing more is taken */
+    int error; /* After an error, no more bytes are taken. */
 };
 
 static void *load_begin(void *context)

@@ -78,7 +78,7 @@ static void take_argument(struct process_arguments *arguments, const char *text,
     case 2:
         arguments->process.port = (uint16_t)command_line_number(text, "PORT", 0, UINT16_MAX, state);
         return;
-    default: /* a number, not an enum */
+    default: /* The key is an int, not an enum. */
         argp_error(state, "too many arguments: '%s'", text);
     }
 }
@@ -118,7 +118,7 @@ static error_t process_parse_option(int key, char *argument, struct argp_state *
 
 static const struct argp argp = {options, process_parse_option, "ID N PORT", doc, NULL, NULL, NULL};
 
-/* False: it has ended already. */
+/* Makes this process die with its parent. Returns false if the parent has ended already. */
 static bool follow_parent(pid_t parent)
 {
     prctl(PR_SET_PDEATHSIG, SIGKILL);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_stopall.c -- decree stopall: ends processes that are provably those of `decree process`. The proof is the pid file
- * that each wrote, see pid_file.h; no process is found by its name. */
+/* cmd_stopall.c -- decree stopall: ends the processes of `decree process`. It finds them only by
+ * the pid files that they wrote (pid_file.h), and never by their name.
+ */
 #include <argp.h>
 #include <assert.h>
 #include <dirent.h>
@@ -105,7 +106,7 @@ static void stop_folder(struct stopall *stopall, const char *folder)
         stop_process(stopall, folder, id);
 }
 
-/* The folders that masters have made. */
+/* Stops the processes in the folders that `decree master` has made. */
 static void stop_masters(struct stopall *stopall)
 {
     char root[RUN_PATH_BYTES], folder[RUN_PATH_BYTES + 260];

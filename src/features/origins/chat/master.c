@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* master.c -- reads and plays a script line by line, and ends what it began.
+/* master.c -- reads and plays a script line by line, and ends the processes that it has started.
  *
- * While the next line is not there yet (somebody types, or another program writes), the loop runs,
- * so a process that ends is noticed at once. Files cannot be watched by libuv's loop, but poll()
- * takes them, and the loop itself, as descriptors.
+ * The loop keeps running while the master waits for the next line, so it notices at once when a
+ * process ends. libuv cannot watch files, so the master calls poll() on the script and on the
+ * loop's own descriptor.
  */
 #include "master.h"
 
@@ -30,10 +30,10 @@
 #include "utf8.h"
 
 struct sent {            /* a message of the script */
-    struct sent *next;   /* older */
-    struct child *child; /* who has it */
+    struct sent *next;   /* the next older message */
+    struct child *child; /* the process that was given the message */
     bool acked;
-    unsigned put_off; /* the line that waits for it; 0: none */
+    unsigned put_off; /* the line of the script that waits for its ack; 0: none */
     char *text;
     char name[];
 };
@@ -45,17 +45,19 @@ struct master {
     const struct master_options *options;
     char folder[RUN_PATH_BYTES];
     bool fresh;
-    unsigned line;  /* that is played */
-    uint32_t count; /* of processes, as the first start says; 0: none yet */
-    struct child *children[DECREE_MEMBERS_MAX]; /* the latest of each; NULL: never started */
-    struct child **all;                         /* the earlier ones too */
+    unsigned line; /* the number of the line that is being played */
+    /* This is the number of processes, which the first `start` gives. It is 0 before that. */
+    uint32_t count;
+    /* This is the latest process with each id, or NULL if none was started. */
+    struct child *children[DECREE_MEMBERS_MAX];
+    struct child **all; /* all processes, including earlier ones with the same id */
     size_t all_count, all_room;
     struct sent *messages; /* newest first */
-    uint64_t slot;         /* the highest acknowledged */
+    uint64_t slot;         /* the highest slot that was acknowledged */
     char *log;             /* the answer to get chatLog; NULL: not here yet */
     bool pong;
     bool expired, interrupted, failed;
-    char complaint[SENTENCE_BYTES]; /* of a process; "": none */
+    char complaint[SENTENCE_BYTES]; /* an error that a process has reported, or "" */
 };
 
 static bool master_play(struct master *master, const struct script_line *line);
@@ -85,7 +87,7 @@ __attribute__((format(printf, 2, 3))) static bool master_fail(struct master *mas
     return false;
 }
 
-/* Tells something that is no failure. */
+/* Prints a note that is no failure. */
 __attribute__((format(printf, 2, 3))) static void master_note(const struct master *master,
                                                               const char *format, ...)
 {
@@ -113,7 +115,7 @@ static void master_on_signal(uv_signal_t *handle, int number)
     ((struct master *)handle->data)->interrupted = true;
 }
 
-/* The same, with a patience of its own. */
+/* Works like master_wait(), with the given timeout. */
 static bool master_wait_ms(struct master *master, uint64_t patience_ms,
                            bool (*question)(struct master *master, void *context), void *context)
 {
@@ -128,8 +130,7 @@ static bool master_wait_ms(struct master *master, uint64_t patience_ms,
     return answer;
 }
 
-/* Runs the loop until the question is answered with true. False: patience ended, or somebody
- * interrupted. */
+/* Runs the loop until `question` returns true. Returns false after a timeout or a signal. */
 static bool master_wait(struct master *master,
                         bool (*question)(struct master *master, void *context), void *context)
 {
@@ -174,7 +175,7 @@ static bool master_parse_line(struct master *master, char *text, struct script_l
 
 /* ---- the whole script ---- */
 
-/* At a terminal a mistake is told, and the next line may be a better one. */
+/* At a terminal, a mistake is reported and the script continues. */
 static void play_all(struct master *master, struct text_lines *script)
 {
     bool forgiving = isatty(script->descriptor);
@@ -209,7 +210,7 @@ static bool all_gone(struct master *master, void *context)
     return true;
 }
 
-/* With data that stay, the processes get the time to end in good order. */
+/* If the data folders are kept, the processes get time for an orderly stop. */
 static void end_all(struct master *master)
 {
     for (size_t i = 0; i < master->all_count; i++) {
@@ -332,7 +333,8 @@ int master_run(const struct master_options *options)
 /* ---- what each line of a script does; see master.h ---- */
 
 #define SECOND_MS 1000u
-#define POINT_MS 2000u /* for what is on its way to a process to bring it to its point */
+/* A process that is ordered to crash gets this long to reach its crash point. */
+#define POINT_MS 2000u
 
 /* ---- who runs ---- */
 
@@ -355,7 +357,10 @@ static bool is_majority_up(const struct master *master)
     return up_count(master) > master->count / 2;
 }
 
-/* The process of that number, if it was ever started. */
+/*
+ * Returns the process with this id. If it was never started, this reports a failure and returns
+ * NULL.
+ */
 static struct child *find(struct master *master, int id)
 {
     struct child *child;
@@ -382,7 +387,7 @@ static void on_ack(struct master *master, char *rest)
         master->slot = slot;
 }
 
-/* What the processes say and do. */
+/* Handles a line from a process. */
 static void master_on_said(void *context, struct child *child, char *text)
 {
     struct master *master = context;
@@ -410,7 +415,7 @@ static void master_on_gone(void *context, struct child *child)
     char last[512];
 
     if (child->told || child->port == 0)
-        return; /* who waits for it says what there is to say */
+        return; /* the code that waits for it reports this */
     if (child->armed && child->exit_signal == SIGKILL) {
         master_note(master, "process %u has crashed, as requested in line %u", child->id,
                     child->ordered);
@@ -477,7 +482,10 @@ static void give(struct sent *sent, struct child *child)
         free(long_line);
 }
 
-/* Whom to give a message whose process is gone: the one named, the same started again, anybody. */
+/*
+ * Chooses the process that gets a message whose own process is gone. It tries the preferred one,
+ * then the restarted one, and then any other.
+ */
 static struct child *heir(struct master *master, const struct sent *sent, int preferred)
 {
     if (preferred >= 0 && (uint32_t)preferred < master->count && is_up(master, (uint32_t)preferred))
@@ -498,7 +506,7 @@ struct waiting {
     int preferred;
 };
 
-/* Acknowledged, or never to be as things are. */
+/* Returns true if the message is acknowledged, or if no majority runs that could acknowledge it. */
 static bool ack_or_hopeless(struct master *master, void *context)
 {
     const struct waiting *waiting = context;
@@ -546,7 +554,7 @@ static bool wait_for_what_was_put_off(struct master *master)
     return true;
 }
 
-/* The script is over: what was put off? */
+/* At the end of the script, this reports each postponed wait whose message still has no ack. */
 static void master_conclude(struct master *master)
 {
     for (struct sent *sent = master->messages; sent != NULL; sent = sent->next) {
@@ -578,8 +586,11 @@ static bool keep_child(struct master *master, struct child *child)
     return true;
 }
 
-/* A crash that was ordered and does not come, though it is to start again, comes now. What leads it
- * to its point may be on its way: the others need not have waited for that one. */
+/*
+ * Makes sure that a process has ended before it starts again. If it was ordered to crash, it gets
+ * some time, because the message that triggers the crash may still be on its way. After that it is
+ * stopped.
+ */
 static bool make_way(struct master *master, struct child *child)
 {
     if (child->state == CHILD_GONE)
@@ -657,7 +668,7 @@ static bool play_msg(struct master *master, const struct script_line *line)
         return true;
     }
     give(sent, child);
-    if (child->armed) /* if it does not come to its point, that is no failure */
+    if (child->armed) /* It is no failure if it never reaches its crash point. */
         (void)master_wait(master, crash_or_ack, sent);
     return !master->interrupted;
 }
@@ -736,7 +747,7 @@ static bool play_arm(struct master *master, const struct script_line *line)
     return master->complaint[0] == '\0' || master_fail(master, "%s", master->complaint);
 }
 
-/* Plays a line. False: it failed, and that was said. */
+/* Plays a line. Returns false if it has failed, and has reported that. */
 static bool master_play(struct master *master, const struct script_line *line)
 {
     assert(line->id < (int)DECREE_MEMBERS_MAX);

@@ -3,8 +3,8 @@
  *
  *     folder and addresses -> pid file, locked -> the port for the master -> node -> 'ready'
  *
- * Node and port share one loop. A log that is asked for is looked at in a check handle, after the
- * turn that took in what came before the question.
+ * Node and port share one loop. A request for the log is answered in a check handle, after the
+ * node's turn has processed all that came before it.
  */
 #include "process_server.h"
 
@@ -31,11 +31,11 @@
 
 #define MESSAGE_ID_BYTES 64u
 
-/* A connection as those see it who answer later: it may be gone by then. */
+/* A session outlives its connection, because answers may be due after the connection has closed. */
 struct session {
     struct process *process;
-    struct line_connection *connection; /* NULL: gone */
-    bool ended;                         /* it sends no more */
+    struct line_connection *connection; /* NULL once it is closed */
+    bool ended;                         /* The client sends no more lines. */
     uint32_t references;
 };
 
@@ -48,17 +48,18 @@ struct message { /* a text on its way into the log */
     char text[];
 };
 
-struct ask { /* a log that somebody wants to see */
+struct ask { /* a request to see the log */
     struct ask *next;
     struct session *session;
-    decree_slot slot;   /* not before everything up to it is there; 0: as it is */
-    uint64_t iteration; /* of the loop, in which it came */
+    /* The answer waits until this slot is applied. 0 asks for the log as it is. */
+    decree_slot slot;
+    uint64_t iteration; /* the iteration of the loop in which the request came */
     uint64_t since_ms;
-    bool reading; /* the engine has it as a read */
+    bool reading; /* The engine makes a linearizable read for it. */
     bool answered;
 };
 
-struct order {                /* to crash at a point */
+struct order {                /* an order to crash at a failpoint */
     enum failpoint_when when; /* NEVER: there is none */
     uint32_t receivers;
 };
@@ -66,7 +67,7 @@ struct order {                /* to crash at a point */
 struct process {
     uv_loop_t loop;
     uv_signal_t signals[2];
-    uv_check_t check; /* after each turn of the host */
+    uv_check_t check; /* runs after each turn of the host */
     uv_timer_t tick;  /* active while somebody waits */
     const struct process_options *options;
     struct run_folder folder;
@@ -81,11 +82,12 @@ struct process {
     bool stopping;
 
     struct order orders[FAILPOINTS];
-    struct decree_ballot led; /* the ballot in which this process leads, as far as was seen */
-    decree_slot inherited;    /* slots up to it were others', when it began to lead */
+    struct decree_ballot led; /* the last ballot in which this process was seen to lead */
+    /* The slots up to this one had proposals of others when this process began to lead. */
+    decree_slot inherited;
 
     uint64_t iteration;
-    uint64_t campaign_at_ms; /* not before */
+    uint64_t campaign_at_ms; /* The process starts no election before this time. */
     struct message *held, **held_end;
     struct ask *asks;
 };
@@ -97,7 +99,7 @@ static void process_on_msg(struct process *process, struct session *session, con
                            const char *text);
 static void process_on_get(struct process *process, struct session *session, decree_slot slot);
 
-/* The lines of a master, taken apart; process_server.h has them. */
+/* The following functions parse the lines of a master, which process_server.h defines. */
 
 #define WORDS_MAX (DECREE_MEMBERS_MAX + 2u)
 #define REPLY_BYTES 1024u
@@ -124,7 +126,7 @@ static void session_unref(struct session *session)
         line_finish(session->connection); /* it has all its answers */
 }
 
-/* "LENGTH-word bytes", if somebody still listens. */
+/* Sends "LENGTH-word bytes", if the connection is still open. */
 static void session_reply_bytes(struct session *session, const char *word, const char *bytes,
                                 size_t size)
 {
@@ -171,7 +173,7 @@ static void arm_sending(struct process *process, struct session *session, enum f
     process_order(process, point, count == 0 ? FAILPOINT_BEFORE : FAILPOINT_AFTER, receivers);
 }
 
-/* False: it is no such word. */
+/* Returns false if the first word is no order to crash. */
 static bool on_crash(struct process *process, struct session *session, char **words, size_t count)
 {
     static const struct {
@@ -202,7 +204,7 @@ static bool on_crash(struct process *process, struct session *session, char **wo
 
 /* ---- lines ---- */
 
-/* Splits off the next word; NULL: there is none. */
+/* Splits off the next word, or returns NULL if there is none. */
 static char *process_lines_next_word(char **rest)
 {
     char *word;
@@ -323,7 +325,7 @@ static void on_ended(void *context, struct line_connection *connection)
         line_finish(connection);
 }
 
-/* The handler of the port's lines. */
+/* Returns the handler for the lines on the master's port. */
 static struct line_handler process_lines(struct process *process)
 {
     return (struct line_handler){.context = process,
@@ -336,14 +338,14 @@ static struct line_handler process_lines(struct process *process)
 
 /* ---- the work that takes time ---- */
 
-/* Texts on their way into the log, and who waits to see it.
+/* This part handles texts on their way into the log, and requests to see the log.
  *
  *     msg --> engine ------------------------------> apply --> ack
  *        \--> held: until this process leads, or dies on the way there
  *     get chatLog --> an ask, looked at after each turn
  *
- * A log without SLOT is asked of the leader, if one is known: so it has everything that was
- * acknowledged. If the leader does not answer, the log is shown as it is here.
+ * A request without SLOT makes a read through the leader, if one is known, so the answer has
+ * everything that was acknowledged. If the leader does not answer, the log is shown as it is here.
  */
 
 #define TICK_MS 10u
@@ -363,10 +365,14 @@ static void keep_looking(struct process *process)
 {
     if (!uv_is_active((uv_handle_t *)&process->tick))
         uv_timer_start(&process->tick, on_tick, TICK_MS, TICK_MS);
-    (void)host_engine(process->host); /* a turn comes before the next look */
+    /* This call makes the host run a turn before the next check. */
+    (void)host_engine(process->host);
 }
 
-/* Opens a ballot; who fails to win tries again after a while, not at the same time as others. */
+/*
+ * Starts an election. A process that loses tries again after a random delay, so that it does not
+ * collide with others.
+ */
 static void process_work_campaign(struct process *process)
 {
     uint64_t now_ms = uv_now(&process->loop);
@@ -388,7 +394,7 @@ static bool is_ordered(const struct process *process, enum failpoint point)
     return process->orders[point].when != FAILPOINT_NEVER;
 }
 
-/* Points that only who leads comes to. */
+/* Returns true for the failpoints that only a leader reaches. */
 static bool is_a_leaders(enum failpoint point)
 {
     return point == FAILPOINT_P2A || point == FAILPOINT_DECISION;
@@ -401,7 +407,7 @@ static void arm(struct process *process, enum failpoint point)
     failpoints_arm(process->failpoints, point, order->when, order->receivers);
 }
 
-/* Crash there. */
+/* Orders a crash at this failpoint. */
 static void process_order(struct process *process, enum failpoint point, enum failpoint_when when,
                           uint32_t receivers)
 {
@@ -410,7 +416,7 @@ static void process_order(struct process *process, enum failpoint point, enum fa
         arm(process, point);
 }
 
-/* Whether this process leads, and what it proposes is its own. */
+/* Returns true if this process leads, and has finished the proposals of earlier leaders. */
 static bool leads(const struct process *process)
 {
     const struct decree_status *status = host_latest_status(process->host);
@@ -418,8 +424,10 @@ static bool leads(const struct process *process)
     return status->leading && status->decided >= process->inherited;
 }
 
-/* Who begins to lead first proposes what others have left: that is not what a crash was ordered for,
- * so a leader's points are armed when it is over. */
+/*
+ * A new leader first proposes what earlier leaders have left. A crash was not ordered for those
+ * proposals, so a leader's failpoints are armed only after them.
+ */
 static void look_at_orders(struct process *process)
 {
     const struct decree_status *status = host_latest_status(process->host);
@@ -454,7 +462,7 @@ static void on_decided(void *argument, int error, decree_slot slot, void *result
 
     (void)slot;
     assert(error != 0 || result != NULL);
-    if (error == 0) /* else the process is ending */
+    if (error == 0) /* an error means that the process is ending */
         session_reply(message->session, "ack", "%s %llu", message->id,
                       (unsigned long long)*(const decree_slot *)result);
     message_free(message);
@@ -488,13 +496,16 @@ static bool asks_others(const struct process *process)
     return in_phase_1(process) || is_ordered(process, FAILPOINT_P2A);
 }
 
-/* Whether a point is armed that is reached by leading, or by trying to. */
+/*
+ * Returns true if a crash is ordered at a point that the process reaches only by leading, or by
+ * trying to.
+ */
 static bool must_lead(const struct process *process)
 {
     return asks_others(process) || is_ordered(process, FAILPOINT_DECISION);
 }
 
-/* A text, and somebody who asks for the log. */
+/* Handles the line `msg ID TEXT`. */
 static void process_on_msg(struct process *process, struct session *session, const char *id,
                            const char *text)
 {
@@ -525,7 +536,7 @@ static void process_on_msg(struct process *process, struct session *session, con
         propose(process, message);
         return;
     }
-    /* Who is alone asks nobody, so this is as far as it gets. */
+    /* A single process sends no messages, so it crashes here instead. */
     if (process->options->count == 1 && asks_others(process))
         failpoints_crash(process->failpoints);
     *process->held_end = message;
@@ -546,8 +557,10 @@ static struct message *take_held(struct process *process)
     return message;
 }
 
-/* Whether what is to reach those whom the points name would, by now: just after a start there may be
- * no connection yet. */
+/*
+ * Returns true if the receivers that the crash orders name can be reached, or if the wait for them
+ * is over. Just after a start there may be no connection yet.
+ */
 static bool reaches_named(const struct process *process)
 {
     uint64_t waited_ms = uv_now(&process->loop) - process->held->since_ms;
@@ -609,7 +622,7 @@ static void on_read(void *argument, int error, decree_slot slot, void *result)
     (void)result;
     ask->reading = false;
     if (ask->answered)
-        ask_free(ask); /* nobody waited any more */
+        ask_free(ask); /* Nobody waits for the answer any more. */
     else if (error == 0)
         ask->iteration = 0;
 }
@@ -652,7 +665,7 @@ static bool is_ripe(struct process *process, const struct ask *ask)
 
     if (ask->iteration >= process->iteration || status->decided < ask->slot) {
         if (status->leader == 0 && waited_ms >= LEADER_PATIENCE_MS && status->decided < ask->slot)
-            process_work_campaign(process); /* nobody who knows that slot is there to tell */
+            process_work_campaign(process); /* no leader can report that slot */
         return false;
     }
     return !ask->reading || waited_ms >= READ_PATIENCE_MS;
@@ -676,7 +689,7 @@ static void look_at_asks(struct process *process)
     }
 }
 
-/* Looks what can be done by now for those who wait. */
+/* Continues all orders, messages and requests that wait. */
 static void process_look(struct process *process)
 {
     if (process->host == NULL || process->stopping)
@@ -688,7 +701,7 @@ static void process_look(struct process *process)
         uv_timer_stop(&process->tick);
 }
 
-/* The host is gone: forget those who wait. */
+/* Drops the messages and requests that wait, because the host is gone. */
 static void process_forget(struct process *process)
 {
     struct message *message;
@@ -704,7 +717,7 @@ static void process_forget(struct process *process)
 
 /* ---- start and stop ---- */
 
-/* Short, since those who use this wait for what happens when somebody is gone. */
+/* The timeouts are short, because crash tests wait for the election after a crash. */
 #define HEARTBEAT_MS 50u
 #define ELECTION_MS 500u
 #define LISTEN_HOST "127.0.0.1"

@@ -10,7 +10,7 @@
 #define SWITCH(index, name, help) \
     [index] = {name, KEY_FIRST + (index), "BOOL", OPTION_ARG_OPTIONAL, help, 0}
 
-enum { CERTS, CLIENTS_PLAIN, PEERS_PLAIN, FIRST_OF_ETCD }; /* indexes */
+enum { CERTS, CLIENTS_PLAIN, PEERS_PLAIN, FIRST_OF_ETCD }; /* These are indexes into `values`. */
 
 static const struct argp_option SETTINGS[LOG_TLS_SETTINGS + 1] = {
     TEXT(

@@ -19,7 +19,10 @@ struct log_tls {
 /* Its input is a zeroed struct log_tls. */
 extern const struct argp log_tls_argp;
 
-/* Copies the value, unless the setting has one. Returns NULL, or words for the mistake that follow the name. */
+/*
+ * Copies the value, unless the setting already has one. Returns NULL, or an error text that is
+ * printed after the setting's name.
+ */
 const char *log_tls_set(struct log_tls *tls, const char *name, const char *value);
 
 /* The options borrow from tls. Errors: INVALID. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* synod_get.c -- decree synod get ADDRESS: the flags, the tries, and the value on stdout.
  *
- * A node's kind need not be said: all answer GET /value, which is tried first; then the call of gRPC
- * is, for what stands between and speaks HTTP/2 only.
+ * The user need not name the node's kind. All nodes answer GET /value, so that is tried first. The
+ * gRPC call is tried next, for proxies that speak only HTTP/2.
  */
 #include "synod_get.h"
 
@@ -30,20 +30,23 @@
 
 /* ---- one question ---- */
 
-/* One question to one node of a synod: what was chosen? Blocks until it is answered. */
+/*
+ * This is the result of asking one node for the chosen value. The functions below block until they
+ * have it.
+ */
 
 enum synod_outcome {
     SYNOD_OUTCOME_VALUE = 1,
     SYNOD_OUTCOME_NOT_YET,     /* the node does not know of a value */
-    SYNOD_OUTCOME_STRANGE,     /* something answers there, but not in this way */
-    SYNOD_OUTCOME_UNREACHABLE, /* nothing did, or not in time */
+    SYNOD_OUTCOME_STRANGE,     /* A server answers, but not as a node of a synod does. */
+    SYNOD_OUTCOME_UNREACHABLE, /* No answer came in time. */
 };
 
 struct synod_answer {
     enum synod_outcome outcome;
-    uint8_t *value; /* of VALUE, to be freed by synod_answer_release() */
+    uint8_t *value; /* This is set for SYNOD_OUTCOME_VALUE. synod_answer_release() frees it. */
     size_t size;
-    char reason[512]; /* of the last two */
+    char reason[512]; /* This explains the outcomes STRANGE and UNREACHABLE. */
 };
 
 #define HTTP_OK 200u
@@ -68,7 +71,7 @@ static void synod_ask_set_value(struct synod_answer *answer, const void *value, 
     answer->outcome = SYNOD_OUTCOME_VALUE;
 }
 
-/* By GET /value, which nodes of all kinds answer. */
+/* Asks with GET /value, which nodes of all kinds answer. */
 static void synod_ask_http(struct synod_answer *ret_answer, const struct endpoint *endpoint,
                            uint64_t timeout_ms)
 {
@@ -91,7 +94,7 @@ static void synod_ask_http(struct synod_answer *ret_answer, const struct endpoin
     http_answer_release(&answer);
 }
 
-/* By decree.v1.Synod/GetValue, which nodes of kind http and grpc answer. */
+/* Asks with decree.v1.Synod/GetValue, which nodes of the kinds http and grpc answer. */
 static void synod_ask_grpc(struct synod_answer *ret_answer, const struct endpoint *endpoint,
                            uint64_t timeout_ms)
 {
@@ -133,14 +136,16 @@ static void synod_answer_release(struct synod_answer *answer)
 /* ---- the command ---- */
 
 #define TIMEOUT_MS_DEFAULT 5000u
-#define TRY_MS 2000u  /* one try, when there is time for more */
-#define AGAIN_MS 100u /* between two */
+/* This limits one attempt, if there is time for several. */
+#define TRY_MS 2000u
+/* This is the pause between two attempts. */
+#define AGAIN_MS 100u
 #define FOREVER_MS UINT64_MAX
 
 struct get {
     const char *address;
-    enum peer_network kind; /* 0: to be found out */
-    uint64_t timeout_ms;    /* 0: not said */
+    enum peer_network kind; /* 0 if the kind must be detected */
+    uint64_t timeout_ms;    /* 0 if the user gave none */
     struct decree_tls_options tls;
     bool wait, json;
 };
@@ -207,7 +212,7 @@ static void ask_once(const struct get *get, const struct endpoint *endpoint, uin
         synod_ask_grpc(ret_answer, endpoint, timeout_ms);
 }
 
-/* Asks until there is nothing to be hoped for, or no time. */
+/* Repeats the question until the answer is final, or the time is up. */
 static void synod_get_ask(const struct get *get, const struct endpoint *endpoint,
                           struct synod_answer *ret_answer)
 {

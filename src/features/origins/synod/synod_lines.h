@@ -17,10 +17,10 @@ struct synod_lines {
     uint64_t began_ns;
 };
 
-/* Time counts from here. */
+/* The printed times count from this call. */
 void synod_lines_init(struct synod_lines *lines, const struct synod_arguments *arguments);
 
-/* Prints which node this is; to be called once it listens. */
+/* Prints which node this is. Call it once the node listens. */
 void synod_lines_start(const struct synod_lines *lines);
 
 /* The observer of a synod_host; context is the struct synod_lines. */

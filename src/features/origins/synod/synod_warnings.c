@@ -9,9 +9,12 @@
 #include "log_details.h"
 #include "synod_lines.h"
 
+/* The same warning is printed again only after this time. */
 #define REPEAT_AFTER_NS (UINT64_C(10) * 1000000000)
 
-/* Whether this was printed a short while ago. If not, it counts as printed now. */
+/*
+ * Returns true if this warning was printed a short while ago. Otherwise it counts as printed now.
+ */
 static bool is_repeated(struct synod_warnings *warnings, const char *event, const char *reason)
 {
     uint64_t now_ns = uv_hrtime();
@@ -35,7 +38,10 @@ static bool is_repeated(struct synod_warnings *warnings, const char *event, cons
     return false;
 }
 
-/* A node that should understand this one does not: it refuses, or is there and gives no answer. */
+/*
+ * Returns true if the warning suggests different settings: a node refuses this one, or accepts a
+ * connection and does not answer.
+ */
 static bool is_disagreement(const char *event, const char *reason)
 {
     return strncmp(event, "peer_", 5) == 0 || strcmp(event, "hello_refused") == 0 ||
@@ -62,8 +68,10 @@ static void explain(const struct synod_warnings *warnings)
     print_warning(warnings, text, size);
 }
 
-/* Takes the reason out of the details, and returns how much of these to print: hints come last, and name
- * options of `decree serve`. */
+/*
+ * Copies the reason from the details, and returns how many bytes of the details to print. The hint
+ * at their end is left out, because it names options of `decree serve`.
+ */
 static size_t read_details(const char *details, char reason[SYNOD_REASON_BYTES])
 {
     struct log_detail detail;
@@ -93,7 +101,7 @@ static void handle_event(struct synod_warnings *warnings, const char *event, con
         explain(warnings);
 }
 
-/* Called by the journal's thread, too. */
+/* The journal's thread calls this too. */
 static void on_log_event(void *context, enum decree_log_level level, const char *event,
                          const char *details)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* synod_warnings.h -- what goes wrong on disk and network, as lines on stderr.
  *
- * The same trouble comes again and again; it is printed once in a while. Two warnings are the same if event
- * and reason are, whatever else differs. When nodes seem to have different settings, a second line names the
- * settings to compare.
+ * A trouble usually repeats, so the same warning is printed only once in a while. Two warnings are
+ * the same if event and reason are, whatever else differs. When nodes seem to have different
+ * settings, a second line names the settings to compare.
  */
 #ifndef DECREE_CMD_SYNOD_WARNINGS_H
 #define DECREE_CMD_SYNOD_WARNINGS_H
@@ -20,7 +20,7 @@ struct synod_warning {
 };
 
 struct synod_warnings {
-    struct logger logger;                    /* for the host */
+    struct logger logger;                    /* The host logs to this. */
     const struct synod_arguments *arguments; /* borrowed */
     uint64_t began_ns;
     struct synod_warning recent[SYNOD_WARNINGS_KEPT];

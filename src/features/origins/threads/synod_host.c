@@ -17,6 +17,7 @@
 #include "value_source.h"
 
 #define MS_NS UINT64_C(1000000)
+/* The wait between two questions about the decision stops growing at this time. */
 #define ASK_AGAIN_MAX_NS (2000 * MS_NS)
 
 /* A few ballots fill a few kilobytes; a small first segment makes a new node start fast. */
@@ -37,7 +38,7 @@ struct synod_host {
     void (*observe)(void *context, const struct synod_happening *happening);
     void *observe_context;
 
-    bool restored; /* from the disk, and the observer does not know yet */
+    bool restored; /* The state was read from the disk, and the observer has not been told yet. */
     struct decree_value *first;
     struct decree_value *decided; /* borrowed from the core */
     bool everyone_knows;

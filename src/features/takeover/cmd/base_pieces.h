@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* base_pieces.h -- gives other members this member's base as a snapshot, piece by piece.
+/* base_pieces.h -- sends the store that this member begins with (its base) to other members, as
+ * pieces of a snapshot.
  *
  * The folder has slab files and no snapshot. So the first request loads the store, and each member that reads gets a writer of
  * snapshots. A store always yields the same bytes, so a new writer can skip to the place at which a reader continues.
@@ -15,7 +16,8 @@ struct base_cursor {
     uint64_t at;
 };
 
-struct base_pieces { /* the owner sets the first two, which are borrowed, and zeros the rest */
+/* The owner sets the first two fields, which are borrowed, and zeroes the rest. */
+struct base_pieces {
     const char *folder;
     const struct memory_limit *memory_limit;
     struct base_store store;
@@ -25,8 +27,11 @@ struct base_pieces { /* the owner sets the first two, which are borrowed, and ze
     size_t next_cursor; /* the one that a new reader takes */
 };
 
-/* Reads *size bytes of the snapshot with this sum, or fewer at its end, and sets *size to their number. Returns false if it has none.
- * It then writes the reason, of SENTENCE_BYTES, unless the folder just has no such base or place. */
+/*
+ * Reads *size bytes of the snapshot with this sum, or fewer at its end, and sets *size to their
+ * number. Returns false if it can read none. It then writes `reason`, which needs SENTENCE_BYTES,
+ * unless the folder simply has no such base or offset.
+ */
 bool base_pieces_read(struct base_pieces *pieces, const uint8_t *sum, uint64_t at, uint8_t *data,
                       size_t *size, char *reason);
 

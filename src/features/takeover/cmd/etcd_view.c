@@ -18,12 +18,15 @@ enum { CHANGE_ADD, CHANGE_REMOVE, CHANGE_UPDATE, CHANGE_ADD_LEARNER };
 struct replay {
     struct etcd_folder *folder;
     struct etcd_view *members;
-    uint64_t index; /* of the state so far */
+    uint64_t index; /* the Raft index that the view reflects so far */
 };
 
 /* ---- JSON ---- */
 
-/* Ids exceed the integers of the parser. Each is known from another place too. */
+/*
+ * Ids do not fit into the parser's integers, so numbers are read as doubles. Each id is also
+ * available from another place.
+ */
 static json_t *parse_json(struct kv_bytes text)
 {
     return text.size == 0 ? NULL

@@ -17,8 +17,8 @@
 #include "takeover_plan.h"
 
 struct etcd_view {
-    struct takeover_view view; /* a member whose first URL is not one of TCP has port 0 */
-    bool is_removed;           /* the folder's own member */
+    struct takeover_view view; /* A member has port 0 if its first URL is not a TCP address. */
+    bool is_removed;           /* The member that owns the folder was removed. */
     bool has_v2_keys;
 };
 

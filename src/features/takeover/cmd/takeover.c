@@ -17,7 +17,9 @@
 #include "takeover_inside.h"
 
 #define SECOND_NS UINT64_C(1000000000)
+/* After this time without another member, takeover_decide() is told that this one is alone. */
 #define ALONE_NS (10 * SECOND_NS)
+/* An unchanged reason for waiting is logged again after this time. */
 #define REMINDER_NS (30 * SECOND_NS)
 
 /* ---- the base of the plan ---- */
@@ -96,7 +98,7 @@ static int become_founder(struct takeover *takeover, const struct takeover_claim
 
 /* ---- waiting ---- */
 
-/* The first second passes in silence, because members often start together. */
+/* Nothing is logged in the first second, because members often start together. */
 static void report_wait(struct takeover *takeover, const char *reason, const char *hint)
 {
     uint64_t silent_ns = uv_hrtime() - takeover->reported_ns;
@@ -163,7 +165,10 @@ static bool founds(const struct takeover *takeover, const struct takeover_view *
                                  ignored) == roster->wire_id;
 }
 
-/* A member at this one's address that was added, and has not started. */
+/*
+ * Returns a member at this one's address that was added to the cluster and has not started, or
+ * NULL.
+ */
 static const struct roster_member *find_vacancy(const struct takeover *takeover,
                                                 const struct roster *roster)
 {
@@ -262,7 +267,10 @@ static int takeover_open_tls(struct takeover *takeover)
     return serve_tls_open(&takeover->tls, &tls, NULL, takeover->sentence);
 }
 
-/* Before the conversion, which may take minutes: the others must know that this member will come. */
+/*
+ * The port opens before the conversion, which may take minutes, because the others must know that
+ * this member will come.
+ */
 static int open_peers(struct takeover *takeover)
 {
     const struct serve_options *options = takeover->options;
@@ -417,7 +425,7 @@ static void leave_home(const struct takeover *takeover, int error)
     fs_system()->ops->close(fs_system(), takeover->lock);
 }
 
-/* The log has hundreds of megabytes. */
+/* The start reports its progress here, because etcd's log has hundreds of megabytes. */
 static int read_folder(struct takeover *takeover)
 {
     struct start_report report;

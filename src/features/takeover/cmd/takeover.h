@@ -13,13 +13,18 @@
 #include "serve_options.h"
 #include "takeover_record.h"
 
-/* Waits for the other members as long as it takes. options->cluster has this member alone, as its flags describe it. On success
- * the record has a role. */
+/*
+ * Carries out the takeover, and waits for the other members as long as it takes. options->cluster
+ * has only this member, as its flags describe it. On success the record has a role.
+ */
 int takeover_run(const struct serve_options *options, const struct folder_layout *layout,
                  char *sentence);
 
-/* For each start of a folder that was taken over. Refuses it if etcd runs on it, or has run on it since. Otherwise keeps etcd
- * from starting on it, as long as the file is open. The caller closes the file, after an error too. */
+/*
+ * Call this at each start of a folder that was taken over. It refuses the folder if etcd runs on
+ * it, or has run on it since. Otherwise *ret_lock keeps etcd from starting on it while that file is
+ * open. The caller closes the file, after an error too.
+ */
 int takeover_guard(const struct folder_layout *layout, struct etcd_file *ret_lock, char *sentence);
 
 #endif

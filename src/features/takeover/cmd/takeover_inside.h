@@ -9,6 +9,7 @@
 #include "takeover_peers.h"
 
 #define TEXT_BYTES 600u
+/* Long steps report their progress at this interval. */
 #define START_REPORT_MS 5000u
 
 struct takeover {
@@ -16,14 +17,14 @@ struct takeover {
     const struct folder_layout *layout;
     char *sentence;
     char name[CLUSTER_NAME_BYTES];
-    int lock; /* -1: none */
+    int lock; /* the descriptor of the folder's lock, or -1 */
     struct etcd_folder folder;
     struct etcd_view members;
-    struct takeover_record record; /* its claim is the one that the others hear */
+    struct takeover_record record; /* The other members are sent the claim in this record. */
     bool is_converted;             /* the claim is complete */
     struct takeover_claim source;
-    struct base_file
-        *fetched; /* the source's base, as far as it has come; NULL: no fetch has begun */
+    /* This is the part of the source's base that has arrived, or NULL if no fetch has begun. */
+    struct base_file *fetched;
     uint64_t fetched_bytes;
     struct serve_tls tls;
     struct takeover_peers *peers; /* NULL: the member is the only one */
@@ -42,15 +43,15 @@ int takeover_resume(struct takeover *takeover);
 /* Fills the claim's ids and members. */
 int takeover_begin_claim(struct takeover *takeover);
 
-/* Fills the rest from the folder of etcd, unless an earlier start has done that. */
+/* Fills the rest of the claim from etcd's folder, unless an earlier start has done that. */
 int takeover_end_claim(struct takeover *takeover);
 
-/* Makes this member's own database the base. The other members get answers meanwhile. */
+/* Converts this member's own etcd database into a base. The other members get answers meanwhile. */
 int takeover_convert(struct takeover *takeover);
 
 bool takeover_has_base(const struct takeover *takeover, const uint8_t *sum);
 
-/* In member/decree. A file that cannot be removed stays. */
+/* Deletes a file in member/decree, and ignores errors. */
 void takeover_remove(const struct takeover *takeover, const char *name);
 void takeover_remove_annex(const struct takeover *takeover);
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* takeover_own.c -- makes this member's claim and base of the folder of its etcd; see takeover_inside.h. */
+/* takeover_own.c -- makes this member's claim and base from the folder of its etcd; see
+ * takeover_inside.h.
+ */
 #include "takeover_inside.h"
 
 #include <stdio.h>
@@ -60,7 +62,7 @@ static int note_lost(struct takeover *takeover, const char *word, size_t size)
     return 0;
 }
 
-/* The part of the claim that the flags may change from start to start. */
+/* Fills the part of the claim that the flags may change from start to start. */
 static int describe_members(struct takeover *takeover)
 {
     const struct settings *settings = &takeover->options->settings;

@@ -13,10 +13,15 @@
 #include "start_plan.h"
 #include "thread_util.h"
 
+/* A member calls the others at this interval. */
 #define TICK_MS 200u
+/* Each call has this timeout. */
 #define CALL_MS 5000u
-#define CLAIM_MS 10000u /* so long a claim counts */
+/* A claim that is not repeated expires after this time. */
+#define CLAIM_MS 10000u
+/* At the close, the others get this long to receive this member's last claim. */
 #define FAREWELL_MS 2000u
+/* The fetch of a base is given up after this time without progress. */
 #define STALL_MS 60000u
 #define PIECE_BYTES ((size_t)1 << 20)
 #define PIECES_UNDER_WAY 4u
@@ -26,12 +31,15 @@
 struct takeover_peer {
     struct takeover_peers *peers;
     uint64_t id;
-    struct roster_contact contact; /* port 0: it has only called */
+    struct roster_contact contact; /* The port is 0 if the peer is known only from its calls. */
     struct http1_call *call;       /* NULL: none is under way */
-    http1_client_done *on_answer;  /* of that call */
-    uint64_t heard_ms;             /* 0: it has no claim */
+    http1_client_done *on_answer;  /* receives the answer to that call */
+    uint64_t heard_ms;             /* when its claim last came; 0: it has no claim */
     unsigned url;                  /* which of its URLs is called */
-    uint64_t telling, told;        /* own->ready, as it is on its way and as the peer has it */
+    /*
+     * These are the values of own->ready that are on their way to the peer, and that the peer has.
+     */
+    uint64_t telling, told;
     char reason[REASON_BYTES];
     struct takeover_claim claim;
 };
@@ -43,9 +51,9 @@ struct takeover_peers {
     struct http1_server *server;
     uint64_t announced; /* own->ready at the last round of calls */
     struct roster successor, roster;
-    uint64_t successor_ms;      /* 0: none */
+    uint64_t successor_ms;      /* when `successor` last came; 0: there is none */
     uint64_t converting_ms;     /* when another member has last said that it converts */
-    bool is_away, has_returned; /* of the owner; the thread has the loop meanwhile */
+    bool is_away, has_returned; /* While the owner is away, the thread runs the loop. */
     pthread_t thread;
     uv_async_t returning;
     uint32_t count;
@@ -65,7 +73,7 @@ static struct takeover_peer *peer_find(const struct takeover_peers *peers, uint6
     return NULL;
 }
 
-/* NULL: it is this member, or there is no room. */
+/* Finds or adds a peer. Returns NULL for this member's own id, or if there is no room. */
 static struct takeover_peer *peer_meet(struct takeover_peers *peers, uint64_t id)
 {
     struct takeover_peer *peer = peer_find(peers, id);
@@ -140,7 +148,10 @@ static void answer_claim(struct http_call *call)
     const char *ignored;
     struct takeover_peer *peer;
 
-    /* Claims are only exchanged. Otherwise this member might refuse and end, and the caller never learn why. */
+    /*
+     * A member takes a claim only if it can answer with its own. Otherwise it might refuse the
+     * takeover and end, and the caller would never learn why.
+     */
     if (!has_claim(peers)) {
         answer_roster(call);
         return;
@@ -151,7 +162,7 @@ static void answer_claim(struct http_call *call)
     http_call_answer(call, 200, BINARY, peers->bytes, encode_own(peers));
 }
 
-/* While the owner is away, it replaces the base. */
+/* No base is sent while the owner is away, because the owner replaces it then. */
 static void answer_base(struct http_call *call)
 {
     struct takeover_peers *peers = http_call_context(call);
@@ -180,7 +191,7 @@ void takeover_peers_forget_base(struct takeover_peers *peers)
 
 /* ---- calling ---- */
 
-/* The URLs take turns until one answers. */
+/* The peer's URLs are tried in turn until one answers. */
 static void choose_address(struct takeover_peer *peer, struct cluster_member *ret_address)
 {
     const struct roster_contact *contact = &peer->contact;
@@ -215,7 +226,7 @@ static struct endpoint endpoint_of(struct takeover_peer *peer)
     return endpoint;
 }
 
-/* A reason means that the peer has no claim any more. */
+/* If the reason is not empty, the peer's claim is dropped. */
 static void end_call(struct takeover_peer *peer, const char *reason)
 {
     (void)snprintf(peer->reason, sizeof(peer->reason), "%s", reason);

@@ -22,11 +22,14 @@
 struct takeover_peers;
 
 struct takeover_peers_options { /* all borrowed */
-    const struct takeover_claim
-        *own;           /* the owner changes only its field ready, unless it is away */
-    const char *folder; /* of this member's base */
+    /*
+     * The owner may change only the field `ready`, except between takeover_peers_leave() and
+     * takeover_peers_return().
+     */
+    const struct takeover_claim *own;
+    const char *folder; /* the folder with this member's base */
     const struct memory_limit *memory_limit;
-    const char *host; /* to listen on */
+    const char *host; /* the address to listen on */
     uint16_t port;
     struct tls_policy tls;
     const struct logger *logger;
@@ -36,21 +39,26 @@ struct takeover_peers_options { /* all borrowed */
 int takeover_peers_open(struct takeover_peers **ret_peers,
                         const struct takeover_peers_options *options, char *sentence);
 
-/* Waits a moment until the others have this member's last claim. NULL is fine. */
+/*
+ * Waits briefly until the others have this member's last claim, and frees the peers. NULL is fine.
+ */
 void takeover_peers_close(struct takeover_peers *peers);
 
-/* Until the owner returns, a thread answers the others, and does not read the claim but for its ids. The owner calls nothing
- * else meanwhile. NULL is fine for both. Errors of leaving, with a sentence: NOMEM; the owner is not away then. */
+/*
+ * Between these two calls, a thread answers the other members, so that the owner can do long work.
+ * The thread reads only the ids of the claim, and the owner calls no other function of this file.
+ * NULL is fine for both. If leaving fails with NOMEM and a sentence, no thread runs.
+ */
 int takeover_peers_leave(struct takeover_peers *peers, char *sentence);
 void takeover_peers_return(struct takeover_peers *peers);
 
-/* Lets go of this member's base, which the owner is about to delete. NULL is fine. */
+/* Releases this member's base, which the owner is about to delete. NULL is fine. */
 void takeover_peers_forget_base(struct takeover_peers *peers);
 
 /* Returns true if another member has lately said that its claim is still to come. */
 bool takeover_peers_are_converting(const struct takeover_peers *peers);
 
-/* The members of this view are called from now on too. */
+/* Adds the members of this view to those that are called. */
 void takeover_peers_meet(struct takeover_peers *peers, const struct takeover_view *view);
 
 /* Waits until something has happened, but only for a fraction of a second. */
@@ -60,10 +68,16 @@ void takeover_peers_turn(struct takeover_peers *peers);
 uint32_t takeover_peers_claims(const struct takeover_peers *peers,
                                const struct takeover_claim **ret_claims);
 
-/* The roster of the running cluster that has taken over this cluster of etcd; NULL: no peer has such a one. */
+/*
+ * Returns the roster of a running cluster that has already taken over this etcd cluster, or NULL if
+ * no peer has one.
+ */
 const struct roster *takeover_peers_successor(const struct takeover_peers *peers);
 
-/* Why a member has no claim, such as "etcd still runs there"; empty before the first call has ended. */
+/*
+ * Returns why a member has no claim, such as "etcd still runs there". The text is empty before the
+ * first call has ended.
+ */
 const char *takeover_peers_reason(const struct takeover_peers *peers, uint64_t id);
 
 /* Adds the base of this claim to the file, without its sum, and answers the others meanwhile. *received counts the bytes

@@ -5,7 +5,7 @@
 #include "serve_learners.h"
 #include "takeover.h"
 
-/* A process starts one member, whose options borrow all of this. */
+/* A process starts only one member, so its options can borrow these static values. */
 static struct {
     struct takeover_record record;
     struct serve_learners learners;
@@ -17,7 +17,7 @@ static void add_learners(void *learners, struct host *host)
     serve_learners_turn(learners, host);
 }
 
-/* The members that the takeover has agreed on, for the first start. */
+/* Reads the members that the takeover has agreed on, for the first start. */
 static int read_heirs(struct serve_options *options, struct owner_folder *folder, char *ret_token,
                       char *sentence)
 {

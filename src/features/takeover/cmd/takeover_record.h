@@ -17,14 +17,18 @@
 
 enum takeover_role {
     TAKEOVER_UNDECIDED = 1,
-    TAKEOVER_FOUNDER, /* of the cluster of the view's voters, which begins with the base of this sum */
-    TAKEOVER_NEWCOMER /* the view has the members of the running cluster, with ids that mean nothing */
+    /*
+     * The member founds a cluster with the view's voters. That begins with the base that has `sum`.
+     */
+    TAKEOVER_FOUNDER,
+    /* The member joins a running cluster. The view has its members, but their ids mean nothing. */
+    TAKEOVER_NEWCOMER
 };
 
 struct takeover_record {
     struct etcd_stamp stamp;
     enum takeover_role role;
-    uint64_t self_id; /* in the view */
+    uint64_t self_id; /* this member's id in the view */
     uint8_t sum[TAKEOVER_SUM_BYTES];
     struct takeover_claim claim;
     struct takeover_view view;
@@ -34,7 +38,10 @@ struct takeover_record {
 int takeover_record_write(const struct takeover_record *record, const char *folder, char *sentence);
 int takeover_record_read(struct takeover_record *record, const char *folder, char *sentence);
 
-/* The token of the cluster that takes over this cluster of etcd. etcd ignores its own flag for a folder with data. */
+/*
+ * Writes the token of the cluster that takes over this etcd cluster. The token's flag is not used,
+ * because etcd ignores it for a folder with data.
+ */
 void takeover_token(uint64_t etcd_cluster_id, char ret_token[static TAKEOVER_TOKEN_BYTES]);
 
 #endif

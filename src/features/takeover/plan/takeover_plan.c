@@ -92,7 +92,7 @@ static const struct takeover_claim *claim_of(struct hearing hearing, uint64_t id
     return NULL;
 }
 
-/* The operator tells one member, and all follow. */
+/* The operator need only tell one member that another is lost. */
 static bool is_lost(struct hearing hearing, uint64_t id)
 {
     for (uint32_t i = 0; i < hearing.count; i++)
@@ -139,9 +139,9 @@ static const struct takeover_claim *find_source(struct hearing hearing)
     return source;
 }
 
-struct voters { /* of the source's view */
+struct voters { /* These are the voters in the source's view. */
     uint32_t count, lost;
-    uint32_t unheard; /* as a set */
+    uint32_t unheard; /* a bit for each voter without a claim */
     uint32_t heard_count;
     const struct takeover_claim *heard[DECREE_MEMBERS_MAX];
 };
@@ -165,13 +165,16 @@ static void count_voters(struct hearing hearing, const struct takeover_view *vie
     }
 }
 
-/* A log that ends in an earlier term than the source's entries has only overruled ones behind these. */
+/*
+ * Returns the last index of the member's log that may matter. If that log ends in an earlier term
+ * than the source's entries, all its later entries were overruled, so the result is 0.
+ */
 static uint64_t live_end(const struct takeover_claim *claim, const struct takeover_claim *source)
 {
     return claim->last_term < source->covered_term ? 0 : claim->last_index;
 }
 
-/* No entry behind this index has been acknowledged. */
+/* Returns an index after which no entry can have been acknowledged to a client. */
 static uint64_t acknowledged_bound(const struct voters *voters, const struct takeover_claim *source)
 {
     uint64_t committed = 0, stored = 0;
@@ -189,7 +192,10 @@ static uint64_t acknowledged_bound(const struct voters *voters, const struct tak
     return max_u64(committed, stored);
 }
 
-/* The number is exact if the source's own log has them all, and otherwise the most that are possible. */
+/*
+ * Counts the writes that the source lacks. The number is exact if the source's own log has them
+ * all, and otherwise an upper bound.
+ */
 static uint64_t count_dropped(const struct voters *voters, const struct takeover_claim *source)
 {
     uint64_t bound = acknowledged_bound(voters, source), dropped = 0;

@@ -35,26 +35,27 @@
 #define TAKEOVER_CLAIM_BYTES_MAX (TAKEOVER_VIEW_BYTES_MAX + 1024)
 
 struct takeover_member {
-    uint64_t id; /* etcd's */
+    uint64_t id; /* the id in etcd */
     bool is_learner;
-    struct roster_contact contact; /* the name is etcd's; empty if the member has never started */
+    /* The name is the one in etcd. It is empty if the member has never started. */
+    struct roster_contact contact;
 };
 
-struct takeover_view { /* the members of etcd as one folder knows them, by id */
+struct takeover_view { /* These are the members of etcd as one folder knows them, sorted by id. */
     uint32_t count;
     struct takeover_member members[DECREE_MEMBERS_MAX];
 };
 
 struct takeover_claim {
-    uint64_t cluster_id, member_id; /* etcd's */
-    uint64_t revision;              /* of the database */
+    uint64_t cluster_id, member_id; /* the ids in etcd */
+    uint64_t revision;              /* the revision of etcd's database */
     uint64_t covered, covered_term; /* the database has all writes up to this committed entry */
-    uint64_t commit, last_index, last_term; /* of the log */
+    uint64_t commit, last_index, last_term; /* These describe etcd's Raft log. */
     struct {
         uint64_t first, last, count, committed;
     } missing;         /* the writes of the log that the database lacks; see etcd_tail.h */
     bool drops_writes; /* the operator accepts the loss of missing writes */
-    uint8_t sum[TAKEOVER_SUM_BYTES]; /* of the base that the database yields */
+    uint8_t sum[TAKEOVER_SUM_BYTES]; /* the SHA-256 of the base that the database yields */
     uint64_t base_bytes;
     uint64_t ready; /* the digest of the plan whose base the member keeps; 0: none */
     uint32_t lost_count;
@@ -63,7 +64,7 @@ struct takeover_claim {
 };
 
 enum takeover_step {
-    TAKEOVER_HEAR = 1, /* the claims of the awaited members are missing */
+    TAKEOVER_HEAR = 1, /* The claims of the awaited members have not arrived yet. */
     TAKEOVER_PREPARE,  /* this member must keep the source's base, and set ready to the digest */
     TAKEOVER_WAIT,     /* the awaited members are not ready */
     TAKEOVER_FOUND,
@@ -72,32 +73,42 @@ enum takeover_step {
 
 struct takeover_plan { /* borrows from the claims */
     enum takeover_step step;
-    const struct takeover_claim *source; /* the latest so far; NULL: no voter was heard */
-    uint32_t awaited;                    /* bit i stands for source->view.members[i] */
-    uint64_t digest;                     /* of the base and the founders; not 0 */
-    uint64_t dropped;                    /* writes that the source lacks */
-    struct start_refusal refusal;        /* after an error; the caller sets name and folder */
+    /* This is the claim with the latest database so far, or NULL if no voter was heard. */
+    const struct takeover_claim *source;
+    uint32_t awaited; /* bit i stands for source->view.members[i] */
+    uint64_t digest;  /* This is a digest of the base and the founders. It is never 0. */
+    uint64_t dropped; /* the number of writes that the source lacks */
+    /* This explains an error. The caller fills in the name and the folder. */
+    struct start_refusal refusal;
 };
 
-/* claims[0] is this member's. The others are of other members of the same cluster, each once. is_alone_for_long: no other
- * member has been heard for some time; a folder that surely lacks writes is then refused, unless it keeps the base of a plan.
- * Returns 0, or the error of the refusal. */
+/*
+ * Makes the plan. claims[0] is this member's claim, and the rest has at most one of each other
+ * member of the same cluster. is_alone_for_long says that no other member has been heard for some
+ * time. A folder that surely lacks writes is then refused, unless it keeps the base of a plan.
+ * Returns 0, or the error of the refusal.
+ */
 int takeover_decide(const struct takeover_claim *const *claims, uint32_t count,
                     bool is_alone_for_long, struct takeover_plan *ret_plan);
 
-/* NULL: no such member. */
+/* Returns NULL if the view has no such member. */
 const struct takeover_member *takeover_find(const struct takeover_view *view, uint64_t id);
 
-/* The name of a member in decree: that in etcd, or its id if that name is missing, invalid or ambiguous. */
+/*
+ * Writes the member's name in decree. That is its name in etcd, or its id if that name is missing,
+ * invalid or ambiguous.
+ */
 void takeover_name(const struct takeover_view *view, const struct takeover_member *member,
                    char ret_name[static CLUSTER_NAME_BYTES]);
 
-/* The voters, and their ids in etcd. */
+/* Writes the view's voters as a cluster, and their ids in etcd. */
 void takeover_founders(const struct takeover_view *view, struct cluster_spec *ret_cluster,
                        uint64_t ret_ids[static DECREE_MEMBERS_MAX]);
 
-/* The id that clients see. It differs from etcd's, because terms begin again, and clients such as Patroni refuse a lower term
- * under the same id. */
+/*
+ * Returns the cluster id that clients see. It differs from etcd's, because terms begin again, and
+ * clients such as Patroni refuse a lower term under the same id.
+ */
 uint64_t takeover_cluster_id(uint64_t etcd_cluster_id);
 
 /* Input is untrusted. Reading returns false if it is invalid; the output is undefined then. */

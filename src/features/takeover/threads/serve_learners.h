@@ -13,7 +13,7 @@ struct serve_learners {
     bool is_asking;
 };
 
-/* After each turn of the node. */
+/* Call this after each turn of the node. */
 void serve_learners_turn(struct serve_learners *learners, struct host *host);
 
 #endif
