@@ -25,20 +25,27 @@ struct command_hooks {
      * snapshot that it has written in the folder `scratch`. */
     int (*find_snapshot)(const char **file, const char *to, const char *scratch, char *sentence);
 
-    /* The last three belong together. They let a member start on the folder of a stopped etcd. This one agrees with the other
-     * heirs, and writes the member's first state. */
+    /*
+     * The last three hooks belong together, and let a member start on the folder of a stopped etcd.
+     * This one agrees with the members that replace the other etcd servers (the "heirs"), and
+     * writes this member's first state.
+     */
     int (*inherit)(const struct serve_options *options, const struct folder_layout *layout,
                    char *sentence);
     /* Reads that agreement for the first start. It sets the folder's heirs, the cluster's token and options->founding. */
     int (*read_heirs)(struct serve_options *options, struct owner_folder *folder, char *ret_token,
                       char *sentence);
-    /* Comes before each start, and may refuse it. The caller keeps the file open while the member runs, and then closes it. */
+    /*
+     * Runs before each start, and may refuse it. The caller keeps *ret_lock open while the member
+     * runs, and then closes it.
+     */
     int (*guard_folder)(const struct folder_layout *layout, struct etcd_file *ret_lock,
                         char *sentence);
 };
 
 struct command_feature {
-    const struct subcommand *commands; /* They end with a NULL word. NULL: the feature has none. */
+    /* The array ends with a NULL word. It is NULL if the feature has no commands. */
+    const struct subcommand *commands;
     const char *after; /* `decree help` lists them after this command of the kernel. */
     struct command_hooks hooks;
 };

@@ -11,7 +11,7 @@
 
 #define WORD_BYTES_MAX 32u
 
-/* Words of other programs, with the command that does the same. */
+/* This maps the words of other programs to the command that does the same. */
 static const struct {
     const char *words, *command;
 } meanings[] = {
@@ -61,7 +61,10 @@ static size_t smaller(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-/* Counts the letters to insert, drop, change or swap with the next one that make one word of the other. */
+/*
+ * Returns the edit distance: how many letters must be inserted, dropped, changed or swapped with
+ * the next to turn one word into the other.
+ */
 static size_t count_mistakes(const char *a, const char *b)
 {
     size_t count[WORD_BYTES_MAX + 1][WORD_BYTES_MAX + 1];
@@ -84,7 +87,9 @@ static size_t count_mistakes(const char *a, const char *b)
     return count[a_size][b_size];
 }
 
-/* Short words are like many others, so they may have one mistake; longer ones two. */
+/*
+ * A short word resembles many others, so it may have only one mistake. A longer one may have two.
+ */
 static const char *find_by_spelling(const char *word)
 {
     size_t fewest = strlen(word) < 5 ? 2 : 3;

@@ -17,7 +17,10 @@ enum command_group {
     COMMANDS_OTHER
 };
 
-/* X(group, word, name of the function without cmd_, help) in the order of `decree help` */
+/*
+ * Each row is X(group, word, name of the function without cmd_, help), in the order of `decree
+ * help`.
+ */
 #define COMMAND_TABLE(X)                                                                         \
     X(DAILY, "serve", serve, "run a member of a cluster, or a store with one node")              \
     X(DAILY, "put", put, "write a key")                                                          \
@@ -64,10 +67,13 @@ struct subcommand {
 
 #define COMMAND_ROW(group, word, name, help) {word, cmd_##name, help, COMMANDS_##group},
 
-/* Returns all of them, in the order of `decree help`. The last has a NULL word. Only the main thread may call it. */
+/*
+ * Returns all commands, in the order of `decree help`. The last has a NULL word. Only the main
+ * thread may call it.
+ */
 const struct subcommand *subcommands(void);
 
-/* The command of this word, or NULL. */
+/* Returns the command with this word, or NULL. */
 const struct subcommand *subcommand_find(const char *word);
 
 #endif

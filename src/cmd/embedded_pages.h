@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* embedded_pages.h -- the pages for browsers in this program; web/ui/embed writes their definitions. */
+/* embedded_pages.h -- the web pages that are compiled into the program. web/ui/embed generates
+ * their definitions.
+ */
 #ifndef DECREE_CMD_EMBEDDED_PAGES_H
 #define DECREE_CMD_EMBEDDED_PAGES_H
 

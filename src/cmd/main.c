@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* main.c -- the decree program: finds the command and hands over. */
+/* main.c -- the decree program: finds the command, and runs it. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -85,8 +85,10 @@ static int run_help(int argc, char **argv)
     return command == NULL ? reject_word(word) : command->run(words[2] != NULL ? 3 : 2, words);
 }
 
-/* A descriptor that was closed would be given to a socket, and libuv takes none for it. What is put
- * there instead fails as a closed one does. */
+/*
+ * If a standard descriptor were closed, a socket would get its number, and libuv rejects that. So
+ * /dev/null is opened there in the wrong direction, which fails as a closed descriptor does.
+ */
 static void fill_standard_descriptors(void)
 {
     for (int descriptor = STDIN_FILENO; descriptor <= STDERR_FILENO; descriptor++)
@@ -94,7 +96,10 @@ static void fill_standard_descriptors(void)
             (void)!open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 }
 
-/* A help that did not get out is a failure, too; argp ends the process by itself behind one. */
+/*
+ * Help that cannot be written is a failure too. argp exits by itself after --help, so this runs at
+ * the exit.
+ */
 static void finish_output(void)
 {
     if (output_finish() != EXIT_OK)
@@ -112,7 +117,7 @@ static int run_command(int argc, char **argv)
         return run_help(argc - 1, argv + 1);
     if (command == NULL)
         return reject_word(word);
-    if (command->run != cmd_serve) /* which ends well though nobody reads that it is ready */
+    if (command->run != cmd_serve) /* a server is fine if nobody reads its output */
         atexit(finish_output);
     return command->run(argc, argv);
 }
@@ -144,7 +149,7 @@ static bool main_is_server(int argc, char **argv)
     return serve_is_etcd(argc, argv);
 }
 
-/* A script for the v2 API would read other keys than it means. */
+/* A script for the v2 API is refused, because it would read other keys than it intends. */
 static bool main_check_api(void)
 {
     const char *version = etcdctl_is_name() ? environment_setting("ETCDCTL_API") : NULL;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_part.h -- the frame of each part of `decree user`, `decree role` and `decree auth`: it reads the command
- * line, connects, and runs the part. */
+/* auth_part.h -- runs a subcommand ("part") of `decree user`, `decree role` or `decree auth`. It
+ * reads the command line, connects, and calls the part's function.
+ */
 #ifndef DECREE_CMD_AUTH_PART_H
 #define DECREE_CMD_AUTH_PART_H
 
@@ -23,20 +24,23 @@ struct auth_task {
     struct new_password password;
     bool detail;
     struct client *client;
-    ProtobufCMessage *response; /* of the last call, if it has succeeded */
+    ProtobufCMessage *response; /* the response of the last call, if it has succeeded */
     int status;                 /* the exit status */
 };
 
 struct auth_part {
     const char *command, *usage, *doc;
-    size_t word_count; /* of the arguments, without a range */
+    size_t word_count; /* the number of arguments, not counting a range */
     const struct argp_option *options;
     const struct argp *child; /* NULL, range_with_values_argp, or a parser of new_password.h */
     bool logs_in_itself;
     void (*run)(struct auth_task *task);
 };
 
-/* Runs the part that the line names; the last has a NULL command. Returns the exit status. */
+/*
+ * Runs the part that the command line names, and returns the exit status. The array ends with a
+ * NULL command.
+ */
 int auth_parts_run(const char *command, const struct auth_part *parts, const char *help, int argc,
                    char **argv);
 

@@ -11,7 +11,7 @@
 #include "message_json.h"
 #include "utf8.h"
 
-/* character points to valid UTF-8. The last byte of a control character is its code point. */
+/* `character` points to valid UTF-8. The last byte of a control character is its code point. */
 static bool is_control_character(const uint8_t *character)
 {
     return character[0] < ' ' || character[0] == 0x7f ||

@@ -20,7 +20,7 @@ void auth_print_range(ProtobufCBinaryData key, ProtobufCBinaryData end);
 
 void auth_print_role(const char *name, const Etcdserverpb__AuthRoleGetResponse *role);
 
-/* As output_answer(), for responses of the Auth service. */
+/* Works like output_answer(), for responses of the Auth service. */
 bool auth_print_answer(enum output_format format, const ProtobufCMessage *response);
 
 #endif

@@ -16,7 +16,7 @@
 enum { OPTION_INTERACTIVE = 0x400, OPTION_TEXT, OPTION_HASH };
 
 static const struct argp_option options[] = {
-    /* the first is for new users only */
+    /* The first option is for new users only. */
     {"no-password", FIELD_KEY(new_password, is_none), "BOOL", OPTION_ARG_OPTIONAL,
      "The user has no password, and is known by the common name of a client certificate", 1},
     {"interactive", OPTION_INTERACTIVE, "BOOL", OPTION_ARG_OPTIONAL,
@@ -105,7 +105,7 @@ static const char *new_password_ask(const char *pattern, const char *user,
     fclose(stream);
     if (isatty(STDIN_FILENO))
         return password_input_prompt(prompt, text);
-    puts(prompt); /* etcdctl asks a pipe too */
+    puts(prompt); /* etcdctl prints its prompt for a pipe too */
     fflush(stdout);
     return password_input_line(STDIN_FILENO, text);
 }

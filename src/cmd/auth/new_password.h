@@ -10,13 +10,13 @@
 
 #define BCRYPT_TEXT_SIZE 60u
 
-struct new_password { /* begins zeroed; the owner wipes it */
+struct new_password { /* The struct begins zeroed, and the owner wipes it after use. */
     char text[PASSWORD_INPUT_BYTES];
     char hash[BCRYPT_TEXT_SIZE / 3 * 4 + 1]; /* in base64, as the API takes it */
     bool has_text, is_none, from_input;
 };
 
-/* The input of both is a struct new_password. The second has --no-password too. */
+/* Both parsers take a struct new_password as their input. The second also has --no-password. */
 extern const struct argp new_password_argp, new_user_password_argp;
 
 /* Cuts the password off NAME:PASSWORD. If an option has decided on the password, the whole word is the name. */

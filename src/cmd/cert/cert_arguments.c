@@ -59,7 +59,7 @@ static bool arguments_is_host_name(const char *host)
         if (!isalnum((unsigned char)*at) && strchr("-_.", *at) == NULL)
             return false;
     return host[0] != '.' && host[0] != '-' && strstr(host, "..") == NULL &&
-           host[strspn(host, "0123456789.")] != '\0'; /* or it is a mistyped address */
+           host[strspn(host, "0123456789.")] != '\0'; /* or else it is a mistyped address */
 }
 
 static void arguments_check_host(const char *host, bool allows_wildcard, struct argp_state *state)

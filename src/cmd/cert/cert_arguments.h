@@ -10,7 +10,7 @@
 #include "cluster_spec.h"
 
 #define CERT_DAYS_DEFAULT \
-    820 /* Apple's systems refuse servers' certificates of more than 825 days */
+    820 /* Apple's systems refuse a server's certificate that is valid for more than 825 days. */
 #define CERT_CA_DAYS_MIN 3650
 
 enum cert_option_key { CERT_KEY_DIR = 0x100, CERT_KEY_DAYS, CERT_KEY_RENEW, CERT_KEY_NO_USER };
@@ -28,12 +28,12 @@ struct cert_arguments {
     const char *folder;
     int64_t days; /* 0: not given */
     bool renews;
-    struct cert_holder holder;      /* of member, client and revoke */
-    struct cluster_spec cluster;    /* of init */
-    const struct cert_stage *stage; /* of rotate */
+    struct cert_holder holder;      /* the argument of `member`, `client` and `revoke` */
+    struct cluster_spec cluster;    /* the argument of `init` */
+    const struct cert_stage *stage; /* the argument of `rotate` */
 };
 
-/* For the keys that a part's own parser does not know. */
+/* Parses the shared options. A subcommand's parser passes it the keys that it does not know. */
 error_t cert_arguments_option(int key, char *argument, struct argp_state *state);
 
 void cert_arguments_check_name(const char *name, bool is_member, struct argp_state *state);

@@ -1,20 +1,24 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_holder.h -- a member or a client: its certificates in the store's records, and its folder, which
- * tls_folder.h describes. The records name all holders, so a folder may be moved to its machine. */
+/* cert_holder.h -- the holder of certificates, which is a member or a client. It has entries in the
+ * store's records, and a folder that tls_folder.h describes. The records name all holders, so a
+ * folder may be moved to its machine.
+ */
 #ifndef DECREE_CMD_CERT_HOLDER_H
 #define DECREE_CMD_CERT_HOLDER_H
 
 #include "cert_store.h"
 #include "tls_certificate.h"
 
-#define CERT_NAME_BYTES_MAX 63u /* X.509 limits a common name */
+/* X.509 limits the length of a common name. */
+#define CERT_NAME_BYTES_MAX 63u
 #define CERT_HOSTS_BYTES 4096u
 
 struct cert_holder {
     char name[TLS_NAME_BYTES];
     bool is_member;
-    bool is_no_user;              /* the certificate has the name as its unit, and no common name */
-    char hosts[CERT_HOSTS_BYTES]; /* of a member, with commas */
+    /* The certificate has the name as its organizational unit, and no common name. */
+    bool is_no_user;
+    char hosts[CERT_HOSTS_BYTES]; /* a member's hosts, separated by commas */
     int64_t start, end;
 };
 
@@ -24,7 +28,10 @@ const char *cert_name_fault(const char *name, bool is_member);
 /* Appends a host unless the list has it. Returns false if the list is full. */
 bool cert_hosts_add(char *hosts, size_t size, const char *host);
 
-/* Describes the newest certificate for a name. Ignores case, as some file systems do. */
+/*
+ * Fills *ret_holder from the newest certificate for this name. It ignores case, as some file
+ * systems do.
+ */
 bool cert_holder_find(const STACK_OF(X509) *record, const char *name,
                       struct cert_holder *ret_holder);
 

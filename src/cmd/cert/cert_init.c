@@ -179,7 +179,7 @@ static int init_make_cas(struct cert_store *store, int64_t days)
     return error;
 }
 
-/* A client has no host. */
+/* For a client, `host` is empty. */
 static int init_issue(struct cert_store *store, const char *name, const char *host, int64_t end)
 {
     struct cert_holder holder = {

@@ -77,7 +77,7 @@ static void issue_parse_hosts(struct cert_holder *holder, char *list, struct arg
     }
 }
 
-/* NAME=HOST works too, as for init. */
+/* The argument may also be NAME=HOST, as for `init`. */
 static error_t issue_parse_member(int key, char *argument, struct argp_state *state)
 {
     struct cert_arguments *arguments = state->input;

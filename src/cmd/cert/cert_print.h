@@ -5,19 +5,22 @@
 
 #include "cert_holder.h"
 
-/* Begins an indented line with this program, as the user has called it, and the words. */
+/* Begins an indented line with the program's name, as the user has typed it, and the words. */
 void cert_print_command(const char *words);
 
-/* Continues the line; quotes the value if a shell needs that. */
+/* Adds an option to that line, and quotes the value if a shell needs that. */
 void cert_print_option(const char *option, const char *value);
 
-/* A whole line with a part of `decree cert` for this store. */
+/* Prints a whole `decree cert` command for this store. */
 void cert_print_next(const struct cert_store *store, const char *words);
 
-/* One line with the folder, the kind, the hosts and the expiry. */
+/* Prints one line with the holder's folder, kind, hosts and expiry. */
 void cert_print_holder(const struct cert_store *store, const struct cert_holder *holder);
 
-/* Commands of decree and etcdctl for a client. endpoints may be NULL. */
+/*
+ * Prints commands of decree and etcdctl that use this client's certificate. `endpoints` may be
+ * NULL.
+ */
 void cert_print_client_use(const struct cert_store *store, const char *name, const char *endpoints);
 
 #endif

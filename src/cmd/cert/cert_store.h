@@ -22,9 +22,10 @@
 #include "tls_issue.h"
 
 #define CERT_FOLDER_DEFAULT "certs"
-#define CERT_FOLDER_BYTES_MAX (TLS_FOLDER_PATH_BYTES - 128u) /* leaves room for /NAME/FILE */
+/* This leaves room for /NAME/FILE in a path. */
+#define CERT_FOLDER_BYTES_MAX (TLS_FOLDER_PATH_BYTES - 128u)
 
-/* Indexes into cert_store.cas. */
+/* These are indexes into cert_store.cas. */
 #define CERT_CLIENT_CA 0u
 #define CERT_PEER_CA 1u
 #define CERT_SIDES 2u
@@ -50,7 +51,7 @@ int cert_store_create(struct cert_store *store);
 /* Deletes the files of a store from cert_store_create(). */
 void cert_store_discard(const struct cert_store *store);
 
-/* Also after a failure. */
+/* Call this after a failed open too. */
 void cert_store_release(struct cert_store *store);
 
 /* Appends a new CA for each side, in memory. They start later than the present ones. */
@@ -63,7 +64,7 @@ int cert_store_save_records(struct cert_store *store);
 int cert_store_export_cas(struct cert_store *store, size_t side, const char *path);
 int cert_store_export_crls(struct cert_store *store, const char *path);
 
-/* FOLDER/name, or FOLDER/name/file. */
+/* Returns FOLDER/name, or FOLDER/name/file. */
 struct cert_path cert_store_path(const struct cert_store *store, const char *name,
                                  const char *file);
 bool cert_store_has(const struct cert_store *store, const char *name, const char *file);

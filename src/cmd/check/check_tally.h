@@ -11,13 +11,13 @@
 #define CHECK_ERROR_BYTES 256u
 
 struct check_tally { /* begins zeroed */
-    uint64_t writes; /* that have succeeded */
+    uint64_t writes; /* the number of writes that have succeeded */
     double elapsed_s, slowest_s, mean_s;
     double squares; /* the sum of the squared distances from the mean */
     struct {
         char text[CHECK_ERROR_BYTES];
         uint64_t count;
-    } errors[CHECK_ERRORS_MAX]; /* the last counts all further kinds */
+    } errors[CHECK_ERRORS_MAX]; /* The last entry counts all further kinds of errors. */
 };
 
 void check_tally_add_write(struct check_tally *tally, double took_s);

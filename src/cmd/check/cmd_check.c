@@ -23,27 +23,32 @@
 
 /* ---- the load ---- */
 
-/* Writes new keys through many clients, each with its own thread and connection.
+/* The load writes new keys through many clients, each with its own thread and connection.
  *
  * Each writer takes the next free moment of the schedule, and sleeps until then. */
 
 struct check_load {
     const char *prefix;
     uint32_t clients;
-    size_t key_bytes, value_bytes; /* of a key without the prefix; at least 8 */
-    uint32_t writes_per_s;         /* for duration_ms; 0: `writes` writes without pauses */
+    size_t key_bytes, value_bytes; /* key_bytes does not count the prefix, and is at least 8. */
+    /*
+     * The load writes at this rate for duration_ms. If it is 0, it makes `writes` writes without
+     * pauses.
+     */
+    uint32_t writes_per_s;
     uint64_t duration_ms, writes;
 };
 
 #define MS_NS UINT64_C(1000000)
 #define SECOND_NS UINT64_C(1000000000)
 #define FAILURES_IN_A_ROW_MAX 3u
-#define KEY_SPREAD UINT64_C(0x9e3779b97f4a7c15) /* odd, so different numbers give different keys */
+/* The factor is odd, so different numbers give different keys. */
+#define KEY_SPREAD UINT64_C(0x9e3779b97f4a7c15)
 
 struct check_run {
     const struct check_load *load;
     uint8_t *value;
-    pthread_mutex_t mutex; /* guards the rest */
+    pthread_mutex_t mutex; /* guards the following fields */
     uint64_t begun, next_ns, end_ns;
     struct check_tally *tally;
 };
@@ -106,7 +111,10 @@ static bool check_write_key(struct check_writer *writer, uint64_t number)
     return code == GRPC_OK;
 }
 
-/* One error fails the check. So a writer gives up, where a silent server would cost a timeout for each key. */
+/*
+ * One error already fails the check. So a writer gives up after a few in a row, because a silent
+ * server would cost a timeout for each key.
+ */
 static void *check_write(void *context)
 {
     struct check_writer *writer = context;
@@ -240,7 +248,7 @@ static const struct check_size {
 };
 
 struct check {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     const struct check_size *size;
     bool compacts, defragments;
     struct check_load load;
@@ -250,7 +258,7 @@ struct check {
 };
 
 static const struct argp_option options[] = {
-    /* the first is for perf only */
+    /* The first option is for `check perf` only. */
     {"duration", KEY_DURATION, "TIME", 0, "Write for this time (default 60s)", 1},
     {"load", KEY_LOAD, "s|m|l|xl", 0,
      "Size of the load, with 50, 200, 500 or 1000 clients (default s)", 1},

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_demo.c -- decree demo: a cluster loses its leader, goes on, and has lost nothing.
+/* cmd_demo.c -- decree demo: shows that a cluster survives the loss of its leader, and loses no
+ * write.
  *
- * The acts, each with a limit of time: three nodes start; a client writes and reads back; the
- * leader is killed; the others go on; the node comes back and catches up; every acknowledged write
- * is looked for on every node; all nodes stop. Whatever ends it - a failed act, Ctrl-C - no process
- * and, unless a check has failed, no file stays.
+ * Three nodes start, and a client writes and reads back. The leader is killed, and the others
+ * continue. The killed node comes back and catches up. Then every acknowledged write is checked on
+ * every node, and all nodes stop. Each step has a timeout. Even after a failed step or Ctrl-C, no
+ * process is left. Files are left only if a check has failed.
  */
 #include <argp.h>
 #include <assert.h>
@@ -38,15 +39,15 @@
 
 /* ---- the screen ---- */
 
-/* The story line by line, and below it, on a terminal, a table of the nodes that
- * is kept fresh.
+/*
+ * The demo prints its progress line by line. On a terminal, a live table of the nodes stays below
+ * these lines.
  *
- * Where stdout is no terminal there is no live table: demo_screen_show() prints the table once, and
+ * If stdout is no terminal, there is no live table: demo_screen_show() prints the table once, and
  * demo_screen_refresh() prints nothing.
- *
- * Lines and the table of the demonstration. */
+ */
 
-/* What a node says of itself. */
+/* This is the status that a node reports. */
 struct demo_view {
     bool answers;
     uint64_t member_id, leader_id, round, slot;
@@ -55,7 +56,7 @@ struct demo_view {
 
 struct demo_screen {
     bool is_terminal;
-    unsigned lines; /* of the live table, on the screen now */
+    unsigned lines; /* the number of lines of the live table on the screen */
     uint64_t start_ns;
 };
 
@@ -77,7 +78,7 @@ static void erase(struct demo_screen *screen)
     screen->lines = 0;
 }
 
-/* One line of the story, with the seconds since the start before it. */
+/* Prints one line of progress, after the seconds since the start. */
 __attribute__((format(printf, 2, 3))) static void demo_screen_say(struct demo_screen *screen,
                                                                   const char *format, ...)
 {
@@ -139,7 +140,7 @@ static void demo_screen_refresh(struct demo_screen *screen, const struct demo_cl
     fflush(stdout);
 }
 
-/* Prints the table for good. */
+/* Prints the table so that it stays on the screen. */
 static void demo_screen_show(struct demo_screen *screen, const struct demo_cluster *cluster,
                              const struct demo_view *views, const struct demo_progress *progress)
 {
@@ -213,7 +214,10 @@ static int stop_cluster(const char *folder)
     return EXIT_OK;
 }
 
-/* Ends all that were left by this user, removes their folders, and prints which. Returns an exit status. */
+/*
+ * Ends all clusters that this user has left running, removes their folders, and prints their names.
+ * Returns an exit status.
+ */
 static int demo_kept_stop(void)
 {
     const char *temporary = demo_cluster_root();
@@ -241,13 +245,16 @@ static int demo_kept_stop(void)
 
 /* ---- the next steps ---- */
 
-/* What to type after the demonstration. The lines work as printed: they name the program that runs now, in
- * whatever folder it is, and ports that are free. */
+/*
+ * This part prints commands to try after the demonstration. They work as printed: they name the
+ * program that runs now, in whatever folder it is, and ports that are free.
+ */
 
-#define SERVE_PORT 2379u /* defaults of `decree serve` */
+/* These two are the default ports of `decree serve`. */
+#define SERVE_PORT 2379u
 #define SERVE_PEER_PORT 2380u
 
-/* Whether a shell finds this program by the word "decree". */
+/* Returns true if a shell finds this program by the word "decree". */
 static bool is_in_path(const char *program)
 {
     const char *folders = getenv("PATH");
@@ -278,7 +285,7 @@ static const char *find_program(char word[PATH_MAX + 3])
     return word;
 }
 
-/* How to start a store of one's own. */
+/* Prints how the user can start a store. */
 static void demo_next_print(const struct demo_cluster *cluster)
 {
     const struct demo_node *node = &cluster->nodes[0];
@@ -300,7 +307,7 @@ static void demo_next_print(const struct demo_cluster *cluster)
     fflush(stdout);
 }
 
-/* How to use and to end the cluster, which stays. */
+/* Prints how to use and to end the cluster that is left running. */
 static void demo_next_print_kept(const struct demo_cluster *cluster)
 {
     char word[PATH_MAX + 3];
@@ -337,7 +344,7 @@ struct demo {
     struct demo_progress progress;
     struct demo_load *load;
     struct client *clients[DEMO_NODES];
-    size_t leader; /* which node, once one leads */
+    size_t leader; /* the index of the leader, once there is one */
 };
 
 static volatile sig_atomic_t is_interrupted;
@@ -390,8 +397,10 @@ static int demo_fail(struct demo *demo, const char *reason)
     return EXIT_FAILED;
 }
 
-/* Looks again and again until the question is answered with true, or the time is up, or something
- * has gone wrong. EXIT_OK only in the first case. */
+/*
+ * Polls the nodes until `question` returns true, and then returns EXIT_OK. A timeout or a failure
+ * gives another status.
+ */
 static int look_until(struct demo *demo, bool (*question)(struct demo *demo), uint64_t timeout_ms,
                       const char *what)
 {
@@ -416,7 +425,7 @@ static int look_until(struct demo *demo, bool (*question)(struct demo *demo), ui
     return EXIT_INTERRUPTED;
 }
 
-/* Looks on for a while. */
+/* Keeps polling the nodes for this time. */
 static int look_for(struct demo *demo, uint64_t time_ms)
 {
     uint64_t start_ns = uv_hrtime();
@@ -436,7 +445,7 @@ static int look_for(struct demo *demo, uint64_t time_ms)
 
 /* ---- questions ---- */
 
-/* Every running node answers, and all of them name the same running leader. */
+/* Returns true if every running node answers, and all of them name the same running leader. */
 static bool is_led(struct demo *demo)
 {
     uint64_t leader_id = 0;
@@ -466,13 +475,15 @@ static bool has_written(struct demo *demo)
     return demo->progress.writes > 0;
 }
 
-/* A write was acknowledged after the leader was killed, and there is a new one. */
+/*
+ * Returns true if a write was acknowledged after the leader was killed, and there is a new leader.
+ */
 static bool goes_on(struct demo *demo)
 {
     return demo->progress.gap_ns > 0 && is_led(demo);
 }
 
-/* All nodes have the writes that were acknowledged when we last looked. */
+/* Returns true if all nodes are close to the highest revision of the last poll. */
 static bool is_caught_up(struct demo *demo)
 {
     int64_t highest = 0;
@@ -481,13 +492,13 @@ static bool is_caught_up(struct demo *demo)
         if (demo->views[i].revision > highest)
             highest = demo->views[i].revision;
     for (size_t i = 0; i < DEMO_NODES;
-         i++) /* the others move on while we ask: near enough is with them */
+         i++) /* writes continue during the poll, so a small lag is fine */
         if (!demo->views[i].answers || demo->views[i].revision + 100 < highest)
             return false;
     return is_led(demo);
 }
 
-/* No more writes come: all nodes are at the same revision. */
+/* Returns true if all nodes are at the same revision. The writes have stopped by now. */
 static bool is_level(struct demo *demo)
 {
     for (size_t i = 0; i < DEMO_NODES; i++)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* base_file.c -- see base_file.h. The caller's thread fills one portion of the snapshot while another thread sums the one before. */
+/* base_file.c -- see base_file.h. The caller's thread fills one portion of the snapshot while
+ * another thread computes the SHA-256 of the one before.
+ */
 #include "base_file.h"
 
 #include <errno.h>
@@ -21,7 +23,8 @@
 #define PORTION_BYTES ((size_t)256 << 10)
 #define PORTIONS 8u
 #define POLL_MS 1u
-#define NUMBER_DIGITS 16u /* in the name of a slab file */
+/* The name of a slab file has this many digits. */
+#define NUMBER_DIGITS 16u
 
 struct portion {
     size_t size; /* 0 ends the thread */
@@ -33,9 +36,10 @@ struct base_file {
     const struct logger *logger;
     char *sentence;
     struct base_store store;
-    struct kv *kv;                  /* NULL: it is not complete yet */
+    struct kv *kv;                  /* NULL until the store is complete */
     struct snapshot_loader *loader; /* NULL: no bytes have been added */
-    void (*report)(void *context, const struct slab_event *event); /* of the store's disk */
+    /* The original callback of the store's disk. */
+    void (*report)(void *context, const struct slab_event *event);
     int disk_error; /* the errno of the last slab file, if that has failed */
     struct progress progress;
     bool has_thread, is_whole;
@@ -43,16 +47,19 @@ struct base_file {
     uv_sem_t filled, emptied;
     size_t filling;
     uint64_t summed_bytes;
-    struct sha256 *sha256; /* the thread has it while it runs */
+    struct sha256 *sha256; /* Only the thread uses this while it runs. */
     struct portion portions[PORTIONS];
 };
 
-/* The handlers of signals and of the store have no other way to it. A process writes one base at a time. */
+/*
+ * The signal handler and the store's callbacks find the base here. A process writes one base at a
+ * time.
+ */
 static struct base_file *volatile unfinished;
 
 /* ---- slab files ---- */
 
-/* The handler of a signal calls this, so it cannot use snprintf(). */
+/* A signal handler calls this, so it cannot use snprintf(). */
 static void remove_own_slab_files(const struct base_file *file)
 {
     const struct slab_folder *slabs = &file->store.store.folder;
@@ -205,7 +212,7 @@ int base_file_open(struct base_file **ret_file, const char *folder,
     file->logger = logger;
     file->sentence = sentence;
     if (uv_sem_init(&file->filled, 0) != 0 || uv_sem_init(&file->emptied, PORTIONS - 1) != 0)
-        abort(); /* neither allocates on Linux */
+        abort(); /* Neither call can fail on Linux, where they allocate nothing. */
     error = mark_folder(file);
     if (error == 0)
         error = sentence_explain(sentence,
@@ -255,7 +262,10 @@ static int check_load(const struct base_file *file, enum snapshot_error error)
                          snapshot_loader_reason(file->loader, &offset));
 }
 
-/* Unless the file has its store already, the portion becomes a part of that. */
+/*
+ * Passes the portion to the thread that sums it. It is also loaded into the store, unless the file
+ * has its store already.
+ */
 static int hand_over(struct base_file *file)
 {
     const struct portion *portion = &file->portions[file->filling];
@@ -424,7 +434,8 @@ int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTE
     byte_buffer_release(&bytes);
     if (error != 0)
         return error;
-    slab_files_cancel(file->store.store.files); /* the list needs no rewrite that is under way */
+    /* The list does not need any rewrite that is under way. */
+    slab_files_cancel(file->store.store.files);
     file->store.store.folder.disk.report = file->report;
     file->is_whole = true;
     unfinished = NULL;

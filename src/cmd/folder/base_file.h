@@ -6,8 +6,8 @@
  *                      -> base_file_copy_store()  -/
  *
  * The values go to slab files while the store is built, so they are written once. The list is base.snapshot.part at first. That
- * name exists whenever slab files do, and stays after a failure, so that no member takes the folder for a new one. A base that does
- * not end well frees its space. Errors, with a sentence: IO, NOMEM.
+ * name exists whenever slab files do, and stays after a failure, so that no member takes the folder
+ * for a new one. After a failure, the slab files are deleted. Errors, with a sentence: IO, NOMEM.
  */
 #ifndef DECREE_CMD_BASE_FILE_H
 #define DECREE_CMD_BASE_FILE_H
@@ -19,8 +19,10 @@
 
 struct base_file;
 
-/* The folder has no base.snapshot. All pointers are borrowed until the file is closed, which is needed after an error too.
- * logger: as in struct progress. */
+/*
+ * Begins a base in a folder that has no base.snapshot. All pointers are borrowed until the file is
+ * closed, which is needed after an error too. The logger is that of struct progress.
+ */
 int base_file_open(struct base_file **ret_file, const char *folder,
                    const struct memory_limit *limit, const struct logger *logger, char *sentence);
 
@@ -29,16 +31,21 @@ int base_file_open(struct base_file **ret_file, const char *folder,
 const struct kv_options *base_file_options(const struct base_file *file);
 void base_file_take_store(struct base_file *file, struct kv *kv);
 
-/* Builds the store from the bytes of a snapshot, without its sum. The first function says how many will come, for the progress.
- * Further errors: CORRUPT. */
+/*
+ * These build the store from the bytes of a snapshot, without its SHA-256. The first function
+ * announces how many bytes will come, for the progress report. The second can also return CORRUPT.
+ */
 void base_file_expect(struct base_file *file, const char *work, uint64_t bytes);
 int base_file_add(struct base_file *file, const uint8_t *data, size_t size);
 
-/* Builds it as the copy of a store that has its files elsewhere. */
+/* Builds the store as a copy of one that has its files elsewhere. */
 int base_file_copy_store(struct base_file *file, const struct kv *kv);
 
-/* Returns the SHA-256 of the store's snapshot, and the size of both together. ret_bytes may be NULL. A caller that knows the sum of
- * the store that it has passed can leave this out. Further errors: CORRUPT. */
+/*
+ * Computes the SHA-256 of the store's snapshot, and the size of snapshot and sum together.
+ * ret_bytes may be NULL. A caller that already knows the sum can skip this step. It can also return
+ * CORRUPT.
+ */
 int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES],
                   uint64_t *ret_bytes);
 
@@ -48,8 +55,10 @@ void base_file_close(struct base_file *file); /* NULL is fine */
 
 int base_file_name(const char *folder, char *sentence);
 
-/* Both delete a base with its slab files, in a folder where no member has started. The first leaves an empty part, for a new base.
- * A file that cannot be removed stays. */
+/*
+ * Both delete a base with its slab files, in a folder where no member has started. The first leaves
+ * an empty base.snapshot.part, for a new base. A file that cannot be removed stays.
+ */
 void base_file_empty(const char *folder);
 void base_file_remove(const char *folder);
 

@@ -8,17 +8,22 @@
 struct base_store {
     struct member_memory memory;
     struct host_store store;
-    /* For the store. They end the process when neither memory nor the disk has room. */
+    /*
+     * Create the store with these options. They end the process when neither memory nor the disk
+     * has room.
+     */
     struct kv_options options;
 };
 
-/* folder must exist, and is borrowed; it takes what exceeds the memory. No file that is there already gets deleted. Errors: NOMEM.
- * Release the store after an error too. */
+/*
+ * The folder must exist, and is borrowed. Data that exceed the memory go to files there, and no
+ * existing file is deleted. Errors: NOMEM. Release the store after an error too.
+ */
 int base_store_init(struct base_store *store, const struct memory_limit *limit, const char *folder,
                     enum host_store_use use);
 void base_store_release(struct base_store *store);
 
-/* The function out_of_memory of these options. */
+/* This is the out_of_memory callback of those options. */
 _Noreturn void base_store_end_without_room(void *context, size_t size);
 
 #endif

@@ -10,14 +10,14 @@
 #include "fs_util.h"
 #include "progress.h"
 
-struct etcd_file { /* all zero: closed */
+struct etcd_file { /* all zero while it is closed */
     char path[FS_PATH_MAX];
     bool is_open;
     int descriptor;
     uint64_t size;
     struct timespec changed;
-    struct progress progress; /* counts what the port reads */
-    char *sentence;           /* of SENTENCE_BYTES, for all errors; borrowed */
+    struct progress progress; /* counts the bytes read through etcd_file_port() */
+    char *sentence; /* All errors write their text to this borrowed buffer of SENTENCE_BYTES. */
     uint8_t *window;
     uint64_t window_at;
     size_t window_size, window_room, ahead;
@@ -37,10 +37,10 @@ bool etcd_file_lock(const struct etcd_file *file);
 
 struct bolt_file etcd_file_port(struct etcd_file *file);
 
-/* For struct bolt; context is the file. */
+/* This is the `expect` callback of struct bolt. Its context is the file. */
 void etcd_file_expect(void *context, uint64_t at);
 
-/* The bytes are valid until the next read. Errors: IO, NOMEM. */
+/* Reads `size` bytes at this offset. They are valid until the next read. Errors: IO, NOMEM. */
 int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size, const uint8_t **ret_data);
 
 /* Errors: IO, if somebody has written to the file since it was opened. */

@@ -18,7 +18,8 @@
 
 #define DIGITS 16u
 #define HEX "0123456789abcdef"
-#define STAMP_BYTES UINT64_C(4096) /* on each side of the log's end */
+/* A stamp covers this many bytes on each side of the log's end. */
+#define STAMP_BYTES UINT64_C(4096)
 
 /* ---- names ---- */
 
@@ -106,7 +107,10 @@ static int read_position(struct etcd_folder *folder)
     return etcd_folder_explain(folder, &folder->database, error, bolt.reason, bolt.at);
 }
 
-/* etcd has stopped after it had received a snapshot, and before that had replaced its database. */
+/*
+ * Handles an etcd that has stopped after it received a snapshot, but before that replaced its
+ * database.
+ */
 static int follow_snapshot(struct etcd_folder *folder)
 {
     uint64_t index = etcd_wal_snapshot(&folder->wal), applied = folder->position.index;

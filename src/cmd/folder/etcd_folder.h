@@ -17,18 +17,18 @@
 
 #define ETCD_NAME_BYTES 48u
 
-struct etcd_names { /* sorted */
+struct etcd_names { /* The names are sorted. */
     char (*items)[ETCD_NAME_BYTES];
     size_t count, room;
 };
 
-struct etcd_folder {        /* the owner sets the first half, and zeroes the rest */
-    const char *snap, *log; /* the two folders */
-    const char *advice;     /* after damage */
+struct etcd_folder {        /* The owner sets the fields up to `sentence`, and zeroes the rest. */
+    const char *snap, *log; /* the paths of etcd's folders snap and wal */
+    const char *advice;     /* is added to the text of an error about damage */
     bool drops_writes;      /* a log that ends before the database is no error */
     char *sentence;
 
-    struct etcd_file database; /* locked; db, or the file that replaces it */
+    struct etcd_file database; /* This is the file db, or the one that replaces it. It is locked. */
     struct etcd_position position;
     struct etcd_wal wal;
     struct etcd_names log_names;
@@ -42,7 +42,10 @@ void etcd_folder_close(struct etcd_folder *folder);
 
 struct etcd_payloads etcd_folder_payloads(struct etcd_folder *folder);
 
-/* kv was filled from snapshot, which is the folder's database. Errors: IO, NOMEM. */
+/*
+ * Counts the writes in etcd's log that its database lacks. `kv` must have been filled from that
+ * database. Errors: IO, NOMEM.
+ */
 int etcd_folder_count_missing(struct etcd_folder *folder, const struct kv *kv,
                               struct etcd_tail *ret_tail);
 
@@ -54,14 +57,17 @@ int etcd_folder_list(const char *path, const char *ending, struct etcd_names *na
 int etcd_folder_explain(const struct etcd_folder *folder, const struct etcd_file *file, int error,
                         const char *reason, uint64_t at);
 
-/* Shows cheaply whether etcd has worked on a folder. 0 stands for a file that is missing or cannot be read. */
+/*
+ * A stamp shows cheaply whether etcd has worked on a folder since an earlier stamp. 0 stands for a
+ * file that is missing or cannot be read.
+ */
 struct etcd_stamp {
-    uint64_t log_end;  /* in its last file */
+    uint64_t log_end;  /* the offset of the log's end in its last file */
     uint64_t log;      /* a checksum of that file's name, and of the bytes around the end */
     uint64_t database; /* the position of db, plus 1 */
 };
 
-/* log_end is given. */
+/* Fills the stamp. The caller has set stamp->log_end. */
 void etcd_stamp_take(const char *snap, const char *log, struct etcd_stamp *stamp);
 
 /* Opens and locks db. Errors: LOCKED, IO. Close the file after an error too. */

@@ -28,7 +28,7 @@
 
 struct sum_check {
     int descriptor;
-    uint64_t size; /* without the sum */
+    uint64_t size; /* the file's size without the sum */
     pthread_t thread;
     bool has_thread;
     atomic_uint_fast64_t done;
@@ -88,8 +88,11 @@ static bool sum_follows_pages(struct etcd_file *file, const struct bolt *bolt)
     return first != 0 && first != bolt->page_count;
 }
 
-/* Sets has_sum and sum_at. A database has whole sectors, and its sum follows them. A transfer may have added bytes behind the sum,
- * such as a line end or padding, and these must not hide it. Nothing has transferred the database that a member takes over. */
+/*
+ * Sets has_sum and sum_at. A database has whole sectors, and its sum follows them. A transfer may
+ * have added bytes behind the sum, such as a line end or padding, and these must not hide it. A
+ * database that a member takes over was never transferred, so it has no such bytes.
+ */
 static int sum_find(struct etcd_snapshot *snapshot, const struct bolt *bolt)
 {
     struct etcd_file *file = &snapshot->file;

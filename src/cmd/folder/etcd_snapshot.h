@@ -15,11 +15,11 @@ struct etcd_snapshot {
     bool skips_sum; /* a wrong SHA-256 is no error */
     /* See etcd_database_options. */
     bool leaves_values;
-    const struct logger
-        *logger; /* of a member that takes over this database; NULL: a command reads it */
-    /* Results: */
+    /* This is set by a member that takes over the database. It is NULL when a command reads it. */
+    const struct logger *logger;
+    /* etcd_snapshot_read() fills the following fields. */
     bool has_sum;
-    uint64_t sum_at; /* the place of the SHA-256, if it has one */
+    uint64_t sum_at; /* the offset of the SHA-256, if there is one */
     struct etcd_database database;
     struct etcd_file file;
 };

@@ -11,7 +11,7 @@
 #include "etcd_snapshot.h"
 #include "given_snapshot.h"
 
-/* Files in /dev, as beside /dev/stdout, would be memory. */
+/* The folder /dev, as for /dev/stdout, is avoided, because files there take memory. */
 static void file_store_choose_folder(struct file_store *store, const char *near)
 {
     const char *temporary = environment_setting("TMPDIR"), *folder;

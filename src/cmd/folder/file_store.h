@@ -9,16 +9,22 @@
 
 struct file_store {
     struct base_store base;
-    char folder[4096]; /* of the files without names that hold its values */
+    char folder[4096]; /* Nameless files in this folder hold the store's values. */
     struct kv *kv;
     struct snapshot_annex annex;
 };
 
-/* The values go beside the file `near`, or to a temporary folder if that is read-only. It needs a close after an error too.
- * Errors: as snapshot_file_load() and etcd_snapshot_read(). */
+/*
+ * Loads the file. The values are kept in the folder of the file `near`, or in a temporary folder if
+ * that is read-only. The store needs a close after an error too. Errors: as snapshot_file_load()
+ * and etcd_snapshot_read().
+ */
 int file_store_open(struct file_store *store, const char *path, const char *near, char *sentence);
 
-/* The same with all its checks, for a caller that never reads a value. Large values of etcd's format are left out. */
+/*
+ * Works like file_store_open() with all its checks, for a caller that never reads a value. Large
+ * values of etcd's format are left out.
+ */
 int file_store_open_keys(struct file_store *store, const char *path, const char *near,
                          char *sentence);
 void file_store_close(struct file_store *store);

@@ -74,7 +74,7 @@ bool folder_is_placeholder(const char *path)
     return is_it;
 }
 
-/* The files of a member that may have voted. */
+/* Returns true if the folder has the files of a member that may have voted. */
 static bool has_started(const char *folder)
 {
     return folder_has(folder, IDENTITY_NAME) || folder_has(folder, MEMBERS_NAME) ||
@@ -96,8 +96,11 @@ static int stop_at_remains(void *context, const char *name)
     return 1;
 }
 
-/* With any of the other files, the start itself finds what is missing. Slab files beside a base, or beside a part of one,
- * are its own, unless the file "events" shows that a member has run. */
+/*
+ * Returns true if the folder has only leftovers of a member. If it has any of the main files, the
+ * start itself finds what is missing. Slab files beside a base, or beside a part of one, belong to
+ * that base, unless the file "events" shows that a member has run.
+ */
 static bool has_only_remains(const char *folder, char ret_name[static FS_NAME_MAX])
 {
     bool has_base = folder_has(folder, SNAPSHOT_BASE_NAME) ||
@@ -127,7 +130,7 @@ static bool has_etcd_database(const char *member)
     return !position.is_blank;
 }
 
-/* Returns true for the first state. */
+/* Notes the path of a saved state. Returns true if it is the first one. */
 static bool note_state(struct folder_layout *layout, const char *path)
 {
     bool is_first = layout->first == NULL;
@@ -157,7 +160,10 @@ static void name_paths(struct folder_layout *layout)
     (void)snprintf(layout->journal, LAYOUT_PATH_BYTES, "%.*s/decree", most, layout->wal_dir);
 }
 
-/* A folder without a state keeps the layout of its remains, so that the start finds them. */
+/*
+ * A folder without a state keeps the layout in which its leftovers lie, so that the start finds
+ * them.
+ */
 static void follow_remains(struct folder_layout *layout)
 {
     char name[FS_NAME_MAX];
@@ -293,7 +299,7 @@ static int make_file(const char *top, const char *folder, const char *name, cons
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
-/* A folder that was taken over gets them when the files of etcd are gone. */
+/* A folder that was taken over gets the placeholders only when the files of etcd are gone. */
 int folder_layout_mark(struct folder_layout *layout, char *sentence)
 {
     int error;

@@ -20,7 +20,8 @@
 #include "fs_split.h"
 #include "start_plan.h"
 
-#define LAYOUT_PATH_BYTES (FS_PATH_MAX + 32u) /* the journal refuses a path that is cut here */
+/* A path that is cut to this size is still so long that the journal refuses it. */
+#define LAYOUT_PATH_BYTES (FS_PATH_MAX + 32u)
 #define JOURNAL_DIR_NAME "journal-dir"
 #define TAKEOVER_RECORD_NAME "takeover"
 
@@ -29,35 +30,43 @@ enum layout_kind { LAYOUT_FLAT = 1, LAYOUT_NESTED, LAYOUT_INHERITED };
 struct folder_layout {
     enum layout_kind kind;
     const char *given, *wal_dir;  /* borrowed; wal_dir may be NULL */
-    char home[LAYOUT_PATH_BYTES]; /* of decree's files */
+    char home[LAYOUT_PATH_BYTES]; /* the folder with decree's files */
     char member[LAYOUT_PATH_BYTES], etcd_log[LAYOUT_PATH_BYTES];
-    bool has_etcd;           /* files of etcd */
-    bool awaits_inheritance; /* no member has started from them yet */
-    /* If the folder has two states: */
+    bool has_etcd;           /* The folder has files of etcd. */
+    bool awaits_inheritance; /* No member has started from etcd's files yet. */
+    /* If the folder has two states, these are their paths. */
     const char *first, *second;
     char etcd_state[LAYOUT_PATH_BYTES], taken[LAYOUT_PATH_BYTES];
-    /* For folder_layout_prepare(): */
+    /* folder_layout_mark() and folder_layout_open_journal() use the following fields. */
     bool has_made_given;
     char journal[LAYOUT_PATH_BYTES];
     struct fs_split split;
     int journal_lock;
 };
 
-/* Only looks. nests: a new folder is nested. The layout must not be copied. */
+/*
+ * Finds the folder's layout, and changes no file. `nests` says that a new folder gets the nested
+ * layout. The struct must not be copied.
+ */
 void folder_layout_find(struct folder_layout *layout, const char *given, const char *wal_dir,
                         bool nests);
 
 /* Errors, with a sentence of SENTENCE_BYTES: as start_check_place(). A folder that does not exist is fine. */
 int folder_layout_check(const struct folder_layout *layout, char *sentence);
 
-/* Makes what a nested folder has for scripts. Errors, with a sentence: IO. */
+/*
+ * Makes the member/wal and the placeholder that scripts expect in a nested folder. Errors, with a
+ * sentence: IO.
+ */
 int folder_layout_mark(struct folder_layout *layout, char *sentence);
 
-/* Removes that again if the folder has no state, as after a start that has failed. */
+/* Removes those again if the folder has no state, as after a start that has failed. */
 void folder_layout_unmark(const struct folder_layout *layout);
 
-/* The file system for the journal; NULL: the usual one. It is valid as long as the layout. Errors, with a sentence: IO, LOCKED,
- * IDENTITY. */
+/*
+ * Returns the file system for the journal in *ret_fs, or NULL for the usual one. It is valid as
+ * long as the layout. Errors, with a sentence: IO, LOCKED, IDENTITY.
+ */
 int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence);
 
 /* Returns true if the journal is not with the other files. */
@@ -66,14 +75,17 @@ bool folder_layout_is_split(const struct folder_layout *layout);
 /* Returns true if the folder has a checkpoint, a slab file or a base. */
 bool folder_has_saved_state(const char *folder);
 
-/* As fs_make_directories(). The path begins with top, and each new directory below top inherits its owner (fs_owner.h). */
+/*
+ * Works like fs_make_directories(). The path begins with `top`, and each new directory below that
+ * inherits its owner (fs_owner.h).
+ */
 int folder_make_below(const char *top, const char *path);
 
 bool folder_is_placeholder(const char *path);
 
 bool folder_has(const char *folder, const char *name);
 
-/* Returns true if the folder has a file whose name ends so. */
+/* Returns true if the folder has a file whose name has this ending. */
 bool folder_has_ending(const char *folder, const char *ending);
 
 #endif

@@ -21,11 +21,14 @@
 #include "segment.h"
 #include "snapshot_file.h"
 
-#define SUM_BYTES 24u  /* "DSUM" */
-#define MARK_BYTES 16u /* "DLOC" */
+/* This is the size of the checkpoint's part "DSUM". */
+#define SUM_BYTES 24u
+/* This is the size of the checkpoint's part "DLOC". */
+#define MARK_BYTES 16u
 #define CORE_HEAD_BYTES 24u
 #define CORE_SUM_BYTES 8u
-#define MACHINES_HEAD "DMCH\1K" /* with the store as the first machine */
+/* The machines begin with these bytes if the store is the first one. */
+#define MACHINES_HEAD "DMCH\1K"
 #define PORTION_HEAD_BYTES 4u
 #define PORTION_BYTES_MAX (256u << 10)
 #define LOG_MACHINE 0x4cu
@@ -77,7 +80,7 @@ static int make_up_identity(const struct directory *directory, struct identity *
         free(data);
     if (header.incarnation == 0 && folder_has_saved_state(directory->path)) {
         header.incarnation = 1;
-        /* The journal of the trial would refuse them as those of another folder. */
+        /* The trial's journal would refuse these checkpoints as those of another folder. */
         fs_remove_numbered(directory->fs, directory->path, CHECKPOINT_ENDING, UINT64_MAX);
     }
     if (header.incarnation == 0)
@@ -141,7 +144,7 @@ static int compare_numbers(uint64_t a, uint64_t b)
     return (a > b) - (a < b);
 }
 
-/* The highest ballot of a slot comes first. */
+/* Sorts by slot, and within a slot the highest ballot first. */
 static int compare_slots(const void *left, const void *right)
 {
     const struct decree_pvalue *a = left, *b = right;

@@ -8,23 +8,32 @@
 #include "byte_buffer.h"
 #include "folder_layout.h"
 
-struct folder_remains { /* all zero at first; it must not move */
-    /* The store's part of the latest checkpoint, or else the base. No checksum has been compared. */
+struct folder_remains { /* The struct is all zero at first, and must not be moved. */
+    /*
+     * These are the bytes of the store from the latest checkpoint, or else from the base. No
+     * checksum has been compared.
+     */
     struct byte_buffer saved;
-    bool is_base;     /* It is the base, in either form. */
-    bool is_snapshot; /* It has the form of a snapshot, not that of an image. */
-    bool
-        begins_empty; /* nothing is saved, and nothing needs to be: the journal has all of the history */
-    bool knows_slot;  /* up to which the saved store has the commands */
-    decree_slot slot; /* if that is not known, the store has at least the commands up to this one */
+    bool is_base;     /* `saved` is the base, in either form. */
+    bool is_snapshot; /* `saved` has the form of a snapshot, not that of an image. */
+    /* No store is saved, and none is needed, because the journal has the whole history. */
+    bool begins_empty;
+    bool knows_slot;  /* `slot` is exact. */
+    decree_slot slot; /* The saved store has at least the commands up to this slot. */
 
-    /* One vote for each slot that has a whole one, in order. A command that the core would skip has no value. */
+    /*
+     * This has one vote for each slot that has an undamaged one, in order. A command that the core
+     * would skip has no value.
+     */
     struct decree_pvalue *votes;
     size_t vote_count, vote_capacity;
     decree_slot last_slot; /* the highest slot that is known to have had a vote */
-    bool knows_end;        /* the file "synced" is whole, so no later slot has had one */
+    bool knows_end; /* The file "synced" is undamaged, so no slot after last_slot has had a vote. */
 
-    /* Votes as they read in damaged records, by slot. Each has a value. */
+    /*
+     * These votes come from damaged records, so their bytes may be wrong. They are sorted by slot,
+     * and each has a value.
+     */
     struct decree_pvalue *damaged;
     size_t damaged_count, damaged_capacity;
 

@@ -137,8 +137,11 @@ static void repeat_command(struct kv_backend *backend, const struct decree_pvalu
         (void)machine.apply(machine.context, vote->slot, command->data, command->size);
 }
 
-/* If the slot of the saved store is not known, commands are repeated that it already has. Plain writes then end as they did the first
- * time, because all later ones follow. The keys of all other writes are named. */
+/*
+ * If the slot of the saved store is not known, commands that it already has are applied again.
+ * Plain writes then end as they did the first time, because all later ones follow. The keys of all
+ * other writes are logged as doubtful.
+ */
 static void repeat_commands(const struct folder_remains *remains, struct kv_backend *backend)
 {
     struct lost_commands lost = {remains, backend->stores.logger, remains->slot + 1};
@@ -176,7 +179,7 @@ static void repeat_beginning(struct folder_remains *remains, struct kv_backend *
     }
 }
 
-/* Returns false without memory. */
+/* Returns false when out of memory. */
 static bool save_store(const struct kv *kv, struct byte_buffer *saved)
 {
     struct snapshot_writer *writer = snapshot_writer_new(kv);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* folder_salvage.h -- makes a store of all that is whole in a data folder which no recovery can use, and changes no file there.
+/* folder_salvage.h -- builds a store from the undamaged parts of a data folder that no recovery can
+ * use. It changes no file there.
  *
  * It salvages the saved store (kv_salvage.h), and repeats the journal's commands on it (kv_doubts.h). Each loss, and each key that
  * may be wrong, gets a line on standard error.
@@ -15,7 +16,7 @@
 int folder_salvage(const char *folder, const struct memory_limit *limit, struct kv **ret_kv,
                    char *sentence);
 
-/* Appends the command for this to the sentence of a refusal. */
+/* Appends the command that salvages this folder to the text of a refusal. */
 void folder_salvage_advise(const char *folder, char *sentence);
 
 #endif

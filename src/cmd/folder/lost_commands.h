@@ -16,10 +16,10 @@ struct lost_commands { /* both pointers are borrowed */
     decree_slot next; /* the caller sets the first slot that is needed */
 };
 
-/* Logs the slots before `end` that have no whole vote. Returns true if there were any. */
+/* Logs the slots before `end` that have no undamaged vote. Returns true if there were any. */
 bool lost_commands_log_before(struct lost_commands *lost, decree_slot end, int64_t revision);
 
-/* Logs all remaining ones, and says so if later commands may be gone without a trace. */
+/* Logs all remaining such slots, and warns if later commands may be gone without a trace. */
 void lost_commands_log_rest(struct lost_commands *lost, int64_t revision);
 
 #endif

@@ -30,25 +30,28 @@ struct recovery_spares { /* slab files that the checkpoint in force does not nam
 
 struct recovery_trial {
     const struct recovery_trial_options *options;
-    decree_slot first_missing; /* as an earlier trial has found; 0: none */
-    struct lost_commands lost; /* it has remains if an earlier trial has found damage */
+    /* This is the first missing slot that an earlier trial has found, or 0. */
+    decree_slot first_missing;
+    /* Its field `remains` is set if an earlier trial has found damage. */
+    struct lost_commands lost;
     struct recovery_spares *spares;
     struct host_recovery recovery;
     struct member_memory memory;
-    struct host_store store; /* a scratch store reads the slab files, but changes none */
+    struct host_store store; /* This scratch store reads the slab files, but changes none. */
     struct log_backend log;
     struct machines machines;
-    struct decree_machine server; /* all of them */
+    struct decree_machine server; /* This combines all of the server's machines. */
     bool has_checkpoint, has_slab_files;
     int base_error, load_error;
-    int next_error; /* of the latest portion of a load */
+    int next_error; /* the error from the latest portion of a load */
     char base_text[SENTENCE_BYTES];
-    struct kv_damage damage; /* the first that would stop a start; file 0: none */
+    /* This is the first damage that would stop a start. Its file is 0 if there is none. */
+    struct kv_damage damage;
 };
 
 /* ---- the server's machine; its failures are judged afterwards ---- */
 
-/* A read error comes first, because no flag gives it up. */
+/* A read error is reported before other damage, because no flag lets a start accept it. */
 static void note_damaged_table(struct recovery_trial *trial)
 {
     const struct kv *kv = trial->store.backend.stores.kv;
@@ -190,7 +193,10 @@ static int open_machines(struct recovery_trial *trial)
     return error;
 }
 
-/* The new cluster would be empty, a copy of its base, or the beginning of its history, although files of a later state are left. */
+/*
+ * Returns true if too little of the journal is left. The new cluster would be empty, a copy of its
+ * base, or the beginning of its history, although files of a later state exist.
+ */
 static bool is_without_log(const struct recovery_trial *trial)
 {
     const struct engine_recovery *log = &trial->recovery.log;
@@ -272,7 +278,10 @@ static int try_recovery(struct recovery_trial *trial, struct fs *fs, char *error
     return error != 0 ? error : judge(trial, error_text);
 }
 
-/* *log is that of an earlier trial, and gets that of this one. remains is NULL in the first trial. */
+/*
+ * On entry *log has the result of an earlier trial, and on return that of this one. `remains` is
+ * NULL in the first trial.
+ */
 static int run_once(const struct recovery_trial_options *options, struct fs *fs,
                     const struct folder_remains *remains, struct engine_recovery *log,
                     struct recovery_spares *spares, char *error_text)
@@ -321,8 +330,10 @@ static int list_losses(const struct recovery_trial_options *options, struct fs *
     return error;
 }
 
-/* The next start would delete them, and they may have the last copy of writes that the journal has lost. The recovery keeps all
- * that is set aside. */
+/*
+ * The next start would delete these slab files, and they may have the last copy of writes that the
+ * journal has lost. The recovery keeps all files that are set aside.
+ */
 static int set_spares_aside(const struct recovery_spares *spares, const char *data_dir,
                             char *error_text)
 {

@@ -16,14 +16,17 @@ struct fs;
 
 struct recovery_trial_options { /* all borrowed */
     const char *data_dir;
-    struct fs *fs; /* of the journal; NULL: the usual one */
+    struct fs *fs; /* the journal's file system; NULL: the usual one */
     const struct memory_limit *memory_limit;
     bool accepts_damage; /* the start will give up the damaged records of slab files */
     const struct logger *logger;
 };
 
-/* A folder without a whole identity passes, because nothing recovers it. So does the state of a program that is no server.
- * Errors, with a text of SENTENCE_BYTES: as host_recover(), and as snapshot_base_load(). */
+/*
+ * Runs the trial. A folder without a valid identity passes, because nothing recovers it. So does
+ * the state of a program that is no server. Errors, with a text of SENTENCE_BYTES: as
+ * host_recover(), and as snapshot_base_load().
+ */
 int recovery_trial_run(const struct recovery_trial_options *options, char *error_text);
 
 #define RECOVERY_DESPITE_DAMAGE "--force-new-cluster --accept-damaged-values"
@@ -31,10 +34,13 @@ int recovery_trial_run(const struct recovery_trial_options *options, char *error
 enum recovery_outlook {
     RECOVERY_MAY_WORK,
     RECOVERY_NEEDS_LOSSES, /* It works only with RECOVERY_DESPITE_DAMAGE. */
-    RECOVERY_FAILS         /* Too little of the folder is whole. */
+    RECOVERY_FAILS         /* Too much of the folder is damaged. */
 };
 
-/* Lets a refusal choose its advice. It changes no file, and the options should have no logger. */
+/*
+ * Predicts whether a recovery would work, so that a refusal can choose its advice. It changes no
+ * file, and the options should have no logger.
+ */
 enum recovery_outlook recovery_trial_foresee(const struct recovery_trial_options *options,
                                              bool *ret_is_log_damaged);
 

@@ -13,7 +13,7 @@ struct annex_work {
     struct fs *fs;
     const char *path, *data_dir;
     int file;
-    int outputs[ANNEX_STREAMS]; /* open once bytes are written */
+    int outputs[ANNEX_STREAMS]; /* Each is opened when its first bytes are written. */
     uint64_t written[ANNEX_STREAMS];
     char *sentence;
 };
@@ -32,7 +32,7 @@ static int read_input(void *context, uint64_t at, uint8_t *data, size_t size)
     return got == (ssize_t)size ? 0 : fail_input(work, got < 0 ? (int)got : 0);
 }
 
-/* Errors of the reader's take and NOMEM have no sentence yet. */
+/* The caller must still write the sentence for NOMEM, and for errors of the reader's `take`. */
 static int walk_input(struct annex_work *work, struct annex_reader *reader)
 {
     struct bolt_file file = {.context = work, .read = read_input};

@@ -1,24 +1,28 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_annex.h -- decree's own buckets (etcd/files/annex.h) in a file of etcd's format, for the commands. Errors come with a
- * sentence of SENTENCE_BYTES. */
+/* snapshot_annex.h -- lets commands read the buckets that decree adds to a file of etcd's format
+ * (etcd/files/annex.h). Errors come with a sentence of SENTENCE_BYTES.
+ */
 #ifndef DECREE_CMD_SNAPSHOT_ANNEX_H
 #define DECREE_CMD_SNAPSHOT_ANNEX_H
 
 #include "base_annex.h"
 
 struct snapshot_annex {
-    bool has_registers, has_log; /* maybe only deleted or dropped ones */
+    /* These are also true if all registers were deleted, or all items dropped. */
+    bool has_registers, has_log;
     struct register_totals registers;
     uint64_t log_items, alarms;
     bool has_run_in_etcd;
 };
 
-/* Checks them. A store that was loaded from the same file gets the alarms and the remaining times of its leases; kv may be NULL.
- * Errors: IO, NOMEM, CORRUPT, VERSION. */
+/*
+ * Checks those buckets. If `kv` is not NULL, it is the store from the same file, and gets the
+ * alarms and the remaining times of its leases. Errors: IO, NOMEM, CORRUPT, VERSION.
+ */
 int snapshot_annex_read(const char *path, struct kv *kv, struct snapshot_annex *ret_annex,
                         char *sentence);
 
-/* Gives them to a reader of the caller. Errors: the same. */
+/* Passes the buckets to the caller's reader. The errors are the same. */
 int snapshot_annex_walk(const char *path, struct annex_reader *reader, char *sentence);
 
 /* Prints what a person should know before the registers or the log are used. */

@@ -35,7 +35,10 @@ static bool target_is_open_as(const char *path, int file)
            named.st_ino == opened.st_ino;
 }
 
-/* A part that an earlier run has left is made anew, since other users may be able to read it. */
+/*
+ * A FILE.part from an earlier run is deleted and created again, since other users may be able to
+ * read it.
+ */
 static int target_open_part(struct snapshot_target *target)
 {
     struct stat left;

@@ -19,9 +19,10 @@
 struct snapshot_target {
     int file;
     bool is_stdout;
-    bool is_full; /* the part has failed for lack of space */
+    bool is_full; /* Writing FILE.part has failed for lack of space. */
     char path[PATH_MAX];
-    char part[PATH_MAX + sizeof(".part")]; /* empty: the snapshot is written through */
+    /* This is empty if the snapshot goes straight to a pipe or device. */
+    char part[PATH_MAX + sizeof(".part")];
 };
 
 int snapshot_target_open(struct snapshot_target *target, const char *path);

@@ -16,7 +16,7 @@
 #define PASSING_KEY "/decree/compact-all"
 
 struct compact_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     Etcdserverpb__CompactionRequest request;
     bool all;
 };

@@ -93,7 +93,7 @@ static const char *compare_read_result(Etcdserverpb__Compare *compare, char **at
     return "a compare needs =, !=, < or >, and then a space";
 }
 
-/* All numbers of the union are at one place. */
+/* All numbers of the union share one address, so any of them can be set. */
 static const char *compare_set_value(Etcdserverpb__Compare *compare, char *word, size_t size)
 {
     bool is_lease = compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__LEASE;
@@ -146,7 +146,7 @@ static const char *txn_compare_read(Etcdserverpb__Compare *compare, char *line)
 /* ---- a txn from lines: compares, and requests (key_request.h) ---- */
 
 #define TXN_LINES_MAX \
-    65536u /* a server takes 128 in each part, unless it has another --max-txn-ops */
+    65536u /* A server accepts 128 in each part, unless it has another --max-txn-ops. */
 #define TXN_BYTES_MAX ((size_t)64 * 1024 * 1024)
 
 enum txn_part { TXN_COMPARES = 1, TXN_SUCCESS, TXN_FAILURE };
@@ -248,7 +248,7 @@ static void txn_lines_free(struct txn_lines *txn)
 /* ---- the command ---- */
 
 struct txn_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     bool interactive;
 };
 

@@ -80,7 +80,10 @@ static void key_command_print_simple(const struct key_command *command,
     }
 }
 
-/* In a txn, a response has the number of its request, and each of the two unions has its messages at one place. */
+/*
+ * Wraps the response as one of a txn. That works because each kind has the same number in both
+ * unions, and all messages of a union share one address.
+ */
 static void key_command_print(const void *context, const ProtobufCMessage *message)
 {
     const struct key_command *command = context;

@@ -6,7 +6,8 @@
 #include "client_options.h"
 #include "range_arguments.h"
 
-struct key_request { /* begins as all zero; points into itself and into the parsed words */
+/* The struct is all zero at first. It points into itself, and into the parsed words. */
+struct key_request {
     Etcdserverpb__RequestOp op;
     union {
         Etcdserverpb__PutRequest put;
@@ -15,13 +16,16 @@ struct key_request { /* begins as all zero; points into itself and into the pars
     };
     struct range_arguments range;
     bool print_value_only;
-    void *memory; /* for free() */
+    void *memory; /* the owner frees it */
 };
 
-/* Their input is a struct key_request. A put without a value has NULL as its data. */
+/*
+ * These parsers take a struct key_request as their input. A put without a value has NULL as its
+ * data.
+ */
 extern const struct argp put_argp, get_argp, del_argp;
 
-/* For those parsers: converts the range's arguments. */
+/* Converts the parsed range arguments into a key and an end, for those parsers. */
 void key_request_set_range(struct key_request *request, struct argp_state *state,
                            ProtobufCBinaryData *ret_key, ProtobufCBinaryData *ret_end);
 

@@ -37,7 +37,8 @@ struct lab_arguments {
     char fragment[LAB_FRAGMENT_BYTES]; /* the end of the URL: "#sim=...", or empty */
 };
 
-#define LAB_PORT 1998 /* the year of "The Part-Time Parliament" */
+/* This is the year of Lamport's paper "The Part-Time Parliament". */
+#define LAB_PORT 1998
 #define KNOB_NAME_BYTES 32u
 
 enum lab_key {

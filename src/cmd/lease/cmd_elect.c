@@ -13,10 +13,11 @@
 #include "output.h"
 #include "output_finish.h"
 
-#define TTL_SECONDS 60 /* as etcdctl */
+/* etcdctl uses the same time. */
+#define TTL_SECONDS 60
 
 struct elect_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     const char *name, *proposal;
     bool listen;
 };

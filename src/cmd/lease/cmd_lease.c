@@ -28,12 +28,13 @@
 struct lease_arguments;
 
 struct verb {
-    const char *word, *argument; /* argument: what it is about, for the sentence; NULL: none */
+    /* `argument` names the verb's argument in error texts, or is NULL if it has none. */
+    const char *word, *argument;
     int (*run)(const struct lease_arguments *arguments, struct client *client);
 };
 
 struct lease_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     const struct verb *verb;
     int64_t lease, seconds;
     bool has_argument, keys, once;
@@ -63,8 +64,10 @@ static const char doc[] =
 
 /* ---- printing ---- */
 
-/* The words are etcdctl's. Its JSON of leases is not that of the messages: the header's fields stand flat among the
- * others, and those have names of their own. */
+/*
+ * The output is that of etcdctl. Its JSON for leases differs from the messages: the header's fields
+ * are mixed with the others, which have different names.
+ */
 
 struct lease_text {
     char digits[18];
@@ -243,7 +246,7 @@ static int tell_gone(const struct lease_arguments *arguments)
                         arguments->lease);
 }
 
-/* One renewal that came: how long it is good for. */
+/* Prints and frees the answer to a renewal, and sets *ret_ms to the lease's new time. */
 static int on_renewal(const struct lease_arguments *arguments,
                       Etcdserverpb__LeaseKeepAliveResponse *response, uint64_t *ret_ms)
 {
@@ -258,8 +261,10 @@ static int on_renewal(const struct lease_arguments *arguments,
     return *ret_ms == 0 ? tell_gone(arguments) : status;
 }
 
-/* While no server answers, the next is asked, as long as the lease may be there; at first, each
- * once. */
+/*
+ * If a server does not answer, the next one is asked, as long as the lease may still exist. Before
+ * the first renewal, each server is asked once.
+ */
 static int keep_alive(const struct lease_arguments *arguments, struct client *client)
 {
     Etcdserverpb__LeaseKeepAliveResponse *response;

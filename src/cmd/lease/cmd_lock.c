@@ -16,15 +16,17 @@
 #include "lock_session.h"
 #include "user_program.h"
 
-#define TTL_SECONDS 10 /* as etcdctl */
+/* etcdctl uses the same time. */
+#define TTL_SECONDS 10
 #define TTL_SECONDS_FOR_ZERO 60
-#define SIGNALLED 128 /* the exit status of a program that a signal ended, as shells have it */
+/* As in a shell, a program that a signal has ended gives this status plus the signal's number. */
+#define SIGNALLED 128
 #define NOT_STARTED 127
 
 enum { OPTION_TTL = 0x300 };
 
 struct lock_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     const char *name;
     char **program; /* NULL: there is none */
     int64_t seconds;
@@ -87,7 +89,7 @@ static error_t lock_parse_option(int key, char *argument, struct argp_state *sta
     }
 }
 
-/* False: there is no memory. */
+/* Returns false when out of memory. */
 static bool set_environment(const struct client_claim *claim)
 {
     char revision[24];

@@ -49,7 +49,7 @@ static bool lock_session_is_denied(enum grpc_status code)
            code == GRPC_INVALID_ARGUMENT;
 }
 
-/* Whoever runs under a lock that is lost must not go on. */
+/* A program must not continue after its lock is lost. */
 static void on_lost(struct lock_session *session, enum grpc_status code)
 {
     int program = atomic_load(&session->program);
@@ -67,7 +67,7 @@ static void on_lost(struct lock_session *session, enum grpc_status code)
         _Exit(EXIT_FAILED);
 }
 
-/* Takes signals until the given time. */
+/* Handles signals until the given time. */
 static void lock_session_pause(struct lock_session *session, uint64_t until_ms)
 {
     for (uint64_t at_ms = now_ms(); at_ms < until_ms; at_ms = now_ms()) {
@@ -113,8 +113,10 @@ static void lock_session_keep(void *argument)
         lock_session_pause(session, now_ms() + LOCK_WAIT_MS);
 }
 
-/* Before anything else: the threads that libuv makes are to leave the signals alone, too. One that
- * was ignored, as in the background of a script, is taken as well. */
+/*
+ * This comes first, so that libuv's threads inherit the blocked signals. A signal that was ignored,
+ * as in the background of a script, is handled too.
+ */
 static void take_signals(struct lock_session *session)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
@@ -171,7 +173,7 @@ _Noreturn void lock_session_rest(struct lock_session *session)
         uv_thread_join(&session->thread);
 }
 
-/* By a client of its own: the thread goes on with the other. */
+/* This makes a client of its own, because the renewing thread still uses the session's client. */
 _Noreturn void lock_session_end(struct lock_session *session, int status)
 {
     struct client *client;
@@ -191,7 +193,7 @@ static void lock_session_print_pairs(const void *context, const ProtobufCMessage
             output_pair(response->kvs[i], settings->hex);
 }
 
-/* Whoever reads the key may send a signal at once. */
+/* `held` is set first, because a reader of the printed key may send a signal at once. */
 int lock_session_print(struct lock_session *session)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;

@@ -11,7 +11,8 @@
 enum { KEY_DATA_DIR = 0x300 };
 
 struct defrag_arguments {
-    struct each_endpoint_settings settings; /* first: see command_line_default() */
+    /* This field must be first; see command_line_default(). */
+    struct each_endpoint_settings settings;
     const char *data_dir;
 };
 

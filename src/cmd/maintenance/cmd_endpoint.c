@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_endpoint.c -- decree endpoint: what etcdctl's users look for under this word. */
+/* cmd_endpoint.c -- decree endpoint: chooses among health, status and hashkv, as in etcdctl. */
 
 #include <stddef.h>
 

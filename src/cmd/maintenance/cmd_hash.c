@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_hash.c -- decree hash and decree endpoint hashkv: do the members hold the same? */
+/* cmd_hash.c -- decree hash and decree endpoint hashkv: shows whether the members hold the same
+ * data.
+ */
 #include <argp.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,7 +14,8 @@
 #include "message_json.h"
 
 struct hash_arguments {
-    struct each_endpoint_settings settings; /* first: see command_line_default() */
+    /* This field must be first; see command_line_default(). */
+    struct each_endpoint_settings settings;
     int64_t revision;
 };
 
@@ -62,7 +65,7 @@ static enum grpc_status hash_ask(void *context, struct client *client,
             "note: %s gives the hash of --native instead of etcd's, because a member may run a release before 0.3.0\n",
             client_endpoint(client));
     response->native = false;                                     /* etcdctl prints no such field */
-    if (response->hash_revision == 0 && response->header != NULL) /* etcd has it since 3.6 */
+    if (response->hash_revision == 0 && response->header != NULL) /* etcd sets it from 3.6 on */
         response->hash_revision = request.revision > 0 ? request.revision
                                                        : response->header->revision;
     *ret_message = &response->base;

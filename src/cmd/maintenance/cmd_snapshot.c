@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_snapshot.c -- decree snapshot: which of its parts is meant. */
+/* cmd_snapshot.c -- decree snapshot: chooses the subcommand. */
 #include <stdio.h>
 
 #include "command_words.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_status.c -- decree status and decree endpoint status: each endpoint asked for itself. */
+/* cmd_status.c -- decree status and decree endpoint status: asks each endpoint for its own status.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -163,7 +164,7 @@ static const struct each_endpoint_view etcdctl_view = {
 };
 
 struct status_arguments {
-    struct each_endpoint_settings each; /* first: see command_line_default() */
+    struct each_endpoint_settings each; /* This field must be first; see command_line_default(). */
     bool names;
 };
 

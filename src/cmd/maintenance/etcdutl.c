@@ -34,7 +34,7 @@ static const char help[] =
 /* ---- hashkv ---- */
 
 struct hashkv_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     int64_t revision;
     const char *file;
 };
@@ -154,7 +154,7 @@ static int etcdutl_help(int argc, char **argv)
 static const struct {
     const char *word;
     int (*run)(int argc, char **argv);
-    const char *why_not; /* instead of run */
+    const char *why_not; /* If `run` is NULL, this says why. */
 } etcdutl_commands[] = {
     {"snapshot", etcdutl_snapshot, NULL},
     {"hashkv", etcdutl_hashkv, NULL},

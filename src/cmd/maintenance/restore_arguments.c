@@ -127,7 +127,10 @@ static error_t restore_parse_option(int key, char *argument, struct argp_state *
 static const struct argp argp = {
     .options = options, .parser = restore_parse_option, .children = client_options_alone};
 
-/* Returns how many words an option of this parser takes, or 0 for other words. Ends the process after a help. */
+/*
+ * Returns how many words an option of this parser takes, or 0 for other words. Ends the process
+ * after --help.
+ */
 static int restore_option_words(const char *word)
 {
     if (strcmp(word, "--help") == 0 || strcmp(word, "-?") == 0 || strcmp(word, "-h") == 0) {

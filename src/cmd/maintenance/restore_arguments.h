@@ -8,14 +8,14 @@
 #include "serve_arguments.h"
 
 struct restore_arguments {
-    struct serve_flags serve; /* has the file too */
+    struct serve_flags serve; /* This also has the snapshot's path. */
     struct client_settings client;
     const char *to; /* the moment of a backup; may be NULL */
     int64_t bump;
     bool marks_compacted, skips_sum;
 };
 
-/* Ends the process after --help, and when the line makes no sense. */
+/* Ends the process after --help, and if the command line is invalid. */
 void restore_arguments_parse(struct restore_arguments *arguments, int argc, char **argv);
 
 #endif

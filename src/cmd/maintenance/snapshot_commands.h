@@ -11,7 +11,10 @@ int snapshot_status(int argc, char **argv);
 int snapshot_restore(int argc, char **argv);
 int snapshot_convert(int argc, char **argv);
 
-/* Reads a snapshot as `decree snapshot status` does. Returns its revision, or 0 after a sentence if it is not whole. */
+/*
+ * Reads a snapshot as `decree snapshot status` does, and returns its revision. If it is damaged,
+ * this writes a sentence and returns 0.
+ */
 int64_t snapshot_sound_revision(const char *path, char *sentence);
 
 #endif

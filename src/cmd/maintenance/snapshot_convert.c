@@ -30,12 +30,12 @@ static const char doc[] =
     "78 FILE is damaged, or has a later version.";
 
 struct convert_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     const char *files[2];
 };
 
 struct conversion {
-    struct snapshot_writer *native; /* this or the next */
+    struct snapshot_writer *native; /* Either this writer or the next one is used. */
     struct etcd_writer *writer;
     struct sha256 *sha256;
     struct snapshot_target target;
@@ -62,7 +62,7 @@ static int convert_fail_memory(void)
     return command_fail(exit_status(DECREE_NOMEM), COMMAND ": out of memory\n");
 }
 
-/* Returns the size, or 0 without memory. */
+/* Returns the size of the new file, or 0 when out of memory. */
 static uint64_t convert_measure(struct conversion *conversion, const struct kv *kv, bool is_native)
 {
     if (!is_native) {

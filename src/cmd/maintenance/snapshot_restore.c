@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_restore.c -- decree snapshot restore: a data directory whose member begins as a snapshot.
+/* snapshot_restore.c -- decree snapshot restore: makes a data directory whose member begins with
+ * the data of a snapshot.
  *
  *     DIR/base.snapshot   the list of the store (base_image.h), and the sum of its snapshot
  *     DIR/NUMBER.slabs    the records of that store
  *     DIR/identity, ...   an empty journal of the cluster that this sum makes
  *     DIR/founders        its members. Without a list of them, the first start makes the journal
  *
- * An empty base.snapshot.part is made before the snapshot is read, and gets its name last. So a restore
- * that was cut off at any moment is known as such. A refused snapshot takes that mark back, and
- * leaves the files of an interrupted restore as they are.
+ * An empty base.snapshot.part is made before the snapshot is read, and gets its name last. So an
+ * interrupted restore can always be recognised. If the snapshot is refused, that mark is removed
+ * again, but the files of an earlier, interrupted restore stay as they are.
  *
  * The options are those of `decree serve`, because the restored directory must name the same cluster as the member's start.
  */
@@ -45,7 +46,7 @@ struct restoring {
     const char *file, *to;
     int64_t bump;
     bool is_of_etcd;
-    bool salvages; /* the file is the folder of a damaged member */
+    bool salvages; /* The argument is the folder of a damaged member. */
     struct etcd_snapshot etcd;
     /* Both stay until the process ends, because freeing millions of keys takes seconds. */
     struct base_file *base;
@@ -53,7 +54,7 @@ struct restoring {
     char spill_folder[FS_PATH_MAX]; /* the data directory, or the nearest one above that existed */
     bool may_unmark;      /* this run has marked the directory, and written nothing else */
     bool was_interrupted; /* an earlier run has marked it */
-    bool names_cluster;   /* otherwise the first start does */
+    bool names_cluster;   /* If this is false, the first start names the cluster. */
     struct serve_settings settings;
     struct fs *fs;
     uint8_t sum[SHA256_BYTES];
@@ -87,7 +88,7 @@ static int write_base(struct restoring *restoring, const struct kv *kv,
 
 /* ---- the directory ---- */
 
-/* Each beginning of the result that ends before a slash is a path too. */
+/* Prefixes the path, so that each part of it before a slash is a valid path too. */
 static void anchor_path(const char *path, char ret_path[FS_PATH_MAX])
 {
     (void)snprintf(ret_path, FS_PATH_MAX, "%s%s", path[0] == '/' ? "/" : "./", path);
@@ -100,7 +101,7 @@ static bool is_one_of(const char *name, const char *const *names)
     return *names != NULL;
 }
 
-/* context: more harmless names, up to NULL. */
+/* The context is a NULL-terminated list of further harmless names. */
 static int stop_at_other_name(void *context, const char *name)
 {
     static const char *const harmless[] = {".", "..", "lost+found", (BASE_PART_NAME), NULL};
@@ -121,7 +122,7 @@ static bool is_leftover(const char *name)
     return is_one_of(name, names) || segment_number(name) == 1;
 }
 
-static const char *marks[] = {"snap", "wal", NULL}; /* of folder_layout_mark() */
+static const char *marks[] = {"snap", "wal", NULL}; /* folder_layout_mark() makes these. */
 
 static int stop_at_foreign_name(void *context, const char *name)
 {
@@ -151,7 +152,7 @@ static bool was_interrupted(const struct folder_layout *layout)
            folder_has(layout->home, BASE_PART_NAME);
 }
 
-/* allowed: harmless names beside the usual ones, up to NULL. */
+/* `allowed` is a NULL-terminated list of harmless names in addition to the usual ones. */
 static bool has_other_files(const struct restoring *restoring, const char *folder,
                             const char **allowed, bool allows_leftovers)
 {
@@ -181,7 +182,10 @@ static int check_empty(struct restoring *restoring, bool allows_leftovers)
     return 0;
 }
 
-/* The snapshot is sound by now. The base's part stays, so the folder is still known as incomplete. */
+/*
+ * The snapshot has been checked by now. base.snapshot.part stays, so the folder is still recognised
+ * as incomplete.
+ */
 static int remove_leftovers(struct restoring *restoring)
 {
     char *home = restoring->settings.layout.home;
@@ -235,7 +239,7 @@ static void unmark_directory(const struct restoring *restoring)
     }
 }
 
-/* An empty journal, of the member and the cluster that this base makes. */
+/* Makes an empty journal for this member, in the cluster that the base identifies. */
 static int make_journal(struct restoring *restoring)
 {
     const struct serve_options *options = &restoring->settings.options;
@@ -458,7 +462,10 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     return error;
 }
 
-/* The start would refuse them, and the journal binds the member to them. */
+/*
+ * The start would refuse unsafe quorums, and by then the journal would have bound the member to
+ * them.
+ */
 static int check_quorums(struct restoring *restoring)
 {
     const struct serve_options *options = &restoring->settings.options;

@@ -52,7 +52,7 @@ static const char doc[] =
     "could not be written, or the received data was damaged.";
 
 struct save_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     const char *file, *pattern;
     uint64_t kept_count;
 };
@@ -180,8 +180,10 @@ static int save_once(struct saving *saving, const struct save_arguments *argumen
     return status;
 }
 
-/* A try begins anew, because a file system on the network may report a lack of space for earlier writes. Each try at
- * least doubles the room, so few are needed. */
+/*
+ * Each attempt writes the file from its beginning, because a network file system may report a lack
+ * of space for earlier writes. Each attempt at least doubles the room, so few are needed.
+ */
 static int save(struct saving *saving, const struct save_arguments *arguments)
 {
     int status = save_once(saving, arguments);

@@ -21,7 +21,8 @@
 #include "sha256.h"
 #include "snapshot_commands.h"
 
-#define BLOCK_BYTES 512 /* both formats have a multiple of this before their sum */
+/* In both formats, the size without the sum is a multiple of this. */
+#define BLOCK_BYTES 512
 #define PART_ENDING ".part"
 #define PART_SECONDS 600
 
@@ -29,15 +30,16 @@ struct series_file {
     char name[NAME_MAX + 1];
     struct timespec written;
     uint64_t bytes;
-    int64_t revision; /* 0: it is not sound */
+    int64_t revision; /* 0 if the file is damaged */
 };
 
 struct series {
     const char *pattern;
     char folder[PATH_MAX];
     DIR *directory;
-    struct stat own; /* of the file that is saved; all zero if it is missing */
-    bool is_saved;   /* that file is complete, and counts as the newest */
+    /* This describes the file that is being saved. It is all zero if that is missing. */
+    struct stat own;
+    bool is_saved; /* That file is complete, and counts as the newest. */
     struct series_file *files;
     size_t count, capacity;
     uint64_t deleted_count, deleted_bytes;

@@ -15,10 +15,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* After file was saved: leaves it, and the newest count - 1 others. */
+/* Deletes all snapshots but `file`, which has just been saved, and the newest count - 1 others. */
 int snapshot_series_trim(const char *file, const char *pattern, uint64_t count);
 
-/* Before another try to save file: deletes more than so many bytes, if it can. */
+/*
+ * Makes room for another attempt to save `file`. It deletes more than `bytes` of old snapshots, if
+ * it can.
+ */
 int snapshot_series_make_room(const char *file, const char *pattern, uint64_t bytes,
                               bool *ret_has_deleted);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_status.c -- decree snapshot status: is the file whole, and what is in it? */
+/* snapshot_status.c -- decree snapshot status: checks a snapshot file, and prints what it contains.
+ */
 #include <argp.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -69,7 +70,7 @@ struct status_row {
     int64_t store_revision; /* a compaction may have removed the last change */
     uint64_t keys, bytes, leases, alarms;
     char sha256[2 * SHA256_BYTES + 1];         /* a bare database has none */
-    char version[ETCD_DATABASE_VERSION_BYTES]; /* of etcd's only, since 3.6 */
+    char version[ETCD_DATABASE_VERSION_BYTES]; /* Only files of etcd 3.6 and later have this. */
     struct snapshot_annex annex;
 };
 

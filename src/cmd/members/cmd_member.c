@@ -18,7 +18,7 @@ enum {
 
 struct member_part {
     const char *command, *usage;
-    unsigned arguments_max; /* unless it is 0, the first one is needed */
+    unsigned arguments_max; /* If this is not 0, the first argument is required. */
     int (*run)(struct member_arguments *arguments, struct client *client);
     struct argp_option options[5];
     const char *doc;

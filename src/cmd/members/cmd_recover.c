@@ -22,7 +22,8 @@
 #include "segment.h"
 #include "sentence.h"
 
-#define COMMAND_BYTES 20480u /* for 31 members, or for a path in quotes */
+/* This is enough for a command with 31 members, or for a path in quotes. */
+#define COMMAND_BYTES 20480u
 #define SHELL_WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
 
 enum { KEY_DATA = 'd' };
@@ -30,7 +31,7 @@ enum { KEY_DATA = 'd' };
 struct recover {
     const char *data;
     bool json;
-    bool is_log; /* the folder is of `decree log` */
+    bool is_log; /* The folder belongs to `decree log`. */
     bool has_kept_files;
     struct folder_layout layout;
     struct host_recovery result;

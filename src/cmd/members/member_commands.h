@@ -9,11 +9,11 @@
 #define MEMBER_URLS_MAX 16u
 
 struct member_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     const struct member_part *part;
     char *member;             /* a name or an id; NULL: not given */
     char *list;               /* "name=host:port,..."; NULL: not given */
-    struct cluster_spec spec; /* the same, parsed */
+    struct cluster_spec spec; /* the parsed form of `list` */
     char *urls[MEMBER_URLS_MAX];
     size_t url_count;
     bool learner, auto_promote;
@@ -24,20 +24,23 @@ struct member_arguments {
     uint32_t prepare_quorum, vote_quorum;
 };
 
-/* member_etcd.c */
+/* These are in member_etcd.c. */
 int member_run_list(struct member_arguments *arguments, struct client *client);
 int member_run_add(struct member_arguments *arguments, struct client *client);
 int member_run_remove(struct member_arguments *arguments, struct client *client);
 int member_run_update(struct member_arguments *arguments, struct client *client);
 int member_run_promote(struct member_arguments *arguments, struct client *client);
 
-/* member_plan.c */
+/* These are in member_plan.c. */
 int member_run_replace(struct member_arguments *arguments, struct client *client);
 int member_run_set(struct member_arguments *arguments, struct client *client);
 int member_run_settle(struct member_arguments *arguments, struct client *client);
 int member_run_status(struct member_arguments *arguments, struct client *client);
 
-/* member_follow.c: shows the progress of the plan until it ends. The client has just returned the plan. */
+/*
+ * Shows the progress of a change of members until it ends. The client has just returned `plan`.
+ * This is in member_follow.c.
+ */
 int member_follow(const struct member_arguments *arguments, const struct client *client,
                   const Decree__V1__MembersReport *plan);
 

@@ -43,7 +43,7 @@ static void member_fill(struct table *table, const Etcdserverpb__MemberListRespo
     }
 }
 
-/* As etcdctl has it: an empty line behind each member. */
+/* As in etcdctl, an empty line follows each member. */
 static void member_print_fields(const Etcdserverpb__MemberListResponse *response)
 {
     if (response->header != NULL)
@@ -64,7 +64,7 @@ static void member_print_json_urls(const char *name, char *const *urls, size_t c
     fputs(count > 0 ? "]" : "null", stdout);
 }
 
-/* etcdctl 3.5 spells clientURLS so, and leaves isLearner out. */
+/* etcdctl 3.5 writes "clientURLS" with a capital S, and leaves isLearner out. */
 static void member_print_hex_item(Etcdserverpb__Member member, bool native)
 {
     uint64_t id = member.id;
@@ -206,7 +206,9 @@ static const char *url_without_http(const char *url)
     return strncmp(url, "http://", strlen("http://")) == 0 ? url + strlen("http://") : url;
 }
 
-/* etcd's call has neither a name nor the promotion. */
+/*
+ * This uses decree's own call, because etcd's can pass neither a name nor an automatic promotion.
+ */
 static int add_with_name(const struct member_arguments *arguments, struct client *client)
 {
     Decree__V1__MembersAddRequest request = DECREE__V1__MEMBERS_ADD_REQUEST__INIT;
@@ -274,7 +276,10 @@ static int member_choose(const Decree__V1__MembersReport *report, const char *te
     return EXIT_OK;
 }
 
-/* Only a name needs the latest members. etcd has no report, and takes ids alone. The caller frees the report. */
+/*
+ * Finds a member's id. Only a name needs an up-to-date list of members. An etcd server has no
+ * report, and accepts only ids. The caller frees the report.
+ */
 static int member_look_up(struct client *client, const char *text, uint64_t *ret_id,
                           Decree__V1__MembersReport **ret_report)
 {

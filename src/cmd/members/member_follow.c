@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* member_follow.c -- shows the progress of a plan until the members are stable.
  *
- * The reports come from one server at a time. A plan may end all servers that the user has named, so the
- * addresses in the reports are added to them. A server that knows no leader, or less than the last one, may be
- * cut off: then the next one is asked.
+ * The reports come from one server at a time. A plan may remove all servers that the user has
+ * named, so the addresses in the reports are added to them. A server that knows no leader, or has
+ * an older report than the last server, may be cut off. The next one is then asked.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -19,15 +19,19 @@
 #include "member_print.h"
 #include "output_finish.h"
 
-#define SILENCE_MS 2000u      /* of one server, or without a leader */
-#define UNREACHABLE_MS 15000u /* of all servers, unless --timeout is given */
+/* The next server is asked when one has been silent, or without a leader, for this long. */
+#define SILENCE_MS 2000u
+/* The command gives up when no server has answered for this long, unless --timeout is given. */
+#define UNREACHABLE_MS 15000u
 #define RETRY_NS 50000000
-#define LAG_LINE_MS 2000u /* between two lines in a pipe */
+/* In a pipe, the lag is printed at most this often. */
+#define LAG_LINE_MS 2000u
 
 struct follow {
     const struct member_arguments *arguments;
     const Decree__V1__MembersReport *plan, *latest;
-    Decree__V1__MembersReport *received; /* the latest, unless that is the plan */
+    /* This is the latest report, unless that is still the plan. */
+    Decree__V1__MembersReport *received;
     char servers[2 * ENDPOINTS_MAX][ENDPOINT_NAME_BYTES + sizeof("http://")];
     size_t server_count;
     uint64_t began_ms, heard_ms, useful_ms, lag_ms;
@@ -263,7 +267,10 @@ int member_follow(const struct member_arguments *arguments, const struct client 
     follow_learn_servers(&follow, plan);
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
-    /* The commands that start members appear only when the stream is open, so it misses nothing. */
+    /*
+     * The commands that start members are printed only when the stream is open, so that it misses
+     * nothing.
+     */
     follow_servers(&follow);
     if (!follow.has_shown)
         follow_show(&follow, plan);

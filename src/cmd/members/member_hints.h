@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* member_hints.h -- the operator's steps for members that come or go: options and certificates. */
+/* member_hints.h -- prints what the operator must do for members that come or go: their options and
+ * certificates.
+ */
 #ifndef DECREE_CMD_MEMBER_HINTS_H
 #define DECREE_CMD_MEMBER_HINTS_H
 

@@ -36,7 +36,7 @@ static int plan_show_answer(const struct member_arguments *arguments, const stru
     return status;
 }
 
-/* The member of this entry that is not on its way out; NULL: there is none. */
+/* Returns the member of this entry that is not about to leave, or NULL. */
 static const Decree__V1__MemberReport *plan_find_staying(const Decree__V1__MembersReport *report,
                                                          const struct cluster_member *entry)
 {
@@ -98,7 +98,10 @@ static int plan_set(struct member_arguments *arguments, struct client *client,
 
 /* ---- replace ---- */
 
-/* The others believe in a member for an election timeout after its end, so the member itself is asked. */
+/*
+ * The other members count a stopped one as running for an election timeout, so the member itself is
+ * asked.
+ */
 static bool replace_finds_running(struct client_settings settings,
                                   const Decree__V1__MemberReport *member)
 {

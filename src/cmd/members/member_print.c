@@ -11,7 +11,7 @@
 #include "roster.h"
 #include "table.h"
 
-/* Returns the number of the names. */
+/* Prints the names of the chosen members, and returns their number. */
 static uint32_t print_member_names(FILE *stream, const Decree__V1__MembersReport *report,
                                    bool (*is_chosen)(const Decree__V1__MemberReport *member))
 {
@@ -190,7 +190,7 @@ void member_print_done(const Decree__V1__MembersReport *report)
     print_voters("Done: the voters are ", report, false);
 }
 
-/* A member that has given its address away cannot come back. */
+/* A change cannot be cancelled once a member has given its address to its replacement. */
 void member_print_pending(FILE *stream, const Decree__V1__MembersReport *report)
 {
     bool can_call_off = report_is(report, "preparing");

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* member_report.h -- questions about a server's report on the members; proto/members.proto has its words. */
+/* member_report.h -- answers questions about a server's report on the members. proto/members.proto
+ * defines its roles and states.
+ */
 #ifndef DECREE_CMD_MEMBER_REPORT_H
 #define DECREE_CMD_MEMBER_REPORT_H
 
@@ -12,7 +14,7 @@ bool member_votes(const Decree__V1__MemberReport *member);
 bool member_will_vote(const Decree__V1__MemberReport *member);
 bool member_will_leave(const Decree__V1__MemberReport *member);
 
-/* The name; the address if the member has no name yet. */
+/* Returns the member's name, or its address if it has no name yet. */
 const char *member_label(const Decree__V1__MemberReport *member);
 
 /* Returns true if the member has the entry's name, and its address if it has one. */
@@ -26,7 +28,10 @@ bool report_is(const Decree__V1__MembersReport *report, const char *stage);
 bool report_has_tls(const Decree__V1__MembersReport *report);
 bool member_url_is_https(const char *url);
 
-/* NULL: no such member. A text is a name or an id; of two members with one name, the older is found. */
+/*
+ * Both return NULL if there is no such member. `text` is a name or an id. Of two members with one
+ * name, the older is found.
+ */
 const Decree__V1__MemberReport *report_find_id(const Decree__V1__MembersReport *report,
                                                uint64_t id);
 const Decree__V1__MemberReport *report_find(const Decree__V1__MembersReport *report,

@@ -32,7 +32,11 @@
 
 struct mirror_options {
     const char *prefix, *destination_prefix; /* may be empty */
-    int64_t revision; /* of the first change; below 2: copy the present keys first */
+    /*
+     * This is the revision of the first change to copy. If it is below 2, the present keys are
+     * copied first.
+     */
+    int64_t revision;
     size_t txn_ops_max;
 };
 
@@ -54,7 +58,8 @@ struct mirror {
     ProtobufCBinaryData first, end; /* the source's range */
     int64_t next_revision;          /* the destination has all changes before it */
     Etcdserverpb__TxnRequest txn;   /* not sent yet */
-    struct mirror_change *changes;  /* one for each of its operations; each owns put.key */
+    /* There is one for each operation of the txn, and each owns its put.key. */
+    struct mirror_change *changes;
     int status;
 };
 
@@ -78,7 +83,10 @@ static bool mirror_check(struct mirror *mirror, const struct client *client, enu
 
 /* ---- writing ---- */
 
-/* A read, which is safe to repeat, replaces a connection that has ended. It needs no right to its key. */
+/*
+ * Makes a read, which is safe to repeat, so that a connection that has ended is replaced before a
+ * write. It needs no right to its key.
+ */
 static enum grpc_status mirror_reach(struct mirror *mirror)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -155,7 +163,9 @@ static void mirror_clear(struct mirror *mirror)
         free(mirror->changes[--mirror->txn.n_success].put.key.data);
 }
 
-/* A put alone needs no txn, whose further bytes could make the largest value too large. */
+/*
+ * A single put is sent without a txn, whose overhead could push the largest value over the limit.
+ */
 static bool mirror_send(struct mirror *mirror)
 {
     enum grpc_status code;
@@ -243,7 +253,7 @@ static void mirror_on_created(void *context)
             atomic_load(mirror->count), mirror->next_revision);
 }
 
-/* A response has whole revisions. */
+/* A response never ends inside a revision. */
 static bool mirror_on_events(void *context, const Etcdserverpb__WatchResponse *response)
 {
     struct mirror *mirror = context;
@@ -334,10 +344,11 @@ enum {
 };
 
 struct mirror_arguments {
-    struct client_settings source, destination; /* first: see command_line_default() */
+    /* This field must be first; see command_line_default(). */
+    struct client_settings source, destination;
     struct mirror_options options;
     bool drops_prefix;
-    const char *certs; /* this and the rest are the destination's */
+    const char *certs; /* This field and the following ones are for the destination. */
     struct tls_folder folder;
     char user[PASSWORD_INPUT_BYTES], password[PASSWORD_INPUT_BYTES];
     struct client_login login;

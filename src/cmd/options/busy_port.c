@@ -37,7 +37,7 @@ bool busy_port_is_held(const char *host, uint16_t port)
     return listen_address_find(uv_default_loop(), host, port, &address) == 0 && is_held(&address);
 }
 
-/* Where a client reaches what listens at the address. */
+/* Finds the endpoint at which a client reaches the program that listens at this address. */
 static bool busy_port_find_endpoint(const struct sockaddr_storage *address, uint16_t port,
                                     struct endpoints *ret_endpoints)
 {
@@ -53,7 +53,7 @@ static bool busy_port_find_endpoint(const struct sockaddr_storage *address, uint
     return endpoints_parse(text, ret_endpoints, &reason) == 0;
 }
 
-/* Both serve etcd's API; only decree has metrics of its own. */
+/* Both etcd and decree serve etcd's API, but only decree has metrics named decree_. */
 static bool has_metrics_of_decree(const struct endpoint *endpoint)
 {
     struct http_answer answer;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* busy_port.h -- explains "address already in use": which program answers at the port.
  *
- * The port itself is asked, by GET /version and GET /metrics, so no privileges are needed. Only an address of
- * this machine, which another program holds at that moment, gets a question.
+ * The port itself is asked, by GET /version and GET /metrics, so no privileges are needed. A
+ * request is sent only to an address of this machine that another program holds at that moment.
  */
 #ifndef DECREE_CMD_BUSY_PORT_H
 #define DECREE_CMD_BUSY_PORT_H
@@ -11,14 +11,17 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* Whether another program listens at host:port. The port is not asked. */
+/* Returns true if another program listens at host:port. It sends no request. */
 bool busy_port_is_held(const char *host, uint16_t port);
 
-/* If another program listens at host:port, prints to stderr which kind it is and what to do, and returns true.
- * host is a name, or an address without brackets. option: what names another address, such as "--listen". */
+/*
+ * If another program listens at host:port, this prints to stderr which kind it is and what to do,
+ * and returns true. `host` is a name, or an address without brackets. `option` is the flag that
+ * selects another address, such as "--listen".
+ */
 bool busy_port_explain(const char *host, uint16_t port, const char *option);
 
-/* The same for any stream. */
+/* Works like busy_port_explain(), but prints to any stream. */
 bool busy_port_explain_to(FILE *stream, const char *host, uint16_t port, const char *option);
 
 #endif

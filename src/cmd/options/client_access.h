@@ -4,8 +4,9 @@
  * A value comes from the command line, else from DECREE_NAME, else from ETCDCTL_NAME. The helps of commands hide
  * these options; `decree help connection` explains them.
  *
- * A process has one set of them, which its first command line fixes. The password prompt ends that line's parsing,
- * so it comes once, and before a command reads its input, blocks signals or starts threads.
+ * A process has one set of them, which comes from the first command line that it parses. The
+ * password prompt is the last step of that parsing. So it appears once, and before a command reads
+ * its input, blocks signals or starts threads.
  */
 #ifndef DECREE_CMD_CLIENT_ACCESS_H
 #define DECREE_CMD_CLIENT_ACCESS_H
@@ -19,10 +20,10 @@
 #include "tls_context.h"
 
 struct client_access {
-    bool is_unused; /* set before parsing by a command that asks no server */
+    bool is_unused; /* A command that asks no server sets this before the parsing. */
     bool is_settled;
-    bool wants_tls;         /* for an endpoint without a scheme */
-    bool only_skips_verify; /* ... and no other option asks for TLS */
+    bool wants_tls;         /* An endpoint without a scheme uses TLS. */
+    bool only_skips_verify; /* No option but --insecure-skip-tls-verify asks for TLS. */
     struct tls_settings tls;
     struct client_login *login; /* NULL: there is no user */
     const char *token;          /* replaces the login; NULL: there is none */
@@ -34,7 +35,7 @@ extern const struct argp client_access_argp;
 /* Reads the common name of the given certificate, which may be empty. Returns false if none can be read. */
 bool client_access_common_name(char ret_name[static TLS_NAME_BYTES]);
 
-/* Also lists the options of `more`. */
+/* Prints the help for these options, and for those of `more`. */
 void client_access_print_help(FILE *stream, const struct argp *more);
 
 #endif

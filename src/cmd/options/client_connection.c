@@ -18,7 +18,8 @@
 
 #define LOCAL_START_MS 1500u
 #define PROBE_MS 2000u
-#define REQUEST_BYTES_DEFAULT (1536u * 1024) /* of decree's servers and of etcd's */
+/* This is the default limit of decree's servers and of etcd's. */
+#define REQUEST_BYTES_DEFAULT (1536u * 1024)
 
 static const char *endpoints_text(const struct client_settings *settings)
 {
@@ -53,8 +54,11 @@ int client_endpoints(const struct client_settings *settings, struct endpoints *r
                                                               : bad_endpoints(text, reason);
 }
 
-/* With --insecure-skip-tls-verify alone, etcdctl 3.5 uses no TLS and 3.6 does, and scripts exist for both. So the first server
- * that is there decides, once for the process. An impostor gains nothing by that, since any certificate would pass. */
+/*
+ * With --insecure-skip-tls-verify alone, etcdctl 3.5 uses no TLS and 3.6 does, and scripts exist
+ * for both. So the first server that answers decides, once for the process. An impostor gains
+ * nothing by that, since any certificate would pass.
+ */
 static bool servers_are_plain(const struct endpoints *servers)
 {
     enum { UNASKED, PLAIN, NOT_PLAIN };
@@ -173,7 +177,7 @@ static void explain_silence(const struct client *silent)
     client_free(client);
 }
 
-/* The second is gRPC's own limit, half a MiB above that of the store. */
+/* The second text comes from gRPC's own limit, which is half a MiB above that of the store. */
 static bool is_too_large(const struct client *client, enum grpc_status code)
 {
     static const char of_store[] = "request is too large", of_grpc[] = "received message larger";

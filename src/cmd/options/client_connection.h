@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* client_connection.h -- from the common options to a client, and from a failed call to an exit status. */
+/* client_connection.h -- makes a client from the common options, and turns a failed call into an
+ * exit status.
+ */
 #ifndef DECREE_CMD_CLIENT_CONNECTION_H
 #define DECREE_CMD_CLIENT_CONNECTION_H
 
@@ -7,8 +9,10 @@
 #include "client_options.h"
 #include "endpoints.h"
 
-/* The servers that the options or the environment name. Returns 0, or an exit status after an error text on
- * stderr. */
+/*
+ * Finds the servers that the options or the environment name. Returns 0, or prints an error and
+ * returns an exit status.
+ */
 int client_endpoints(const struct client_settings *settings, struct endpoints *ret_endpoints);
 
 /* Returns the first of a member's client URLs whose scheme suits the command, or else the first of all. */
@@ -31,7 +35,7 @@ typedef void client_print(const void *context, const ProtobufCMessage *response)
 int client_show(struct client *client, const ProtobufCMessage *request, client_print *print,
                 const void *context);
 
-/* The same with a client for this one call. */
+/* Works like client_show(), but makes a client for this one call. */
 int client_ask(const struct client_settings *settings, const ProtobufCMessage *request,
                client_print *print, const void *context);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_hints.c -- from words in an error text to the option or command that helps. */
+/* client_hints.c -- finds the option or command that helps, by words in an error text. */
 #include "client_hints.h"
 
 #include <stdio.h>

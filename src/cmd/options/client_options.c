@@ -14,7 +14,8 @@
 #include "srv_discovery.h"
 
 #define DAY_MS 86400000
-#define KEEPALIVE_MS_MIN 10000u /* as in gRPC: etcd drops a client that pings much more often */
+/* gRPC has the same minimum, and etcd drops a client that pings much more often. */
+#define KEEPALIVE_MS_MIN 10000u
 #define KEEPALIVE_TIMEOUT_MS_DEFAULT 6000u
 
 enum {
@@ -54,7 +55,10 @@ enum {
 #define RARE_HIDDEN(option, key, argument, flags, help) \
     RARE_SHOWN(option, key, argument, (flags) | OPTION_HIDDEN, NULL)
 
-/* In the order of the bits of client_settings.given. client_connection.c reads the variables for endpoints. */
+/*
+ * The rows are in the order of the bits of client_settings.given. client_connection.c reads the
+ * variables for endpoints.
+ */
 static const struct {
     int key;
     const char *name;
@@ -117,7 +121,10 @@ static enum output_format client_parse_format(const char *text, const char *what
                       what, text);
 }
 
-/* Returns at most a day, which also stands for no limit: 0 means that, except for a command's timeout. */
+/*
+ * Returns at most a day, which also stands for no limit. The value 0 means no limit, except for a
+ * command's timeout.
+ */
 static uint64_t client_parse_time(int key, const char *text, const char *what,
                                   struct argp_state *state)
 {
@@ -140,7 +147,10 @@ static uint64_t client_parse_bytes(const char *text, const char *what, struct ar
     return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
-/* etcdctl's lists add up. Otherwise a later list replaces an earlier one, which may name another cluster. */
+/*
+ * Under the name etcdctl, several --endpoints add up. Otherwise a later list replaces an earlier
+ * one, which may name another cluster.
+ */
 static const char *client_add_endpoints(const struct client_settings *settings, const char *text,
                                         struct argp_state *state)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_options.h -- the options that all commands have which ask a server: where it is, how long to wait, and
- * how to print the answer.
+/* client_options.h -- the options of all commands that ask a server: where it is, how long to wait,
+ * and how to print the answer.
  *
  * A command names client_options_argp as child of its own parser and gives a struct client_settings as the
  * child's input; see command_line_default().
@@ -17,26 +17,35 @@
 
 #define CLIENT_ENDPOINTS_DEFAULT "127.0.0.1:2379"
 
-struct client_settings { /* NULL and 0: not given */
+struct client_settings { /* A field is NULL or 0 if its option is not given. */
     const char *endpoints;
     uint64_t timeout_ms, dial_timeout_ms, keepalive_ms, keepalive_timeout_ms;
     uint64_t request_bytes_max, answer_bytes_max;
     enum output_format format;
-    bool native;       /* decree's own output, where etcdctl's differs */
-    bool names_native; /* by --native itself, not by --json: decree's own hash and snapshot too */
+    bool native; /* Print decree's own output where that of etcdctl differs. */
+    /*
+     * --native itself was given, not just --json. That also selects decree's own hash and snapshot
+     * format.
+     */
+    bool names_native;
     bool hex, debug;
     unsigned given; /* a bit for each option whose variable is overridden */
     struct srv_query discovery;
     struct client_access access;
-    /* Servers that the command has chosen, such as members from a list. Clients connect to these instead, and
-     * `endpoints` still decides whether they must use TLS. */
+    /*
+     * The command may set this to servers that it has chosen, such as members from a list. Clients
+     * connect to these instead, and `endpoints` still decides whether they must use TLS.
+     */
     const char *chosen;
 };
 
 extern const struct argp client_options_argp;
 extern const struct argp_child client_options_alone[]; /* for a command that has no other child */
 
-/* Completes the times of pings. Pings are not the default, because a stalled server would end a write before its timeout. */
+/*
+ * Switches keepalive pings on, with default times where none are given. Pings are off by default,
+ * because a stalled server would end a write before its timeout.
+ */
 void client_options_use_pings(struct client_settings *settings);
 
 /* Prints `decree help connection`. */
@@ -45,7 +54,10 @@ void client_options_print_help(FILE *stream);
 /* Returns how many words at the front of a line are these options and their values. */
 int client_options_count(int argc, char **argv);
 
-/* For an output that is no message of the API. Prints an error text, and returns the exit status. */
+/*
+ * Refuses the format protobuf for an output that is no message of the API. Prints an error, and
+ * returns the exit status.
+ */
 int client_options_refuse_protobuf(void);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* command_line.h -- reads the words behind a command by its argp parser. */
+/* command_line.h -- parses a command's options and arguments with its argp parser. */
 #ifndef DECREE_CMD_COMMAND_LINE_H
 #define DECREE_CMD_COMMAND_LINE_H
 
@@ -16,15 +16,17 @@
 void command_line_parse(const struct argp *argp, const char *command, int argc, char **argv,
                         void *input);
 
-/* The same with flags of argp. A client's line takes the forms of go_flags.h, and ARGP_IN_ORDER ends its options at the
- * second argument. */
+/*
+ * Works like command_line_parse(), with flags for argp. A client's line accepts the forms of
+ * go_flags.h, and ARGP_IN_ORDER ends its options at the second argument.
+ */
 void command_line_parse_as(const struct argp *argp, unsigned flags, const char *command, int argc,
                            char **argv, void *input);
 
 struct command_line_place {
-    const char *command; /* that reads the script */
+    const char *command; /* the command that reads the script */
     unsigned line;
-    int bad_flag_status; /* of etcdctl */
+    int bad_flag_status; /* etcdctl's exit status for a wrong flag here */
     enum go_dashes dashes;
 };
 
@@ -53,14 +55,22 @@ enum field_type { FIELD_BOOL = 1, FIELD_PROTOBUF_BOOL, FIELD_TEXT, FIELD_GO_NUMB
 error_t command_line_default(const struct argp_option *options, int key, const char *text,
                              struct argp_state *state);
 
-#define COMMAND_LINE_BAD_FLAG \
-    (-1) /* etcdctl's status for an unreadable flag, which depends on the place */
+/*
+ * This stands for etcdctl's exit status for an unreadable flag, which depends on where the flag is.
+ */
+#define COMMAND_LINE_BAD_FLAG (-1)
 
-/* As argp_error(), with a script's place, and with the exit status under the name etcdctl. */
+/*
+ * Works like argp_error(), but also names the line of a script. Under the name etcdctl, the process
+ * exits with as_etcdctl.
+ */
 __attribute__((format(printf, 3, 4))) _Noreturn void command_line_fail(
     const struct argp_state *state, int as_etcdctl, const char *format, ...);
 
-/* Refuses an argument that etcdctl drops. Under the name etcdctl, it warns and returns. */
+/*
+ * Refuses a surplus argument that etcdctl would ignore. Under the name etcdctl, it only warns and
+ * returns.
+ */
 void command_line_surplus(const char *argument, const struct argp_state *state);
 
 /* A parser calls this at ARGP_KEY_INIT, so that the texts of argp_error() and argp_failure() begin as those of command_error().

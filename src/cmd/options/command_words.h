@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* command_words.h -- finds a command's word as etcdctl does: by a prefix, and behind flags. */
+/* command_words.h -- finds the command in a command line as etcdctl does. It may be abbreviated,
+ * and may follow flags.
+ */
 #ifndef DECREE_CMD_COMMAND_WORDS_H
 #define DECREE_CMD_COMMAND_WORDS_H
 
@@ -22,8 +24,11 @@ bool command_asks_for_help(const char *word);
 
 #define COMMAND_PARTS_MAX 16u
 
-/* Returns the index of the part that the line names, and moves its word to argv[1]. Otherwise it prints the help, or
- * which parts there are, and ends the process. The list ends with NULL. */
+/*
+ * Returns the index of the subcommand ("part") that the line names, and moves its word to argv[1].
+ * Otherwise it prints the help, or which parts there are, and ends the process. The list ends with
+ * NULL.
+ */
 int command_choose_part(const char *command, const char *const *words, const char *help, int argc,
                         char **argv);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* duration.c -- the forms of Go, as in etcdctl, and a bare number of seconds. */
+/* duration.c -- reads a duration in Go's syntax, as etcdctl does, or a bare number of seconds. */
 #include "duration.h"
 
 #include <assert.h>

@@ -24,7 +24,10 @@ bool etcdutl_is_name(void);
 /* Returns the exit status that suits the program's name. */
 int etcdctl_status(int as_decree, int as_etcdctl);
 
-/* The same for any status of commands.h, with the status that etcdctl mostly has for it. */
+/*
+ * Works like etcdctl_status() for a status of exit_status.h, with the status that etcdctl usually
+ * has for it.
+ */
 int etcdctl_usual_status(int status);
 
 #endif

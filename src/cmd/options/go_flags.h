@@ -14,8 +14,9 @@
 /* Says which words are arguments though they begin with a dash. */
 enum go_dashes {
     GO_DASHES_NONE = 0,
-    GO_DASHES_SIGNS, /* those that cannot name a flag, such as -1, --- and "--a b" */
-    GO_DASHES_WORDS  /* also those with one dash, unless a second would make them a flag */
+    GO_DASHES_SIGNS, /* Words that cannot name a flag are arguments, such as -1, --- and "--a b". */
+    /* Words with one dash are arguments too, unless a second dash would make them a flag. */
+    GO_DASHES_WORDS
 };
 
 struct go_flags {
@@ -27,7 +28,7 @@ struct go_flags {
 
     int argc;
     char **argv;
-    char problem[160]; /* never has a flag's value, which may be a password */
+    char problem[160]; /* This text never has a flag's value, which may be a password. */
 
     struct go_flag *found;
     size_t found_count;

@@ -16,8 +16,11 @@
 #define LINE_WORDS_MAX 256
 
 struct line_words {
-    bool
-        like_shell; /* set by the caller: quotes may begin inside a word, and a backslash protects any character */
+    /*
+     * If the caller sets this, quotes may begin inside a word, and a backslash protects any
+     * character.
+     */
+    bool like_shell;
     int count;
     char *items[LINE_WORDS_MAX + 1];
     size_t sizes[LINE_WORDS_MAX];
@@ -29,8 +32,10 @@ const char *line_words_split(struct line_words *words, char *line);
 /* Returns the size of one of the words, or of any other string. words may be NULL. */
 size_t line_words_size(const struct line_words *words, const char *word);
 
-/* *at points to any quote. Writes the quoted bytes there, and moves *at behind the closing quote. Returns NULL, or the
- * problem. */
+/*
+ * Decodes a quoted word in place. *at points to its opening quote, and is moved behind the closing
+ * one. Returns NULL, or the problem.
+ */
 const char *line_words_unquote(char **at, size_t *ret_size);
 
 /* Warns on stderr of characters that an editor may have put into the line. A key may have them, so they are no error. */

@@ -98,7 +98,10 @@ static void prompt_end(int when)
     (void)!write(terminal.descriptor, "\n", 1);
 }
 
-/* The flush keeps half a password from the shell. raise() returns only when a stopped process continues. */
+/*
+ * The flush keeps a half-typed password from reaching the shell. raise() returns only when a
+ * stopped process continues.
+ */
 static void prompt_on_signal(int number)
 {
     struct sigaction standard = {.sa_handler = SIG_DFL}, own;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* range_arguments.c -- from what the user names to a half-open range. */
+/* range_arguments.c -- turns the user's key, end and options into a half-open range. */
 #include "range_arguments.h"
 
 #include <assert.h>
@@ -95,8 +95,11 @@ const struct argp range_argp = {.options = options, .parser = range_parse_option
 const struct argp range_with_values_argp = {.options = options_with_values,
                                             .parser = range_parse_option};
 
-/* The first key after all that begin with prefix: its last byte that is not 0xff, plus one. When
- * there is none, every key from the prefix on is meant, which the API writes as one zero byte. */
+/*
+ * Turns the prefix into the first key after all that begin with it, by raising its last byte that
+ * is not 0xff. If there is no such byte, the range has no end, which the API writes as one zero
+ * byte.
+ */
 static void end_of_prefix(uint8_t *prefix, size_t *size)
 {
     while (*size > 0 && prefix[*size - 1] == 0xff)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* go_quote.c -- text stays; quotes, backslashes, controls and bytes that are no UTF-8 are escaped. */
+/* go_quote.c -- quotes bytes as Go does. Printable text stays, and quotes, backslashes, controls
+ * and invalid UTF-8 are escaped.
+ */
 #include "go_quote.h"
 
 #include <assert.h>
@@ -13,7 +15,10 @@
 
 #include "utf8.h"
 
-/* Unicode's controls, format characters, separators and private characters (Cc, Cf, Z, Co) beyond ASCII. */
+/*
+ * These are Unicode's controls, format characters, separators and private characters (Cc, Cf, Z,
+ * Co) beyond ASCII.
+ */
 static const uint32_t invisible[][2] = {
     {0x80, 0xa0},       {0xad, 0xad},       {0x600, 0x605},     {0x61c, 0x61c},
     {0x6dd, 0x6dd},     {0x70f, 0x70f},     {0x890, 0x891},     {0x8e2, 0x8e2},
@@ -22,7 +27,8 @@ static const uint32_t invisible[][2] = {
     {0xfff9, 0xfffb},   {0x110bd, 0x110bd}, {0x110cd, 0x110cd}, {0x13430, 0x1343f},
     {0x1bca0, 0x1bca3}, {0x1d173, 0x1d17a}, {0xe0001, 0xe007f}, {0xf0000, 0x10ffff}};
 
-static locale_t unicode; /* knows which characters are assigned; a system may lack it */
+/* This locale knows which characters are assigned. A system may lack it. */
+static locale_t unicode;
 
 static void go_quote_load_unicode(void)
 {

@@ -17,7 +17,7 @@ static const struct protobuf_json_style etcdctl_style = {
     .keeps_wrapped_names = true,
 };
 
-/* Half an answer must not pass for a whole one. */
+/* The process exits if memory runs out, so that a partial answer cannot pass for a whole one. */
 static void message_json_print_value(FILE *stream, ProtobufCType type, const void *value,
                                      const struct protobuf_json_style *style)
 {

@@ -15,7 +15,7 @@
 /* Prints the message as one object, without a newline. The caller checks ferror() at the end. */
 void message_json_print(FILE *stream, const ProtobufCMessage *message);
 
-/* The same with "ResponsePut" and so on, as in etcdctl 3.4. */
+/* Works like message_json_print(), but with names such as "ResponsePut", as in etcdctl 3.4. */
 void message_json_print_native(FILE *stream, const ProtobufCMessage *message);
 
 /* Prints a string in quotes. */

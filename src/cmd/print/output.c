@@ -18,12 +18,14 @@
 
 /* ---- tables ---- */
 
-/* Any message as a table: a list has a row for each element and a column for each
- * of its values; all else has two columns, names and values. */
+/*
+ * This part prints any message as a table. A list has a row for each element, and a column for each
+ * of its values. Any other message has two columns, names and values.
+ */
 
 #define HEAD_BYTES 128u
 
-/* "CreateRevision" as "CREATE REVISION" */
+/* Adds a heading, and turns "CreateRevision" into "CREATE REVISION". */
 static void add_head(void *context, const char *name, const char *value)
 {
     char head[HEAD_BYTES];
@@ -40,7 +42,7 @@ static void add_head(void *context, const char *name, const char *value)
     table_add(context, "%s", head);
 }
 
-/* Without the quotes: the lines of the table do their part. */
+/* Adds a value without its quotes, which a table does not need. */
 static void add_value(void *context, const char *name, const char *value)
 {
     size_t size = strlen(value);
@@ -67,7 +69,7 @@ static bool is_flat(const ProtobufCMessageDescriptor *descriptor)
     return true;
 }
 
-/* The message's list, if it has one whose elements are simple; else NULL. */
+/* Returns the message's list, if it has one whose elements are simple, and otherwise NULL. */
 static const ProtobufCFieldDescriptor *list_of(const ProtobufCMessage *message)
 {
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {

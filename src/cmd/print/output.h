@@ -18,29 +18,34 @@ enum output_format {
     OUTPUT_PROTOBUF
 };
 
-/* Bytes as they are, and a newline. */
+/* Prints the bytes unchanged, and a newline. */
 void output_line(const void *data, size_t size);
 
-/* The same, or with hex each byte as \xHH. */
+/* Prints the bytes and a newline. With `hex`, each byte is printed as \xHH. */
 void output_bytes(const ProtobufCBinaryData *bytes, bool hex);
 
-/* The same without the newline. */
+/* Works like output_bytes(), without the newline. */
 void output_bytes_open(const ProtobufCBinaryData *bytes, bool hex);
 
-/* A key and its value, a line each; NULL: nothing. */
+/* Prints a key and its value on a line each. Prints nothing for NULL. */
 void output_pair(const Mvccpb__KeyValue *pair, bool hex);
 
-/* A message as one line of JSON. */
+/* Prints a message as one line of JSON. */
 void output_json(const ProtobufCMessage *message);
 
-/* The same without the brace at its end: more may follow. A NULL message is an empty one. */
+/*
+ * Prints a message as JSON without the closing brace, so that more may follow. NULL counts as an
+ * empty message.
+ */
 void output_json_open(const ProtobufCMessage *message);
 
-/* A message in the format, if it is json, fields, table or protobuf. False: it is not, and the caller prints
- * it simply. */
+/*
+ * Prints the message if the format is json, fields, table or protobuf. Otherwise it returns false,
+ * and the caller prints the simple format.
+ */
 bool output_answer(enum output_format format, const ProtobufCMessage *message);
 
-/* The same for what a watch says, with the names that etcdctl has for it. */
+/* Works like output_answer() for a watch's response, with the field names of etcdctl. */
 bool output_watch(enum output_format format, const Etcdserverpb__WatchResponse *response);
 
 #endif

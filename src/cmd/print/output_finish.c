@@ -49,7 +49,7 @@ int output_finish(void)
     if (fflush(stdout) == 0 && !ferror(stdout))
         return EXIT_OK;
     error = errno;
-    if (output_reader_has_left()) /* errno does not tell: the write that failed may be long past */
+    if (output_reader_has_left()) /* errno may be stale: the failed write can be long past */
         return end_quietly();
     if (!is_reported)
         fprintf(stderr, "decree: cannot write the answer: %s\n",

@@ -11,7 +11,8 @@ struct progress {
     const char *work; /* borrowed; NULL: nothing is printed */
     uint64_t done, total;
     uint64_t next_ns;
-    const struct logger *logger; /* a member sets it, and then gets events instead of lines */
+    /* If this is set, progress is logged as events instead of printed. */
+    const struct logger *logger;
 };
 
 struct progress progress_begin(const char *work, uint64_t total);

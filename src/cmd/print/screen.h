@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct screen_size { /* both 0: the output is no terminal */
+struct screen_size { /* Both fields are 0 if the output is no terminal. */
     size_t columns, rows;
 };
 
@@ -19,7 +19,7 @@ void screen_begin(void);
 /* Replaces what the terminal shows by as much of the lines as fits. */
 void screen_draw(const char *lines);
 
-/* Waits for so long, or for a key. Returns false if that is q. */
+/* Waits for `ms` milliseconds, or for a key. Returns false if that key is q. */
 bool screen_wait(uint64_t ms);
 
 #endif

@@ -14,7 +14,7 @@ void short_text_size(char *target, size_t target_bytes, double bytes);
 /* Writes "a,b". What does not fit is left out. */
 void short_text_list(char *target, size_t target_bytes, char *const *texts, size_t count);
 
-/* The same with another separator. */
+/* Works like short_text_list(), with another separator. */
 void short_text_join(char *target, size_t target_bytes, const char *separator, char *const *texts,
                      size_t count);
 

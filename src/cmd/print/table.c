@@ -14,22 +14,26 @@
 
 /* ---- cells ---- */
 
-/* The text of a table's cell, broken into lines where etcdctl breaks it.
+/* This part breaks the text of a cell into lines, at the same places as etcdctl.
  *
  * Lines are 30 columns wide, or as wide as the longest word. The breaks minimize the sum of the
  * squares of the free columns, in all lines but the last. */
 
 #define CELL_WIDTH 30u
-#define CELL_WORDS_MAX 256u /* the last has the rest of a longer text */
+/* If a text has more words, the last one holds all the rest. */
+#define CELL_WORDS_MAX 256u
 
 struct cell_word {
     char *text;
     size_t width;
-    uint64_t cost; /* of the best lines from this word on */
-    size_t next;   /* the word that begins the second of those lines */
+    uint64_t cost; /* the cost of the best breaks from this word on */
+    size_t next;   /* With those breaks, the next line begins at this word. */
 };
 
-/* Returns the columns that a text takes on the screen: one for each character of UTF-8, near enough. */
+/*
+ * Returns the columns that a text takes on the screen. One for each character of UTF-8 is close
+ * enough.
+ */
 static size_t table_cell_width(const char *text, size_t size)
 {
     size_t width = 0;
@@ -248,10 +252,11 @@ int table_print_simple(struct table *table)
 
 #define GAP 2u
 #define FOLD_INDENT 4u
-#define WRAPPED_WIDTH_MIN 24u /* a last column with less room begins a further line */
+/* If the last column has less room than this, it moves to a line of its own. */
+#define WRAPPED_WIDTH_MIN 24u
 
 struct layout {
-    size_t width;                     /* of the terminal, or SIZE_MAX */
+    size_t width;                     /* the width of the terminal, or SIZE_MAX */
     size_t widths[TABLE_COLUMNS_MAX]; /* 0: the column is left out */
     size_t columns;
     const char *sides;

@@ -19,12 +19,12 @@
 #include "output_finish.h"
 
 struct register_arguments {
-    struct client_settings settings; /* first: see command_line_default() */
+    struct client_settings settings; /* This field must be first; see command_line_default(). */
     const struct verb *verb;
     const char *command; /* such as "decree register set" */
     const char *key;
     const char *value; /* NULL or "-": on standard input */
-    bool has_version;  /* --ver; of cas: the one expected */
+    bool has_version;  /* --ver was given, or `cas` has its expected version. */
     uint64_t version;
     uint64_t from;
     uint32_t limit; /* 0: none */
@@ -34,7 +34,7 @@ struct register_arguments {
 struct ask { /* one run of the command */
     const struct register_arguments *arguments;
     struct client *client;
-    uint8_t *value; /* of set and cas */
+    uint8_t *value; /* the value for `set` and `cas` */
     size_t value_size;
 };
 
@@ -48,7 +48,10 @@ static bool wants_json(const struct ask *ask)
     return ask->arguments->settings.format == OUTPUT_JSON;
 }
 
-/* What a user did not find is told in his words, anything else as the server said it. */
+/*
+ * Prints the error of a call. If it concerns the register or its version, the text names those as
+ * the user gave them.
+ */
 static int failure(const struct ask *ask, enum grpc_status code)
 {
     const struct register_arguments *arguments = ask->arguments;
@@ -66,7 +69,7 @@ static int failure(const struct ask *ask, enum grpc_status code)
 
 /* ---- output ---- */
 
-/* {"version":N,"value":"..."}; unlike other messages, version 0 is not left out. */
+/* Prints {"version":N,"value":"..."}. Unlike in other messages, the version 0 is not left out. */
 static int print_version_json(const Decree__V1__RegisterVersion *version)
 {
     size_t size = base64_encoded_size(version->value.len);
@@ -150,7 +153,7 @@ static int register_get(const struct ask *ask)
     return status;
 }
 
-/* The latest is not the one expected. */
+/* Reports that the latest version is not the expected one. */
 static int print_conflict(const struct ask *ask, const Decree__V1__RegisterVersion *present)
 {
     const struct register_arguments *arguments = ask->arguments;
@@ -200,7 +203,7 @@ static int compare_and_set(const struct ask *ask)
     return status;
 }
 
-/* Prints the versions of one answer; *from and *left move on. */
+/* Prints the versions of one answer, and advances *from and *left. */
 static int print_page(const struct ask *ask, const Decree__V1__RegisterHistoryResponse *page,
                       uint64_t *from, uint64_t *left, bool *first)
 {
@@ -222,7 +225,7 @@ static int print_page(const struct ask *ask, const Decree__V1__RegisterHistoryRe
     return EXIT_OK;
 }
 
-/* Asks for page after page until the latest was there, or so many as are wanted. */
+/* Fetches page after page, until it has the latest version or as many as the user wants. */
 static int history(const struct ask *ask)
 {
     Decree__V1__RegisterHistoryRequest request = DECREE__V1__REGISTER_HISTORY_REQUEST__INIT;
@@ -312,11 +315,11 @@ static const struct argp_option compact_options[] = {
     {0},
 };
 
-/* A row for each verb: what it is called, its arguments, its options and its help; argp does the rest. */
+/* Each verb has a row with its names, arguments, options and help. */
 static const struct verb {
     const char *word, *command, *arguments;
     int (*run)(const struct ask *ask);
-    unsigned words_min, words_max; /* behind the verb */
+    unsigned words_min, words_max; /* These count the words after the verb. */
     const struct argp_option *options;
     const char *doc;
 } verbs[] = {
@@ -469,7 +472,7 @@ static const struct verb *find_verb(const char *word)
     return NULL;
 }
 
-/* On an error, and after --help, the process ends as argp ends it. */
+/* The process exits after an error and after --help, as usual with argp. */
 static void register_parse(int argc, char **argv, struct register_arguments *ret_arguments)
 {
     bool has_word = command_word_move_forward((const char *[]){NULL}, argc - 1, argv + 1);

@@ -58,7 +58,7 @@ static void log_settings(const struct serve_settings *settings, const struct ser
     data_folder_log_other(options);
 }
 
-/* One address is enough: the next start meets the next one. */
+/* Only the first busy address is explained. The next start will report the next one. */
 static void explain_busy_port(FILE *stream, const struct serve_flags *flags,
                               const struct serve_options *options)
 {
@@ -89,7 +89,10 @@ static void explain_busy_port(FILE *stream, const struct serve_flags *flags,
                                    is_etcd ? "--initial-cluster" : "--cluster");
 }
 
-/* Collectors take all of standard error for JSON if the log is, so the cause of the end must be JSON too. */
+/*
+ * If the log is JSON, collectors parse all of standard error as JSON. So the cause of the end must
+ * be JSON too.
+ */
 static void print_end(enum log_format format, const char *command, const char *sentence)
 {
     struct logger_stderr plain;
@@ -135,7 +138,10 @@ static void on_sudden_end(void *context, const char *sentence)
     log_end(outputs, sentence);
 }
 
-/* A replica learns only from the others whether it founds a cluster. */
+/*
+ * A member with --auto-join does not count, because it learns only from the others whether it
+ * founds a cluster.
+ */
 static bool is_founding(const struct serve_options *options)
 {
     return !options->join && options->replicas.count == 0 &&
@@ -152,8 +158,10 @@ static void warn_of_openssl(const struct logger *logger)
                  "reason=\"%.800s\" effect=\"logins and snapshots fail\"", sentence);
 }
 
-/* The refusals are those of the library too, which has no salvage. A base that is lost or has a wrong sum looks like that of
- * another cluster. */
+/*
+ * The texts of refusals are shared with the library, which cannot salvage, so the advice is added
+ * here. A base that is lost or has a wrong sum looks like that of another cluster.
+ */
 static int advise_salvage(const struct folder_layout *layout, int error, char *sentence)
 {
     bool lacks_files = error == DECREE_IDENTITY &&

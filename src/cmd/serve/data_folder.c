@@ -16,13 +16,14 @@
 #include "logger.h"
 #include "start.h"
 
-#define ENTRIES_MAX 4096u /* of one directory */
+/* The search reads at most this many entries of one directory. */
+#define ENTRIES_MAX 4096u
 #define FOUNDERS_BYTES \
     ((DECREE_MEMBERS_MAX + 1) * (CLUSTER_NAME_BYTES + CLUSTER_ADDRESS_BYTES) + SNAPSHOT_TOKEN_BYTES)
 
 struct search {
-    char parent[PATH_MAX]; /* of the new folder, without links */
-    const char *name;      /* of the new folder in it */
+    char parent[PATH_MAX]; /* the parent of the new folder, with links resolved */
+    const char *name;      /* the name of the new folder */
     const struct serve_options *options;
     char found[PATH_MAX];
 };
@@ -97,7 +98,10 @@ bool data_folder_read_members(const char *folder, struct folder_members *members
     return true;
 }
 
-/* Whether the member would accept the folder as its own: the journal compares the same. */
+/*
+ * Returns true if the member would accept the folder as its own. The journal makes the same
+ * comparison.
+ */
 static bool data_folder_is_own(const char *folder, const struct serve_options *options)
 {
     char token[SNAPSHOT_TOKEN_BYTES], cluster[CLUSTER_IDENTITY_BYTES], error_text[SENTENCE_BYTES];
@@ -163,7 +167,10 @@ static bool search_above(struct search *search)
     return home != NULL && home[0] == '/' && try_folder(search, home, search->name);
 }
 
-/* Splits the folder's path; false if its parent does not exist, so that nothing can be beside it. */
+/*
+ * Splits the folder's path. Returns false if its parent does not exist, because then nothing can be
+ * beside it.
+ */
 static bool begin_search(struct search *search, const char *folder)
 {
     const char *slash = strrchr(folder, '/');

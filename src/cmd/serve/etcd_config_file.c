@@ -21,7 +21,7 @@
 
 /* ---- the text ---- */
 
-/* Loads one YAML document of bounded size, and explains mistakes with their line.
+/* This part loads one YAML document of bounded size, and explains mistakes with their line.
  *
  * An alias refers to its node and is not expanded, so a document may have cycles. */
 
@@ -31,7 +31,10 @@ struct yaml_text {
     char *error_text;  /* holds SENTENCE_BYTES */
 };
 
-/* libyaml's time grows with the square of the depth, and of the number of anchors. */
+/*
+ * These limits are needed because libyaml's time grows with the square of the depth, and of the
+ * number of anchors.
+ */
 #define DEPTH_MAX 16
 #define EVENTS_MAX 10000u
 
@@ -169,7 +172,8 @@ static int yaml_text_load(const struct yaml_text *text, yaml_document_t *ret_doc
 /* ---- the settings ---- */
 
 #define VALUES_BYTES_MAX (1u << 18)
-#define MAPPINGS_MAX 64u /* that are read; each use of an anchor counts */
+/* At most this many mappings are read. Each use of an anchor counts. */
+#define MAPPINGS_MAX 64u
 #define CONFIG_FILE_FLAG FLAG(SETTING(config_file), FLAG_ETCD)
 
 enum config_section { SECTION_TOP = 1, SECTION_CLIENT, SECTION_PEER };
@@ -184,7 +188,7 @@ struct config {
     struct serve_flags *flags;
     enum config_section origins[FLAG_COUNT];
     const yaml_node_t *parents[FLAG_COUNT]; /* the mapping that has set the flag last */
-    size_t values_size;                     /* of flags->file_text */
+    size_t values_size;                     /* the used part of flags->file_text */
     unsigned mappings;
 };
 
@@ -280,7 +284,7 @@ static int config_append(struct config *config, const struct config_entry *entry
     return 0;
 }
 
-/* The value as the command line would have it. */
+/* Converts the value to the form that it would have on the command line. */
 static int config_value(struct config *config, const struct config_entry *entry, unsigned flag,
                         const char **ret_value)
 {
@@ -437,7 +441,7 @@ static int config_take_unknown(struct config *config, enum config_section sectio
 static int config_take_mapping(struct config *config, enum config_section section,
                                const yaml_node_t *node);
 
-/* "<<: *a" or "<<: [*a, *b]", where a wins. */
+/* Handles "<<: *a" and "<<: [*a, *b]", where a takes precedence over b. */
 static int config_merge(struct config *config, enum config_section section, const yaml_node_t *node)
 {
     int error = 0;

@@ -18,7 +18,7 @@
  * error. Errors: IO, INVALID, NOMEM; sentence holds SENTENCE_BYTES. */
 int etcd_config_file_read(struct serve_flags *flags, const char *path, char *sentence);
 
-/* The same for the decoded text of a file. Both borrow path. */
+/* Works like etcd_config_file_read() for the decoded text of a file. Both borrow `path`. */
 int etcd_config_file_parse(struct serve_flags *flags, const char *path, const char *text,
                            char *sentence);
 

@@ -34,7 +34,10 @@ static void lines_tell_serving(const struct etcd_lines *lines)
                  "msg=\"serving client traffic insecurely; this is strongly discouraged!\"");
 }
 
-/* One peer that refuses may be the one with the wrong data. So this waits until no majority is left. */
+/*
+ * One peer that refuses may itself have the wrong data. So the mismatch is logged only when so many
+ * refuse that no majority is left.
+ */
 static void lines_note_refusal(struct etcd_lines *lines, const char *details)
 {
     uint32_t count = lines->options->cluster.count;

@@ -8,8 +8,9 @@
  *     "error":"cluster ID mismatch"                               likewise
  *     "level":"fatal"                                             likewise
  *
- * So the first comes only when the member serves, since peers accept the connections of a removed member too. The last two
- * come only if other data are the remedy. The event `removed` has the second already.
+ * Peers accept the connections of a removed member too, so the first line is logged only when the
+ * member serves. The last two are logged only if deleting the data is the remedy. The event
+ * `removed` already contains the second.
  */
 #ifndef DECREE_CMD_ETCD_LINES_H
 #define DECREE_CMD_ETCD_LINES_H
@@ -18,19 +19,19 @@
 #include "serve_options.h"
 
 struct etcd_lines {
-    struct logger logger; /* give this to others */
+    struct logger logger; /* The member logs to this. */
     const struct log_outputs *outputs;
     const struct serve_options *options;
-    /* The events that change these come from the member's loop. */
-    uint32_t refusing; /* a bit for the seat of each peer that takes this member for a stranger */
+    /* Only events from the member's loop change the following fields. */
+    uint32_t refusing; /* has a bit for each peer's seat that reports another cluster */
     bool has_link, is_serving, has_told_link, has_told_mismatch;
 };
 
-/* Borrows both. */
+/* Borrows `outputs` and `options`. */
 void etcd_lines_init(struct etcd_lines *lines, const struct log_outputs *outputs,
                      const struct serve_options *options);
 
-/* The member has ended with this error. */
+/* Call this when the member has ended with an error. */
 void etcd_lines_tell_failure(const struct etcd_lines *lines, int error, const char *sentence);
 
 #endif

@@ -16,8 +16,10 @@
 #define UNIX "unix://"
 #define UNIXS "unixs://"
 
-/* The entry at *at without the spaces around it; *at goes on behind its comma, to NULL after the last.
- * Empty entries are skipped. Returns false if the entry is too long. */
+/*
+ * Copies the entry at *at without the spaces around it, and moves *at behind its comma, or to NULL
+ * after the last one. Empty entries are skipped. Returns false if the entry is too long.
+ */
 static bool next_entry(const char **at, char *entry)
 {
     const char *begin = *at + strspn(*at, SEPARATORS);
@@ -38,8 +40,10 @@ static bool url_has_tls(const char *url)
     return strncmp(url, HTTPS, strlen(HTTPS)) == 0;
 }
 
-/* "http://host:port" or "https://host:port", perhaps with a slash at the end; the "host:port" is in *ret_address, which
- * points into url, where the slash is taken off. */
+/*
+ * Checks "http://host:port" or "https://host:port", and removes a final slash from `url`.
+ * *ret_address then points to the "host:port" in it.
+ */
 static int strip_url(const char *label, char *url, char **ret_address, char *sentence)
 {
     const char *scheme, *scheme_end = strstr(url, "://");
@@ -211,10 +215,10 @@ static int strip_member(const char *label, char *entry, char *sentence)
 }
 
 struct member_entries { /* each is "name=URL" */
-    bool is_printed;    /* by etcdctl */
+    bool is_printed;    /* The list was printed by etcdctl. */
     size_t count, nameless;
     struct member_entry {
-        char text[URL_BYTES]; /* first, for qsort() */
+        char text[URL_BYTES]; /* must be first, for qsort() */
         char more_urls[CLUSTER_MORE_URLS_BYTES];
     } list[DECREE_MEMBERS_MAX];
 };

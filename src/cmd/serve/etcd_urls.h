@@ -6,26 +6,32 @@
 
 #include "serve.h"
 
-/* Adds what text has to ret_addresses, but nothing twice. label is what the user called the flag. INVALID:
- * sentence, of SENTENCE_BYTES, says what is wrong. */
+/*
+ * Adds the URLs in `text` to ret_addresses, without duplicates. `label` is the flag's name as the
+ * user gave it. After the error INVALID, `sentence` (SENTENCE_BYTES) says what is wrong.
+ */
 int etcd_urls_parse(const char *label, const char *text, struct serve_addresses *ret_addresses,
                     char *sentence);
 
-/* The same, and also "unix://PATH" and "unixs://PATH". */
+/* Works like etcd_urls_parse(), and also accepts "unix://PATH" and "unixs://PATH". */
 int etcd_urls_parse_clients(const char *label, const char *text,
                             struct serve_addresses *ret_addresses, char *sentence);
 
-/* The same for "host:port,...", where the scheme is optional. */
+/* Works like etcd_urls_parse() for "host:port,...", where the scheme is optional. */
 int addresses_parse(const char *text, struct serve_addresses *ret_addresses, char *sentence);
 
-/* Reads members, which get their ids by the order of their names, whatever the order in text: other than
- * --cluster, --initial-cluster has none. A member may have several URLs. */
+/*
+ * Reads a list of members. They get their ids in the order of their names, because the order of
+ * --initial-cluster has no meaning, unlike that of --cluster. A member may have several URLs.
+ */
 int etcd_cluster_parse(const char *label, const char *text, struct cluster_spec *ret_cluster,
                        char *sentence);
 
-/* The same for the list that `etcdctl member add` prints.
- * Members that have not started get a name. *ret_is_exact is false if several URLs have no name: they may
- * belong to one member. */
+/*
+ * Works like etcd_cluster_parse() for the list that `etcdctl member add` prints. Members that have
+ * not started get a name. *ret_is_exact is false if several URLs have no name, because they may
+ * belong to one member.
+ */
 int etcd_cluster_parse_printed(const char *label, const char *text,
                                struct cluster_spec *ret_cluster, bool *ret_is_exact,
                                char *sentence);

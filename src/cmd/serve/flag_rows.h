@@ -15,14 +15,14 @@
 
 #include "setting_table.h"
 
-/* The number of a row, by the name of its field. */
+/* This gives the number of a setting's row from the name of its field. */
 #define SETTING(field) SETTING_OF_##field
 #define SETTING_NUMBER(field, ...) SETTING(field),
 enum setting { SETTING_TABLE(SETTING_NUMBER) SETTING_COUNT };
 
 enum flag_name { FLAG_OWN, FLAG_ETCD, FLAG_OLDER, FLAG_NAMES };
 
-/* Flags have numbers below FLAG_COUNT, of which not all have a name. */
+/* Each flag has a number below FLAG_COUNT. Some of these numbers are unused. */
 #define FLAG_ROWS (SETTING_COUNT + 100u)
 #define FLAG_COUNT (FLAG_ROWS * FLAG_NAMES)
 #define FLAG(setting, name) ((unsigned)(setting)*FLAG_NAMES + (name))
@@ -37,7 +37,7 @@ enum flag_kind {
     KIND_OBSOLETE /* takes any value, or none */
 };
 
-enum flag_group { /* of --help; 0 is etcd's */
+enum flag_group { /* These are the sections of --help. The group 0 means GROUP_ETCD. */
                   GROUP_DAILY = 1,
                   GROUP_MEMBER,
                   GROUP_CLUSTER,
@@ -49,40 +49,57 @@ enum flag_group { /* of --help; 0 is etcd's */
                   GROUP_ETCD
 };
 
-enum flag_sharing { /* 0: each member has its own value */
+enum flag_sharing { /* The value 0 means that each member has its own setting. */
                     /* The founders must agree on it, because it is part of the cluster's identity. Later members learn it. */
                     SHARED_BY_FOUNDERS = 1,
                     /* Clients would fare differently at a member with another value, so `decree member add` prints it. */
                     SHARED_AS_USED,
-                    SHARED_AS_GIVEN /* likewise, with the user's name and text */
+                    /*
+                     * This is printed too, but with the flag's name and text as the user gave them.
+                     */
+                    SHARED_AS_GIVEN
 };
 
 struct flag_row {
     const char *own, *etcd, *older;
-    const char *variable; /* of the own name, which has none otherwise */
-    /* Its key in client-transport-security or peer-transport-security of the file, and a second key there. */
+    /* This is the environment variable of the own name. Without it, that name has no variable. */
+    const char *variable;
+    /*
+     * These are its keys in the configuration file, under client-transport-security and
+     * peer-transport-security. older_key is a second name there.
+     */
     const char *client_key, *peer_key, *older_key;
-    bool wins_over_file; /* the file replaces all other flags with etcd's names */
-    char letter;         /* a short option */
+    /*
+     * This flag counts even with a configuration file, which replaces all other flags with etcd's
+     * names.
+     */
+    bool wins_over_file;
+    char letter; /* a short option */
 
     enum flag_kind kind;
-    size_t offset;       /* in struct settings */
+    size_t offset;       /* the offset of its field in struct settings */
     const char *as_etcd; /* the default of a text when decree runs in place of etcd */
-    const char *choices; /* of a text: "a, b or c" */
-    int64_t least, most; /* other numbers are errors */
-    bool is_lenient;     /* ... unless this is set: the default then applies */
-    int64_t floor, cap;  /* replace a number or time beyond them; 0: there is none */
+    const char *choices; /* the allowed texts, as "a, b or c" */
+    int64_t least, most; /* Numbers outside these bounds are errors. */
+    bool is_lenient; /* A number outside the bounds is no error, and the default applies instead. */
+    /* A number or time beyond these limits is replaced by the limit. 0 means no limit. */
+    int64_t floor, cap;
     bool zero_is_default;
     const char *cap_note, *zero_note; /* warnings for the log */
     enum flag_sharing sharing;
 
     enum flag_group group;
     const char *word; /* stands for the value in --help */
-    const char *help; /* NULL: not listed. The default is appended unless the text names one */
-    const char *etcd_word, *etcd_help; /* if it has both names, and they differ in more */
+    /*
+     * If this is NULL, --help does not list the flag. The default is appended unless the text names
+     * one.
+     */
+    const char *help;
+    /* These describe etcd's name of the flag, if it is more than a synonym of the own name. */
+    const char *etcd_word, *etcd_help;
 
     const char *why_not; /* the flag has no effect, for this reason */
-    bool is_refused;     /* ... and is an error unless its value is empty, off or * */
+    bool is_refused;     /* Such a flag is also an error, unless its value is empty, off or *. */
 };
 
 extern const struct flag_row flag_rows[FLAG_ROWS];
@@ -93,7 +110,7 @@ static inline const struct flag_row *flag_row(unsigned flag)
     return &flag_rows[flag / FLAG_NAMES];
 }
 
-/* Without dashes. NULL: no flag has this number. */
+/* Returns the name without dashes, or NULL if no flag has this number. */
 const char *flag_name(unsigned flag);
 
 static inline bool flag_is_own(unsigned flag)
@@ -101,10 +118,13 @@ static inline bool flag_is_own(unsigned flag)
     return flag % FLAG_NAMES == FLAG_OWN;
 }
 
-/* Searches etcd's names, whatever follows the name. FLAG_COUNT: there is none. */
+/*
+ * Finds the flag whose etcd name is the first `size` bytes of `name`. Returns FLAG_COUNT if there
+ * is none.
+ */
 unsigned flag_find(const char *name, size_t size);
 
-/* The value of a row's field: a text, or a switch, number or time. */
+/* These return the value of a row's field. The second is for switches, numbers and times. */
 const char *flag_field_text(const struct flag_row *row, const struct settings *settings);
 int64_t flag_field_number(const struct flag_row *row, const struct settings *settings);
 

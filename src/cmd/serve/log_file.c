@@ -18,7 +18,8 @@
 
 #define DEFAULT_BYTES (UINT64_C(100) << 20)
 #define DAY_SECONDS 86400
-#define STAMP_FORMAT "-%Y-%m-%dT%H-%M-%S" /* milliseconds follow */
+/* Milliseconds follow this stamp in the name of a rotated file. */
+#define STAMP_FORMAT "-%Y-%m-%dT%H-%M-%S"
 #define ZIPPED ".gz"
 
 /* ---- the rules ---- */
@@ -63,7 +64,7 @@ const char *log_rotation_parse(const char *text, struct log_rotation *ret_rotati
 
 /* ---- backups ---- */
 
-struct backup_names { /* "/var/log/", "etcd", ".log" */
+struct backup_names { /* The parts are, for example, "/var/log/", "etcd" and ".log". */
     char folder[PATH_MAX];
     const char *stem, *ending;
     size_t stem_size;
@@ -99,7 +100,10 @@ static time_t backup_time(const struct log_file *file, const struct backup_names
     return file->rotation.has_local_time ? mktime(&parts) : timegm(&parts);
 }
 
-/* The source goes only when its copy is whole. An interrupted copy is replaced the next time. */
+/*
+ * The source is deleted only when its copy is complete. An interrupted copy is replaced the next
+ * time.
+ */
 static void backup_compress(const char *path)
 {
     char target[PATH_MAX + sizeof(ZIPPED)], bytes[16384];
@@ -196,7 +200,10 @@ static bool log_file_is_in_place(struct log_file *file)
     return true;
 }
 
-/* The modes are etcd's. If the path cannot be opened again, the old file stays in use. */
+/*
+ * The file's permissions are those that etcd uses. If the path cannot be opened again, the old file
+ * stays in use.
+ */
 int log_file_open(struct log_file *file)
 {
     bool rotates = file->rotation.bytes_max != 0;

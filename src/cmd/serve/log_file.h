@@ -3,7 +3,7 @@
  *
  *     etcd.log --full--> etcd-2025-01-31T12-00-00.123.log --compress--> etcd-2025-01-31T12-00-00.123.log.gz
  *
- * The functions wait for the disk, so one thread of its own calls them.
+ * The functions wait for the disk, so a separate thread calls them.
  */
 #ifndef DECREE_CMD_LOG_FILE_H
 #define DECREE_CMD_LOG_FILE_H
@@ -25,8 +25,8 @@ struct log_file {
     int descriptor; /* -1: not open */
     uint64_t size;
     bool is_regular;
-    bool is_torn;   /* it ends inside a line */
-    bool is_tidied; /* the backups obey the rules */
+    bool is_torn;   /* The file ends inside a line. */
+    bool is_tidied; /* The rotated files have been deleted and compressed as the rules demand. */
 };
 
 /* Reads the text of --log-rotation-config-json, which may be NULL. If that has a mistake, returns a static sentence, and

@@ -32,13 +32,13 @@ struct log_output {
     uv_thread_t thread;
     uv_mutex_t mutex;
     uv_cond_t changed;
-    /* Under the mutex: */
-    char *waiting; /* one of the queues; the thread has the other */
+    /* The mutex guards the following fields. */
+    char *waiting; /* This is one of the two queues. The thread has the other. */
     size_t waiting_size;
     uint64_t dropped;
     bool is_writing, is_behind, is_closing, has_ended;
-    /* For the thread: */
-    struct log_file file; /* the other kinds use its path for messages, and its descriptor */
+    /* Only the thread uses the following fields. */
+    struct log_file file; /* other outputs use only its descriptor, and its path for messages */
     uint64_t lost;
     bool is_failing;
     char queues[2][QUEUE_BYTES];
@@ -106,7 +106,7 @@ static void warn_on_stderr(enum log_format format, const char *place, const char
              place, reason, effect);
 }
 
-/* dropped: lines that came behind these, and found no room. */
+/* `dropped` counts the lines that came after these, and found no room. */
 static void output_write_queue(struct log_output *output, const char *queue, size_t size,
                                uint64_t dropped)
 {
@@ -165,7 +165,7 @@ static void output_run(void *argument)
 
 /* ---- logging ---- */
 
-/* With the mutex. Returns false if the time is up. */
+/* The caller holds the mutex. Returns false if the time is up. */
 static bool output_wait(struct log_output *output, uint64_t until_ns)
 {
     uint64_t now_ns = uv_hrtime();
@@ -174,7 +174,10 @@ static bool output_wait(struct log_output *output, uint64_t until_ns)
            uv_cond_timedwait(&output->changed, &output->mutex, until_ns - now_ns) == 0;
 }
 
-/* The process may end right after an error, so that line gets a moment to be written, unless the place is behind. */
+/*
+ * The process may end right after an error. So the caller waits briefly until such a line is
+ * written, unless the output is already behind.
+ */
 static void output_add(struct log_output *output, enum decree_log_level level, const char *line,
                        size_t size)
 {
@@ -253,7 +256,7 @@ static int output_start(struct log_output *output)
     int error;
 
     if (uv_mutex_init(&output->mutex) != 0 || uv_cond_init(&output->changed) != 0)
-        abort(); /* neither allocates on Linux */
+        abort(); /* Neither call can fail on Linux, where they allocate nothing. */
     output->waiting = output->queues[0];
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
@@ -341,7 +344,7 @@ void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_opti
     outputs->has_stderr = outputs->has_stderr || outputs->count == 0;
 }
 
-/* A thread that hangs keeps its place until the process ends. */
+/* If the thread hangs, its output is not freed before the process ends. */
 static void output_close(struct log_output *output)
 {
     uint64_t until_ns = uv_hrtime() + CLOSE_WAIT_NS;

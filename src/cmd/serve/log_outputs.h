@@ -14,11 +14,13 @@
 #include "logger_stderr.h"
 
 #define LOG_OUTPUTS_MAX 8u
-#define LOG_EVENT_FATAL "fatal" /* in JSON, its level is etcd's "fatal" */
+/* In JSON, this event gets etcd's level "fatal". */
+#define LOG_EVENT_FATAL "fatal"
 
 struct log_outputs_options {
-    const char *places;  /* with commas */
-    const char *program; /* for the journal; borrowed for ever */
+    const char *places; /* separated by commas */
+    /* This is the name in systemd's journal. It must live as long as the process. */
+    const char *program;
     enum decree_log_level level;
     enum log_format format;
     struct log_rotation rotation;
@@ -27,7 +29,7 @@ struct log_outputs_options {
 struct log_output;
 
 struct log_outputs {
-    struct logger logger; /* give this to others */
+    struct logger logger; /* The member logs to this. */
     enum log_format format;
     bool has_stderr;
     size_t count;

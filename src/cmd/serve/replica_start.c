@@ -12,7 +12,8 @@
 #include "start.h"
 #include "system_ports.h"
 
-#define STARTS_MAX 3u /* that leave the folder without data */
+/* The member tries at most this many starts that leave the folder without data. */
+#define STARTS_MAX 3u
 
 /* ---- flags ---- */
 
@@ -81,8 +82,9 @@ int replica_flags_read(struct serve_options *options, const struct serve_flags *
 
 enum replica_folder {
     FOLDER_EMPTY = 1,
-    FOLDER_RESTORED, /* it has a snapshot, and has never started */
-    FOLDER_USED      /* the start judges it; it erases one that a first start has left unfinished */
+    FOLDER_RESTORED, /* The folder has a snapshot, and its member has never started. */
+    /* The start judges such a folder, and erases one that a first start has left unfinished. */
+    FOLDER_USED
 };
 
 static enum replica_folder replica_look(const char *folder)
@@ -128,8 +130,11 @@ static int replica_await(const struct serve_options *options, enum replica_folde
     return error;
 }
 
-/* A restore that was told of members has fixed them and the token. If they are all replicas, these are founders like
- * any others, and *folder becomes USED. Otherwise replica 0 must begin alone. */
+/*
+ * A restore that was given a list of members has fixed them and the token. If they are all
+ * replicas, they are ordinary founders, and *folder becomes USED. Otherwise replica 0 must begin
+ * alone.
+ */
 static int replica_check_restore(struct serve_options *options, enum replica_folder *folder,
                                  char token[static SNAPSHOT_TOKEN_BYTES], char *error_text)
 {

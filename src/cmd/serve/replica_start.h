@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_start.h -- decree serve --auto-join: its flags, and the way from a folder without data to a member. */
+/* replica_start.h -- decree serve --auto-join: reads its flags, and makes a member of a folder
+ * without data.
+ */
 #ifndef DECREE_CMD_REPLICA_START_H
 #define DECREE_CMD_REPLICA_START_H
 
 #include "serve_flags.h"
 #include "serve_options.h"
 
-/* Sets replicas, cluster and self from options->settings, if these have --auto-join. INVALID: sentence has
- * SENTENCE_BYTES. */
+/*
+ * Sets replicas, cluster and self from options->settings, if these have --auto-join. Errors, with a
+ * sentence of SENTENCE_BYTES: INVALID.
+ */
 int replica_flags_read(struct serve_options *options, const struct serve_flags *flags,
                        char *sentence);
 
-/* As serve_run(). */
+/* Works like serve_run(), for a member with --auto-join. */
 int replica_serve(const struct serve_options *options, char *error_text);
 
 #endif

@@ -78,7 +78,7 @@ static int flag_key(unsigned flag)
     return letter != 0 && !flag_is_second(flag) ? letter : KEY_FIRST + (int)flag;
 }
 
-/* FLAG_COUNT: the key is one of argp's own. */
+/* Returns FLAG_COUNT if the key is one of argp's own. */
 static unsigned flag_of_key(int key)
 {
     unsigned flag = 0;
@@ -208,7 +208,10 @@ static error_t serve_parse_option(int key, char *argument, struct argp_state *st
     return 0;
 }
 
-/* "-name=n1" becomes "--name=n1" if there is a flag of that name. NULL: there is no memory. */
+/*
+ * Turns "-name=n1" into "--name=n1" if there is a flag of that name. Returns NULL when out of
+ * memory.
+ */
 static char *with_two_dashes(char *word)
 {
     char *longer;

@@ -24,7 +24,7 @@
 
 /* ---- names ---- */
 
-/* Empty if the flag has none. */
+/* Returns the name of the flag's environment variable, which is empty if it has none. */
 static struct flag_label flag_variable(unsigned flag)
 {
     const char *name = flag_is_own(flag) ? flag_row(flag)->variable : flag_name(flag);
@@ -92,7 +92,10 @@ static bool flag_parse_number(unsigned flag, const char *text, int64_t *ret_numb
     return go_number_parse(text, ret_number) || text_number_parse(text, ret_number);
 }
 
-/* Returns false if the text is not of the flag's kind. A time that is not zero stays so. */
+/*
+ * Returns false if the text is not of the flag's kind. A time that is not zero is never rounded to
+ * zero.
+ */
 static bool flag_parse(const struct serve_flags *flags, unsigned flag, const char *text,
                        int64_t *ret_number)
 {
@@ -132,7 +135,7 @@ int64_t setting_number(const struct serve_flags *flags, enum setting setting, in
     return otherwise;
 }
 
-/* choices: "a, b or c". */
+/* `choices` has the form "a, b or c". */
 static bool flag_is_choice(const char *choices, const char *text)
 {
     for (const char *at = choices; *at != '\0'; at += strspn(at, ", ")) {
@@ -209,14 +212,19 @@ static const char *flag_value_advice(unsigned flag, const char *value)
     return advice != NULL && access(value, F_OK) != 0 ? advice : NULL;
 }
 
-/* The bounds wait for serve_flags_read(), because another flag may override this one. */
+/*
+ * The bounds are checked later, in serve_flags_read(), because another flag may override this one.
+ */
 static int flag_check_etcds(const struct serve_flags *flags, unsigned flag, const char *value,
                             char *error_text)
 {
     const struct flag_row *row = flag_row(flag);
     const char *advice = flag_value_advice(flag, value);
 
-    /* Any text is a token, and the data of a cluster depend on it. */
+    /*
+     * The cluster token is exempt, because any text is a valid token, and existing data depend on
+     * it.
+     */
     if (advice != NULL && row != &flag_rows[SETTING(token)])
         return sentence_fail(error_text, DECREE_INVALID, "%s has %s", flag_label(flags, flag).text,
                              advice);

@@ -16,33 +16,40 @@
 #define FLAG_UNKNOWN_KEYS_MAX 32u
 
 struct serve_flags {
-    bool as_etcd;    /* started as etcd is, so that its defaults hold */
-    bool is_offline; /* a restore: no port is opened, so the flags for TLS and users are not read */
+    bool as_etcd; /* The program was started in place of etcd, so etcd's defaults apply. */
+    /* This is a restore. It opens no port, so the flags for TLS and users are not read. */
+    bool is_offline;
     const char *snapshot;           /* the argument of a restore */
     const char *values[FLAG_COUNT]; /* borrowed; NULL: not given */
     bool from_variable[FLAG_COUNT];
-    /* Not NULL: all flags with etcd's names are from this file, where a time may be a bare number of nanoseconds. */
+    /*
+     * If this path is not NULL, all flags with etcd's names come from that file, where a time may
+     * be a bare number of nanoseconds.
+     */
     const char *file;
-    char *file_text;                   /* has their values; serve_flags_release() frees it */
-    bool is_ignored[FLAG_COUNT];       /* it was on the command line, beside the file */
-    size_t repeated_lines[FLAG_COUNT]; /* where the file sets it again; 0: nowhere */
-    size_t unread_line;                /* where a later document begins; 0: nowhere */
-    size_t unknown_count;              /* keys of the file; the first ones are kept */
+    char *file_text; /* This holds the values from the file. serve_flags_release() frees it. */
+    bool is_ignored[FLAG_COUNT]; /* The flag was on the command line, but the file replaces it. */
+    size_t repeated_lines[FLAG_COUNT]; /* the line that sets the flag again; 0: none */
+    size_t unread_line;                /* the line where a second YAML document begins; 0: none */
+    size_t unknown_count; /* This counts the file's unknown keys. The first ones are kept below. */
     struct {
         char key[FLAG_LABEL_BYTES];
         size_t line;
     } unknown[FLAG_UNKNOWN_KEYS_MAX];
 };
 
-/* What the user has called a flag: "--data-dir" or "ETCD_DATA_DIR". */
+/* This is a flag's name as the user gave it: "--data-dir" or "ETCD_DATA_DIR". */
 struct flag_label {
     char text[FLAG_LABEL_BYTES];
 };
 
-/* Takes a flag's value; NULL is that of a switch without one. Errors: INVALID. */
+/* Sets a flag. `value` is NULL for a switch without a value. Errors: INVALID. */
 int serve_flags_set(struct serve_flags *flags, unsigned flag, const char *value, char *error_text);
 
-/* Takes the variables of flags that were not given; with_etcds: also those of etcd's names. Errors: INVALID. */
+/*
+ * Reads the environment variables of flags that were not given. With with_etcds, that includes
+ * those of etcd's names. Errors: INVALID.
+ */
 int serve_flags_set_from_environment(struct serve_flags *flags, bool with_etcds, char *error_text);
 
 /* Fills all fields. notes gets a warning for each setting that has another value than its flag says. Errors:
@@ -62,15 +69,18 @@ struct flag_label flag_label(const struct serve_flags *flags, unsigned flag);
 
 /* ---- one setting: the first of its flags that is given ---- */
 
-/* NULL: none is given. */
+/* Returns NULL if none of the setting's flags is given. */
 const char *setting_text(const struct serve_flags *flags, enum setting setting);
 bool setting_has_own(const struct serve_flags *flags, enum setting setting);
 
-/* Without a given flag, these two return its first name. */
+/* If none of the setting's flags is given, these two return its first one. */
 unsigned setting_flag(const struct serve_flags *flags, enum setting setting);
 struct flag_label setting_label(const struct serve_flags *flags, enum setting setting);
 
-/* A switch as 0 or 1, a number, or a time in milliseconds, before the row's bounds apply. */
+/*
+ * Returns a switch as 0 or 1, a number, or a time in milliseconds. The row's bounds are not applied
+ * yet.
+ */
 int64_t setting_number(const struct serve_flags *flags, enum setting setting, int64_t otherwise);
 
 /* Errors: INVALID, if the given value is beyond the row's bounds or choices. */

@@ -19,7 +19,8 @@ int serve_folder_inherit(struct serve_settings *settings, const struct serve_fla
     if (error == 0)
         error = serve_settings_read_inherited(settings, flags, sentence);
     options->logger = logger;
-    options->settings.force_new_cluster = false; /* the heirs have made the new cluster */
+    /* The hook `inherit` has already made the new cluster. */
+    options->settings.force_new_cluster = false;
     return error;
 }
 

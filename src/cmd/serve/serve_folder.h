@@ -5,12 +5,18 @@
 
 #include "serve_settings.h"
 
-/* If the folder awaits its inheritance, takes that, and reads the settings again. The options must have their logger. Errors, with a
- * sentence of SENTENCE_BYTES: as the hook `inherit` of command_feature.h. */
+/*
+ * If the folder has data of etcd from which no member has started, this takes them over and reads
+ * the settings again. The options must have their logger. Errors, with a sentence of
+ * SENTENCE_BYTES: as the hook `inherit` of command_feature.h.
+ */
 int serve_folder_inherit(struct serve_settings *settings, const struct serve_flags *flags,
                          char *sentence);
 
-/* Calls run, which is serve_run() or like it, between the last steps on the folder. */
+/*
+ * Finishes preparing the folder, calls `run`, and cleans up afterwards. `run` is serve_run() or
+ * works like it.
+ */
 int serve_folder_run(struct serve_settings *settings,
                      int (*run)(const struct serve_options *options, char *sentence),
                      char *sentence);

@@ -11,7 +11,7 @@
 #include "replica_start.h"
 #include "srv_members.h"
 
-/* A list of the flags that cannot be used is an error only if the plan needs it. */
+/* A list of members in the flags that cannot be used is an error only if the plan needs it. */
 struct list_faults {
     int listed, alone;
     char listed_text[SENTENCE_BYTES], alone_text[SENTENCE_BYTES];
@@ -32,7 +32,7 @@ int serve_read_urls(struct reading *reading, enum setting setting,
 
 /* ---- the flags ---- */
 
-/* A cluster of this member alone, where nothing else was said. */
+/* Makes a cluster of this member alone, which is the default if no flag lists members. */
 static int read_alone(const struct reading *reading, struct cluster_spec *cluster, char *sentence)
 {
     const char *name = reading->values->name == NULL ? NAME_DEFAULT : reading->values->name;

@@ -17,7 +17,7 @@ struct reading {
     struct serve_options *options;
     struct settings *values;
     char *sentence;
-    bool has_inherited;      /* in this process */
+    bool has_inherited;      /* This process has taken over the data of etcd. */
     bool prefers_advertised; /* the list may have an earlier address of this member */
 };
 

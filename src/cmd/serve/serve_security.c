@@ -86,7 +86,10 @@ static bool is_alone_on_loopback(const struct serve_options *options)
              listen_address_is_loopback(known.cluster.members[0].host)));
 }
 
-/* No peer needs the certificate of a member that is alone. Its peer port still demands TLS. */
+/*
+ * Returns true if the member is the only one. No peer then needs its certificate, but its peer port
+ * still demands TLS.
+ */
 static bool is_alone(const struct serve_options *options)
 {
     struct folder_members known;
@@ -96,8 +99,11 @@ static bool is_alone(const struct serve_options *options)
     return !options->join && options->replicas.count == 0 && options->cluster.count == 1;
 }
 
-/* A side can do without its files only if that opens no port to others: all its addresses to listen on have http://, and
- * so admit plaintext anyway. Without such an address the peer port demands TLS, so then it must be on loopback. */
+/*
+ * The client side or the peer side can start without its TLS files only if that exposes no port.
+ * This is so if all its listening addresses have http://, because they admit plaintext anyway.
+ * Without such an address the peer port demands TLS, so it must then be on loopback.
+ */
 static void find_spare_sides(struct serve_options *options, const struct serve_flags *flags)
 {
     const struct settings *given = &options->settings;
@@ -129,7 +135,7 @@ static void add_auto_host(char *hosts, const char *host)
         (void)snprintf(hosts + size, SECURITY_HOSTS_BYTES - size, "%s", entry + 1);
 }
 
-/* The names of this member, for self-signed certificates. */
+/* Lists the host names of this member, for self-signed certificates. */
 static const char *list_auto_hosts(char *hosts, const struct serve_options *options)
 {
     const struct serve_addresses *lists[] = {&options->clients, &options->metrics,
@@ -167,7 +173,10 @@ int serve_security_read(struct serve_security *security, struct serve_options *o
     find_spare_sides(options, flags);
     tls->peers.opens_expired = serve_tls_is_on(&tls->peers) && !tls->peers_are_spare &&
                                is_alone(options);
-    /* As in etcd: DNS has named the hosts, so a certificate of a public CA for one of them proves nothing. */
+    /*
+     * As in etcd, the certificate must be for the domain. The host names came from DNS, so a public
+     * CA's certificate for one of them proves nothing.
+     */
     if (tls->peers.ca_file == NULL)
         tls->peers.server_name = security->discovered_domain;
     tls->clients.auto_hosts = tls->peers.auto_hosts = list_auto_hosts(security->auto_hosts,

@@ -8,14 +8,18 @@
 
 #define SECURITY_HOSTS_BYTES ((3 * SERVE_ADDRESSES_MAX + 2) * CLUSTER_HOST_BYTES)
 
-struct serve_security {       /* the texts that the options borrow */
-    const char *fixtures_dir; /* self-signed certificates are below it; the owner sets it */
+struct serve_security {       /* This holds the texts that the options borrow. */
+    const char *fixtures_dir; /* The owner sets this. Self-signed certificates are kept below it. */
     struct tls_paths client_paths, peer_paths;
-    const char *discovered_domain; /* the caller sets it if this start has the members from there */
+    /* The caller sets this if the members of this start come from SRV records of that domain. */
+    const char *discovered_domain;
     char auto_hosts[SECURITY_HOSTS_BYTES];
 };
 
-/* options has its settings, addresses, members and data folder already. Errors: INVALID. */
+/*
+ * The options must already have their settings, addresses, members and data folder. Errors:
+ * INVALID.
+ */
 int serve_security_read(struct serve_security *security, struct serve_options *options,
                         const struct serve_flags *flags, char *error_text);
 

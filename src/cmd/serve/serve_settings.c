@@ -39,7 +39,10 @@ static int check_name(struct reading *reading)
                          LABEL(reading, name), name);
 }
 
-/* The members find each other by --initial-cluster; what is advertised should be the same. */
+/*
+ * The members find each other by --initial-cluster, so the advertised URLs should be the same as
+ * those there.
+ */
 static int read_advertised_peers(struct reading *reading)
 {
     struct cluster_member *self;
@@ -106,8 +109,10 @@ static int listener_rank(const struct serve_address *address, const struct clust
     return (is_loopback ? 0 : 2) + (address->port == self->port ? 1 : 0);
 }
 
-/* Moves the address that connections to self most likely reach from all to chosen. The start fails only for that one,
- * and it decides whether members may come without TLS. */
+/*
+ * Moves the address that the peers most likely connect to from `all` to `chosen`. Only a failure to
+ * listen there fails the start, and that address decides whether members may connect without TLS.
+ */
 static void listener_choose(struct serve_addresses *all, const struct cluster_member *self,
                             struct serve_addresses *chosen)
 {
@@ -210,7 +215,10 @@ static int read_advertised_clients(struct reading *reading)
     return 0;
 }
 
-/* Earlier releases have made data under the variable with its quotes and blanks, and these data stay in use. */
+/*
+ * Earlier releases took the variable with its quotes and blanks. If the folder was made with that
+ * token, it stays in use.
+ */
 static int read_token(struct reading *reading)
 {
     bool is_variable = reading->flags->from_variable[setting_flag(reading->flags, SETTING(token))];
@@ -226,7 +234,10 @@ static int read_token(struct reading *reading)
     return 0;
 }
 
-/* Self-signed certificates are where etcd has them, but those of an etcd stay as they are. */
+/*
+ * Self-signed certificates are kept where etcd keeps them, but those that an etcd has made are not
+ * touched.
+ */
 static int read_data(struct reading *reading)
 {
     struct serve_settings *settings = reading->settings;
@@ -266,7 +277,10 @@ static int read_hosts(struct reading *reading)
 
 /* ---- how ---- */
 
-/* gate: NAME=BOOL, with blanks around both; it is cut up. Returns false if one of the two gates has no such value. */
+/*
+ * `gate` is NAME=BOOL, perhaps with blanks, and is modified. Returns false if one of the two known
+ * feature gates has no such value.
+ */
 static bool read_gate(struct reading *reading, char *gate)
 {
     char *rest;
@@ -376,7 +390,10 @@ static int read_memory_limit(struct reading *reading)
     return 0;
 }
 
-/* Polling would use up a small quota, and the kernel would then stop the member until the next period. */
+/*
+ * Busy polling is off by default with less than two CPUs. It would use up a small quota, and the
+ * kernel would then stop the member until the next period.
+ */
 static int read_spin(struct reading *reading)
 {
     if (!HAS_OWN(reading, spin_us) &&
@@ -396,7 +413,7 @@ static int read_level(struct reading *reading)
     for (size_t i = 0; given[i] != '\0' && i < sizeof(lower) - 1; i++)
         lower[i] = (char)tolower((unsigned char)given[i]);
     if (strcmp(level, "panic") == 0 || strcmp(level, "dpanic") == 0 || strcmp(level, "fatal") == 0)
-        level = "error"; /* nothing is worse in decree */
+        level = "error"; /* decree has no level above error */
     reading->settings->level = log_level_find(level);
     if (reading->settings->level == 0)
         return sentence_fail(reading->sentence, DECREE_INVALID,
@@ -431,9 +448,9 @@ static int read_rotation(struct reading *reading)
     return 0;
 }
 
-/* A step may need those before it. */
+/* The order matters, because a step may need the results of those before it. */
 static int (*const STEPS[])(struct reading *) = {
-    read_format, /* first, for the errors of the others */
+    read_format, /* This is first, because it sets the format of the other steps' errors. */
     read_level,
     read_rotation,
     check_name,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_settings.h -- from the flags to what serve.h wants to know: the settings, and what follows from several of
- * them and from the data folder. */
+/* serve_settings.h -- turns the flags into the options of serve.h. These are the settings, and all
+ * that follows from several of them and from the data folder.
+ */
 #ifndef DECREE_CMD_SERVE_SETTINGS_H
 #define DECREE_CMD_SERVE_SETTINGS_H
 
@@ -14,27 +15,37 @@
 #include "snapshot_file.h"
 
 struct serve_settings {
-    struct serve_options options; /* all but its logger; borrows from the rest */
+    /* This is complete except for its logger, and points into the other fields. */
+    struct serve_options options;
     struct serve_security security;
     enum decree_log_level level;
     enum log_format format;
     struct log_rotation rotation;
-    bool advertised_otherwise; /* --initial-advertise-peer-urls is not what --initial-cluster has */
-    const char
-        *adjustments[SETTING_COUNT]; /* why a flag has another effect than it says, or NULL */
+    /* --initial-advertise-peer-urls differs from this member's entry in --initial-cluster. */
+    bool advertised_otherwise;
+    /* Each says why a flag has another effect than the user asked for, or is NULL. */
+    const char *adjustments[SETTING_COUNT];
     char failpoints_host[CLUSTER_HOST_BYTES], log_host[CLUSTER_HOST_BYTES];
-    char restored_token[SNAPSHOT_TOKEN_BYTES]; /* empty: the flags decide */
-    char data_dir[CLUSTER_NAME_BYTES + 8];     /* if it follows from the name */
+    /* This is the cluster token of a restored folder. If it is empty, the flags decide. */
+    char restored_token[SNAPSHOT_TOKEN_BYTES];
+    /* This is used if the folder's name is derived from the member's. */
+    char data_dir[CLUSTER_NAME_BYTES + 8];
     struct folder_layout layout;
-    bool restored_serves_alone; /* although its flags list other members */
+    /* The restored member serves alone, although its flags list other members. */
+    bool restored_serves_alone;
     char client_urls[SERVE_URLS_BYTES];
 };
 
-/* Borrows from flags. A decree_error: sentence, of SENTENCE_BYTES, says what is wrong. */
+/*
+ * The settings borrow from `flags`. Returns 0, or a decree_error with a sentence of SENTENCE_BYTES.
+ */
 int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
                         char *sentence);
 
-/* For a folder that awaits its inheritance, the settings have this member alone. This reads them again when the heirs have agreed. */
+/*
+ * Before etcd's data are taken over, the settings have only this member. This reads them again when
+ * all members have agreed on the new cluster.
+ */
 int serve_settings_read_inherited(struct serve_settings *ret_settings,
                                   const struct serve_flags *flags, char *sentence);
 

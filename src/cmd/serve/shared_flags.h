@@ -8,7 +8,7 @@
 
 #define SHARED_FLAGS_BYTES 2560u
 
-/* Writes them for a shell, each after a space. text holds SHARED_FLAGS_BYTES. */
+/* Writes the flags, quoted for a shell and each after a space. `text` needs SHARED_FLAGS_BYTES. */
 void shared_flags_write(const struct serve_options *options, const struct serve_flags *flags,
                         char *text);
 

@@ -18,7 +18,7 @@ struct tls_paths {
 
 struct tls_flags {
     const struct serve_flags *given;
-    const struct settings *settings; /* read from these */
+    const struct settings *settings; /* These were read from `given`. */
     const char *data_dir;
 };
 

@@ -29,18 +29,21 @@
 struct sim_totals {
     uint64_t runs, failures, events, operations, acknowledged, slots, crashes, leaders, virtual_ns,
         digest;
-    uint64_t versions, ballots, longest_wait_ns, longest_gap_ns, retry_ns; /* of registers */
+    /* These are for runs with registers. */
+    uint64_t versions, ballots, longest_wait_ns, longest_gap_ns, retry_ns;
     struct sim_member_counts members;
-    struct verdict verdict; /* of the last run */
+    struct verdict verdict; /* the verdict of the last run */
     double begun_s, shown_s;
 };
 
-/* The run at hand; for the signal handler too. */
+/* This command replays the current run. The signal handler reads it too. */
 static char replay[sizeof(SIM_COMMAND) + SIM_CHOICE_TEXT_BYTES] = SIM_COMMAND;
 static char *const replay_options = replay + sizeof(SIM_COMMAND) - 1;
 static bool opens_in_lab;
-static char fatal_json
-    [160]; /* the object of a fatal signal, up to its checker's name; empty without --json */
+/*
+ * This is the JSON object for a fatal signal, up to its checker's name. It is empty without --json.
+ */
+static char fatal_json[160];
 static const struct sim_arguments *running_arguments;
 static const struct sim_svg *running_svg; /* NULL between runs, and without --svg */
 
@@ -67,7 +70,7 @@ static void write_unbuffered(const char *text)
     (void)ignored;
 }
 
-/* The commands that show the run again. */
+/* Prints the commands that show the run again. */
 static void write_commands(void)
 {
     write_unbuffered("  replay:   ");
@@ -149,7 +152,7 @@ static void show_progress(struct sim_totals *totals, uint64_t all)
             totals->runs, all, rate, (double)(all - totals->runs) / rate);
 }
 
-/* What the run is to be like; ends the program when that cannot be. */
+/* Computes the options of the run, and ends the program if they contradict each other. */
 static void choose_options(const struct sim_arguments *arguments,
                            const struct sim_scenario *scenario, uint64_t seed,
                            struct sim_options *ret_options)
@@ -215,7 +218,7 @@ static void catch_fatal_signal(int number)
     (void)sigaction(number, &action, NULL);
 }
 
-/* False: it failed. */
+/* Returns false if the run has failed. */
 static bool run_one(const struct sim_arguments *arguments, const struct sim_scenario *scenario,
                     uint64_t seed, struct sim_totals *totals)
 {
@@ -250,7 +253,7 @@ static bool run_one(const struct sim_arguments *arguments, const struct sim_scen
     return false;
 }
 
-/* The end of the summary line. */
+/* Prints the end of the summary line. */
 static void print_members_and_digest(const struct sim_totals *totals)
 {
     const struct sim_member_counts *counts = &totals->members;

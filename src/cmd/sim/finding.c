@@ -56,7 +56,7 @@ void finding_write(const struct finding *finding, FILE *out)
                   finding->version, finding->options, finding->checker, finding->because);
 }
 
-/* Returns NULL, or the problem of the line. A NULL name ends the fields. */
+/* Returns NULL, or the problem of the line. The array of fields ends with a NULL name. */
 static const char *finding_read_line(const struct finding_field *field, char *line)
 {
     char *value;
@@ -114,7 +114,7 @@ static int finding_read_fields(struct finding *finding, const char *path, char *
     return 0;
 }
 
-/* Fills words, which NULL ends. Returns NULL, or the problem. */
+/* Fills `words`, and ends it with NULL. Returns NULL, or the problem. */
 static const char *finding_split_options(char *text, char **words)
 {
     bool has_seed = false;

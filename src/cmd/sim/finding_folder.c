@@ -76,7 +76,7 @@ static unsigned folder_short_hash(const char *text)
     return (unsigned)(checksum(text, strlen(text), 0) & 0xffffff);
 }
 
-/* The beginning of the names, up to the seed. */
+/* Writes the part of a finding's file name that comes before the seed. */
 static void folder_name_group(const struct finding *finding, char group[GROUP_BYTES])
 {
     if (strcmp(finding->checker, FINDING_ASSERTION) == 0)

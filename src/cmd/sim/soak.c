@@ -20,14 +20,15 @@
 #include "soak_worker.h"
 
 #define SOAK_POLL_MS 250
-#define SOAK_GRACE_NS (2 * SIM_SECOND) /* after a signal, for the runs at hand */
+/* After a signal, the current runs get this long to finish. */
+#define SOAK_GRACE_NS (2 * SIM_SECOND)
 
 struct soak {
     const struct soak_plan *plan;
     struct soak_report report;
     struct soak_worker workers[SOAK_JOBS_MAX];
     uint64_t next_seed, begun_ns;
-    uint64_t abandon_at_ns; /* since the beginning */
+    uint64_t abandon_at_ns; /* This time counts from the beginning of the soak. */
     enum soak_end end;      /* 0 while seeds are handed out */
     int signals;
 };

@@ -13,7 +13,10 @@
 #include "sim_arguments.h"
 
 #define CPU_LIMIT_DEFAULT_NS (60 * SIM_SECOND)
-/* Above the seeds that people type, and exact in the numbers of any JSON reader. */
+/*
+ * Random seeds lie above those that people type, and are small enough to be exact in any JSON
+ * reader.
+ */
 #define RANDOM_SEED_MIN UINT64_C(1000000000000)
 #define RANDOM_SEEDS UINT64_C(999000000000000)
 

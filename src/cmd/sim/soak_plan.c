@@ -93,7 +93,7 @@ unsigned soak_plan_next_kind(const struct soak_plan *plan, uint64_t seed, unsign
     return 0;
 }
 
-/* The scenario of the registers counts as the one behind the table. */
+/* The scenario of the registers is not in the table, and gets the index after its end. */
 static void soak_draw_scenario(struct sim_choice *choice, struct prng *prng)
 {
     uint64_t count = 0, index;
@@ -105,7 +105,7 @@ static void soak_draw_scenario(struct sim_choice *choice, struct prng *prng)
     choice->scenario = index == count ? sim_register_scenario()->name : sim_scenarios()[index].name;
 }
 
-/* A knob of the command line stays. */
+/* Sets the knob, unless the command line has set it. */
 static void soak_add_knob(struct sim_choice *choice, const char *name, uint64_t number,
                           const char *unit)
 {
@@ -116,8 +116,11 @@ static void soak_add_knob(struct sim_choice *choice, const char *name, uint64_t 
         (void)sim_override(&choice->overrides, sim_knob_index(name), text);
 }
 
-/* A server reuses segments and sends streams, but only the seeds of --etcd draw these knobs. Streams need a roster, so they give way
- * to knobs of the command line. */
+/*
+ * A server reuses segments and sends streams, but only the seeds of --etcd draw these knobs, so a
+ * soak adds them. Streams need a roster, so they are left out if the command line has set `roster`
+ * or `members`.
+ */
 static void soak_draw_storage(struct sim_choice *choice)
 {
     struct prng prng;

@@ -1,33 +1,34 @@
 /* SPDX-License-Identifier: MIT */
 /* soak_plan.h -- the runs of a soak: each seed of a range runs once in each selected kind.
  *
- * Scenarios and the other wires are several times slower. Beside the log, the registers or etcd, they run
- * only for the multiples of SOAK_RARE_STEP. The runs of a seed depend on nothing but the seed and the options,
- * so a range that is continued in parts has the same runs.
+ * Scenarios and the other wires are several times slower. If the log, the registers or etcd are
+ * selected too, these kinds run only for the multiples of SOAK_RARE_STEP. The runs of a seed depend
+ * on nothing but the seed and the options, so a range that is continued in parts has the same runs.
  */
 #ifndef DECREE_CMD_SOAK_PLAN_H
 #define DECREE_CMD_SOAK_PLAN_H
 
 #include "sim_choice.h"
 
-/* Odd, because damaged_records uses each bit of its seed. */
+/* The step is odd, because the scenario damaged_records uses each bit of its seed. */
 #define SOAK_RARE_STEP 17u
-/* The seed after it still fits into a signed number of JSON. */
+/* The seed after this one still fits into a signed number of JSON. */
 #define SOAK_SEED_MAX ((uint64_t)INT64_MAX - 1)
-#define SOAK_JOBS_MAX 480u /* with two descriptors each, below the usual limit */
+/* Each job needs two descriptors, and all must stay below the usual limit of 1,024. */
+#define SOAK_JOBS_MAX 480u
 
 enum soak_kind { SOAK_LOG = 1, SOAK_REGISTERS, SOAK_ETCD, SOAK_WIRES, SOAK_SCENARIOS };
 
 #define SOAK_KINDS_END (SOAK_SCENARIOS + 1u)
 
 struct soak_plan {
-    struct sim_choice choice; /* the knobs; its seed is not used */
-    unsigned kinds;           /* bit 1 << kind for each */
+    struct sim_choice choice; /* This has the knobs. Its seed is not used. */
+    unsigned kinds;           /* has the bit 1 << kind for each selected kind */
     uint64_t first, last;     /* last is SOAK_SEED_MAX without a limit */
     uint64_t duration_ns;     /* 0: no limit */
-    uint64_t cpu_limit_ns;    /* of one run */
+    uint64_t cpu_limit_ns;    /* the limit for one run */
     unsigned jobs;
-    const char *folder; /* of the findings */
+    const char *folder; /* where the findings are kept */
 };
 
 const char *soak_kind_name(unsigned kind);
@@ -44,7 +45,10 @@ unsigned soak_kinds_default(const struct sim_choice *choice);
 /* Returns the distance between the seeds of a kind, or 0 if it is not selected. */
 unsigned soak_plan_step(const struct soak_plan *plan, unsigned kind);
 
-/* Returns the seed's next kind after this one, which is 0 at first. Returns 0 after the last. */
+/*
+ * Returns the seed's next kind after `kind`, which is 0 in the first call. Returns 0 after the
+ * last.
+ */
 unsigned soak_plan_next_kind(const struct soak_plan *plan, uint64_t seed, unsigned kind);
 
 struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, unsigned kind);

@@ -14,7 +14,7 @@ struct soak_report {
 
     /* The soak keeps these up to date. */
     uint64_t passed_ns;
-    uint64_t covered_end; /* all seeds from the first up to this one, without it, are finished */
+    uint64_t covered_end; /* All seeds from the first one to just before this one are finished. */
     uint64_t runs[SOAK_KINDS_END], skipped[SOAK_KINDS_END];
 
     uint64_t findings, kept;

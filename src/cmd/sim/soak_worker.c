@@ -20,7 +20,7 @@
 
 #define ERRORS_BYTES 4096u
 
-/* Both ends are the same program, so the structs are the format. */
+/* Both ends are the same program, so the structs can be sent as they are. */
 struct worker_request {
     uint64_t seed, kind;
 };

@@ -15,18 +15,18 @@
 #include "soak_plan.h"
 
 struct soak_worker {
-    pid_t pid;  /* 0: no process, and no descriptors */
+    pid_t pid;  /* If this is 0, there is no process, and no descriptor is open. */
     int socket; /* readable when the run has ended */
-    int errors; /* a file in memory: the stderr of the run */
+    int errors; /* This file in memory receives the run's stderr. */
     uint64_t seed;
-    unsigned kind;   /* of the run at hand; 0: none */
-    bool was_killed; /* in that run */
+    unsigned kind;   /* the kind of the current run; 0: none */
+    bool was_killed; /* The process has already been killed once in this run. */
 };
 
 enum soak_outcome {
     SOAK_RUN_PASSED = 1,
     SOAK_RUN_FAILED,
-    SOAK_RUN_KILLED /* from outside; the run is to be repeated */
+    SOAK_RUN_KILLED /* The process was killed from outside, so the run must be repeated. */
 };
 
 /* Begins the run of the worker's seed and kind, which must be possible. Starts a process if necessary, which

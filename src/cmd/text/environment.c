@@ -17,7 +17,10 @@ struct environment_copy {
     char text[];
 };
 
-/* Keeps one copy of each text. Aborts without memory, because NULL would turn a setting off unnoticed. */
+/*
+ * Keeps one copy of each text. Aborts when out of memory, because NULL would turn a setting off
+ * unnoticed.
+ */
 static const char *environment_keep(const char *text, size_t size)
 {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* environment.h -- variables as the author of an environment file meant them.
+/* environment.h -- reads environment variables, and removes syntax that is left over from an
+ * environment file.
  *
  * Programs that read such a file pass parts of its syntax on: `source` keeps the CR of a line end, `docker
  * --env-file` keeps quotes and blanks, systemd keeps a comment behind a value, and `env $(cat FILE)` keeps a byte
@@ -15,7 +16,10 @@
  * A path that exists stays as it is. */
 const char *environment_setting(const char *name);
 
-/* For passwords and keys, where blanks and quotes may be meant: removes only a final CR. NULL as above. */
+/*
+ * Returns the value without a final CR, or NULL if it is unset or empty. This is for passwords and
+ * keys, where blanks and quotes may be intended.
+ */
 const char *environment_literal(const char *name);
 
 /* Returns the name in an entry of environ, without blanks and marks around it. */

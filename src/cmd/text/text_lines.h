@@ -10,16 +10,17 @@ struct text_lines {
     /* The caller sets these, and leaves the others zero. */
     int descriptor;
     size_t line_bytes_max;
-    bool (*wait)(void *context,
-                 int descriptor); /* optional, before each read; false ends the input */
+    /* This is optional, and is called before each read. If it returns false, the input ends. */
+    bool (*wait)(void *context, int descriptor);
     void *context;
 
-    unsigned number;   /* of the last line, or of the line with the problem */
+    unsigned number;   /* the number of the last line, or of the one with the problem */
     char problem[160]; /* empty if there is none */
 
     struct text_decoder decoder;
     struct byte_buffer text;
-    size_t begin, searched; /* offsets in text: of the next line, and of the search for its end */
+    /* These are the offsets in `text` of the next line, and of the search for its end. */
+    size_t begin, searched;
     bool has_ended;
 };
 

@@ -7,8 +7,9 @@
 
 struct text_lookalike {
     const char *bytes;
-    char plain;         /* the ASCII character that it resembles; a space if it is invisible */
-    const char *advice; /* continues "the line has ": its name, and the remedy */
+    char plain; /* the ASCII character that it resembles; a space if it is invisible */
+    /* This completes "the line has " with the character's name and the remedy. */
+    const char *advice;
 };
 
 /* Returns the lookalike at the start of the text, or NULL. */

@@ -34,7 +34,7 @@
 
 /* ---- the user's program ---- */
 
-/* The user's program that `decree watch` runs for each event.
+/* `decree watch` can run a program of the user for each event.
  *
  * The program finds the event in its environment, quoted as etcdctl does it: ETCD_WATCH_REVISION (of the
  * answer), ETCD_WATCH_EVENT_TYPE ("PUT" or "DELETE"), ETCD_WATCH_KEY and ETCD_WATCH_VALUE.
@@ -42,7 +42,6 @@
 
 #define VARIABLES 4u
 
-/* "PUT" or "DELETE". */
 static const char *watch_event_type(const Mvccpb__Event *event)
 {
     return event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE ? "DELETE" : "PUT";
@@ -136,18 +135,19 @@ static int watch_program_run(char **program, const Mvccpb__Event *event, int64_t
 
 /* ---- one watch ---- */
 
-/* One watch of `decree watch`, and what is done with its events: they are printed, and
- * a command is run for each.
+/*
+ * A task is one watch of `decree watch`. It prints its events, and may run a program for each.
  *
- * Several may be at work, each in a thread of its own with a client of its own; what they print does
- * not mix. */
+ * Several tasks may run at once, each with its own thread and client. Their output does not mix.
+ */
 
 struct watch_task {
     struct client_settings settings;
     struct range_arguments range;
     int64_t revision;
     bool prev_kv, progress_notify, no_put, no_delete, interactive;
-    char **program; /* what to run for each event, ending with NULL; or NULL */
+    /* This is the program to run for each event, as an argv that ends with NULL. It may be NULL. */
+    char **program;
 };
 
 /* ---- options ---- */
@@ -243,8 +243,11 @@ static error_t watch_parse_option(int key, char *argument, struct argp_state *st
     }
 }
 
-/* Reads the words; a command's words begin behind the first "--", which is overwritten. After bad
- * ones the process ends, as argp does. line is 0 for the command line. */
+/*
+ * Parses the words of a watch. The program's words begin after the first "--", which is
+ * overwritten. The process exits after a mistake, as usual with argp. `line` is 0 for the command
+ * line.
+ */
 static void watch_task_parse(struct watch_task *task, unsigned line, int argc, char **argv)
 {
     static const struct argp_child children[] = {
@@ -303,7 +306,7 @@ struct notice {
 struct work {
     const struct watch_task *task;
     struct client *client;
-    int status; /* of what was printed and run */
+    int status; /* the exit status from printing and from the program */
     bool is_canceled;
     struct notice notices[NOTICES_MAX];
 };
@@ -359,7 +362,7 @@ static void on_moved(void *context)
         fprintf(stderr, "decree watch: %s; the watch continues at the next server\n", text);
 }
 
-/* Watches until the watch ends; the exit status. */
+/* Watches until the watch ends, and returns the exit status. */
 static int watch_task_run(const struct watch_task *task, struct client *client)
 {
     struct work work = {.task = task, .client = client};
@@ -398,7 +401,7 @@ static int watch_task_run(const struct watch_task *task, struct client *client)
  *
  * line_words.h defines the quotes. Empty lines, and lines that begin with #, are skipped.
  *
- * Each watch has a thread. A line and what was made of it live as long as the process. */
+ * Each watch has a thread. A line and its task live as long as the process. */
 
 #define WATCHES_MAX 1024u
 #define LINE_BYTES_MAX ((size_t)8 * 1024 * 1024)
@@ -515,8 +518,10 @@ static int wait_for_all(struct lines *lines)
     return worst;
 }
 
-/* Begins a watch for each line of stdin, and waits until all have ended: the worst of their exit statuses.
- * The settings stand for each line that does not say otherwise. */
+/*
+ * Begins a watch for each line of stdin, and waits until all have ended. Returns the worst of their
+ * exit statuses. The settings are the defaults for each line.
+ */
 static int watch_lines_run(const struct client_settings *settings)
 {
     static struct lines lines;
