@@ -16,8 +16,11 @@ struct sim_choice {
     bool calm, registers, etcd;
 };
 
-/* Reads untrusted words, which NULL ends: --seed, --scenario, --calm, --registers, --etcd and knobs. A
- * value is the next word, or follows "=". Returns NULL, or the first option that is wrong. */
+/*
+ * Reads a NULL-terminated list of untrusted words: --seed, --scenario, --calm, --registers, --etcd
+ * and knobs. A value is the next word, or follows "=". Returns NULL, or the first option that is
+ * wrong.
+ */
 const char *sim_choice_parse(struct sim_choice *choice, char *const *words);
 
 /* Writes those words, with spaces between them. */

@@ -13,13 +13,14 @@
 #include "sim_scenario_inside.h"
 
 #define RECORDS 6u
-#define TOKEN UINT64_C(0x7265636f72640000) /* plus its number: the value of a record */
+/* The value of a record is this plus its number. */
+#define TOKEN UINT64_C(0x7265636f72640000)
 #define LIMIT_ELECTIONS 10u
 
 struct trial {
     struct sim_run *run;
-    unsigned open; /* requests */
-    unsigned lost; /* records that are whole nowhere, as a set */
+    unsigned open; /* the number of open requests */
+    unsigned lost; /* the set of the records that are damaged at all nodes */
     uint64_t damaged_nodes;
 };
 

@@ -21,7 +21,7 @@ void scenario_prepare_small_packets(struct sim_options *options)
     options->value_bytes = 20 * PACKET_BYTES_MAX;
 }
 
-/* size_max 0 mends the links. */
+/* A size_max of 0 removes the limit. */
 static void limit_packets(struct sim_run *run, unsigned node, enum direction direction,
                           uint32_t size_max)
 {

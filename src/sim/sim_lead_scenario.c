@@ -14,7 +14,7 @@ void scenario_prepare_two_sites(struct sim_options *options)
     options->ranks = 1;
 }
 
-/* Runs for so many election timeouts at most. */
+/* Runs until the set has this leader, but for at most this many election timeouts. */
 static void script_await_leader(struct sim_run *run, unsigned set, unsigned leader,
                                 unsigned elections, const char *expected)
 {
@@ -34,7 +34,7 @@ static void script_begin(struct sim_run *run, unsigned set)
     script_await_leader(run, set, 1, 6, "that the first site leads");
 }
 
-/* Nobody begins to lead in that time, not even the same node anew. */
+/* Expects that no node begins to lead in this time, not even the same one in a new ballot. */
 static void script_expect_calm(struct sim_run *run, unsigned elections, const char *expected)
 {
     uint64_t adopted = run->cluster.ballots.adopted;

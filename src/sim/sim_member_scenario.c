@@ -8,7 +8,8 @@
 #include "sim_scenario_inside.h"
 
 #define LIMIT_ELECTIONS 20u
-#define SMALL_PACKET_BYTES 120u /* enough for the messages of registers, but not for a roster */
+/* Packets of this size are enough for the messages of registers, but not for a roster. */
+#define SMALL_PACKET_BYTES 120u
 #define NODE(id) (1u << (id))
 #define FIRST_THREE (NODE(1) | NODE(2) | NODE(3))
 
@@ -36,7 +37,7 @@ static uint64_t script_limit(const struct sim_run *run)
     return LIMIT_ELECTIONS * run->options.election;
 }
 
-/* The nodes of the set serve all clients under one leader. The clients go on. */
+/* Runs until the nodes of the set serve all clients under one leader. The clients keep working. */
 static void script_serve(struct sim_run *run, unsigned set)
 {
     workload_start(&run->workload, set);

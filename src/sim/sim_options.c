@@ -18,12 +18,15 @@
 #include "sim_wire.h"
 #include "world.h"
 
-#define KNOB_VALUE_MAX 1e18 /* sums of a few values fit into 64 bits */
+/* With this limit, sums of a few values fit into 64 bits. */
+#define KNOB_VALUE_MAX 1e18
 #define MS SIM_MILLISECOND
-#define SEGMENT_VALUES 4u /* with --etcd, a segment has the size of so many of the largest values */
+/* With --etcd, a segment has room for this many of the largest values. */
+#define SEGMENT_VALUES 4u
 #define ETCD_KEYS_MAX 99u
 #define ETCD_KEY_BYTES_MAX 40u
-#define ETCD_VALUE_BYTES_MIN 1024u /* for the largest txn of the clients */
+/* The largest txn of the clients needs this many bytes. */
+#define ETCD_VALUE_BYTES_MIN 1024u
 
 static const struct sim_knob knobs[] = {
 #define SIM_KNOB_ROW(name, unit, text) \
@@ -164,7 +167,7 @@ void sim_options_calm(struct sim_options *ret_options, uint64_t seed)
     };
 }
 
-/* One fault of a seed: with even chances not at all, else in the range. */
+/* Draws the strength of one fault. It is 0 for half of the seeds, and otherwise in the range. */
 static uint64_t choose_fault(struct prng *prng, uint64_t low, uint64_t high)
 {
     bool on = prng_below(prng, 2) == 0;
@@ -300,7 +303,7 @@ static void choose_medium(struct sim_options *options)
         options->thread_delay = random_magnitude(&prng, SIM_MICROSECOND, options->sync_time);
 }
 
-/* With a generator of its own, so that the other knobs of a seed do not depend on it. */
+/* This has its own generator, so that the other knobs of a seed do not depend on it. */
 static void choose_memory(struct sim_options *options, uint64_t seed)
 {
     struct prng prng;

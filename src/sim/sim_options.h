@@ -2,7 +2,7 @@
 /* sim_options.h -- every knob of a run, in one table: what a seed draws and what the command line
  * overrides.
  *
- * A seed turns on a random part of the faults, each as hard as it likes: with everything on at
+ * A seed turns on a random subset of the faults, each with a random strength. With all faults on at
  * once, some bugs would hide behind others ("swarm testing", Groce et al. 2012). Faults that happen
  * now and then are given as the mean time between two of them; 0 is never.
  */
@@ -16,7 +16,10 @@
 #define SIM_CLIENTS_MAX 16u
 #define SIM_KNOBS_MAX 112u
 
-/* X(name, unit, text). Chances are kept per million, durations in nanoseconds, sizes in bytes. */
+/*
+ * Each row is X(name, unit, text). Chances are kept per million, durations in nanoseconds, and
+ * sizes in bytes.
+ */
 #define SIM_KNOB_TABLE(X)                                                                         \
     X(nodes, COUNT, "number of nodes in the cluster")                                             \
     X(prepare_quorum, COUNT, "promises that a leader needs; 0: a majority")                       \
@@ -132,8 +135,12 @@ struct sim_options {
     const struct sim_guest *guest;       /* borrowed; may be NULL */
     const struct sim_wire_ops *wire_ops; /* required unless wire is 0 */
     bool etcd;                           /* the run is one of sim_etcd.h */
-    bool founders_have_quorums;          /* else fewer founders than nodes have majorities */
-    bool without_catch_up;               /* see struct engine_members_config */
+    /*
+     * The founders use the configured quorums. Otherwise they use majorities if they are fewer than
+     * the nodes.
+     */
+    bool founders_have_quorums;
+    bool without_catch_up; /* see struct engine_members_config */
 #define SIM_KNOB_FIELD(name, unit, text) uint64_t name;
     SIM_KNOB_TABLE(SIM_KNOB_FIELD)
 #undef SIM_KNOB_FIELD
@@ -143,51 +150,56 @@ struct sim_knob {
     const char *name; /* with dashes, as on the command line */
     enum sim_unit unit;
     const char *text;
-    size_t offset; /* in struct sim_options */
+    size_t offset; /* the offset of its field in struct sim_options */
 };
 
-/* What is set by hand, over whatever the seed draws. */
+/* These knobs are set by hand, and replace what the seed draws. */
 struct sim_overrides {
     struct sim_options values;
-    bool set[SIM_KNOBS_MAX]; /* by index of the knob */
+    bool set[SIM_KNOBS_MAX]; /* indexed like sim_knobs() */
 };
 
 const struct sim_knob *sim_knobs(size_t *ret_count);
 
-/* The index of the knob called name, or -1. */
+/* Returns the index of the knob with this name, or -1. */
 int sim_knob_index(const char *name);
 
-/* Takes in "10%", "250ms", "64k", "5": what the knob's unit allows. False: not understood. */
+/*
+ * Reads a value in the knob's unit, such as "10%", "250ms", "64k" or "5". Returns false if the text
+ * is invalid.
+ */
 bool sim_override(struct sim_overrides *overrides, int knob, const char *text);
 
-/* A healthy cluster under load: the start of every scenario. */
+/* Fills in the options for a healthy cluster under load. Every scenario begins with these. */
 void sim_options_calm(struct sim_options *ret_options, uint64_t seed);
 
-/* What this seed is about. */
+/* Draws all options from the seed. */
 void sim_options_draw(struct sim_options *ret_options, uint64_t seed);
 
-/* The same two for a run with etcd's services. */
+/* These work like the last two, for a run with etcd's services. */
 void sim_options_calm_etcd(struct sim_options *ret_options, uint64_t seed);
 void sim_options_draw_etcd(struct sim_options *ret_options, uint64_t seed);
 
-/* Puts the overrides in, and then makes what follows from the knobs consistent with them. */
+/* Applies the overrides, and then makes the dependent knobs consistent with them. */
 void sim_options_override(struct sim_options *options, const struct sim_overrides *overrides);
 
-/* For a load on the registers: half of the seeds get bursts of sets. */
+/* Gives half of the seeds bursts of sets on the registers. */
 void sim_options_draw_bursts(struct sim_options *options);
 
-/* The same for compare and diverge. */
+/* Draws the knobs `compare` and `diverge` from the seed. */
 void sim_options_draw_comparison(struct sim_options *options);
 
-/* Puts the load on the registers: the log's clients become theirs, and the log is idle. What
- * overrides set for the registers or for broadcasts stays. */
+/*
+ * Puts the load on the registers. The log's clients become theirs, and the log is idle. Overrides
+ * for the registers or for broadcasts stay in force.
+ */
 void sim_options_prefer_registers(struct sim_options *options,
                                   const struct sim_overrides *overrides);
 
-/* NULL, or a sentence that says why such a run cannot be. */
+/* Returns NULL, or a sentence that says why such a run is impossible. */
 const char *sim_options_check(const struct sim_options *options);
 
-/* A knob's value as the command line takes it. */
+/* Writes a knob's value in the form that the command line accepts. */
 void sim_knob_print(const struct sim_options *options, int knob, char *text, size_t size);
 
 #endif

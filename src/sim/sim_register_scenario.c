@@ -48,7 +48,10 @@ void scenario_script_busy_disk(struct sim_run *run)
 
 /* --- killed_in_turn --- */
 
-/* The minority that is down in this round: each node in turn is its first. */
+/*
+ * Returns true if the node is in the minority that is down in this round. Each node in turn is the
+ * first of it.
+ */
 static bool is_victim(const struct sim_run *run, unsigned round, unsigned id)
 {
     unsigned nodes = run->cluster.node_count, victims = (nodes - 1) / 2;
@@ -57,7 +60,10 @@ static bool is_victim(const struct sim_run *run, unsigned round, unsigned id)
     return (id - 1 + nodes - round % nodes) % nodes < victims;
 }
 
-/* Every other minority hangs instead. Either way its clients turn to other nodes. Returns those. */
+/*
+ * Crashes the round's minority, or freezes it in every other round. Its clients turn to the other
+ * nodes, whose set is returned.
+ */
 static unsigned kill_minority(struct sim_run *run, unsigned round)
 {
     unsigned left = sim_cluster_everyone(&run->cluster);

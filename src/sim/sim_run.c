@@ -11,10 +11,13 @@
 #include "engine_machine.h"
 #include "random_range.h"
 
-#define RUN_STEADY_ELECTIONS 4u /* how long a leader must stay */
+/* A leader must stay for this many election timeouts. */
+#define RUN_STEADY_ELECTIONS 4u
 #define RUN_COPY_LIMITS_MAX 4u
-#define RUN_LIMIT_ELECTIONS 80u /* in which everything must come right */
-#define RUN_BURST_OPERATIONS 3u /* of each client */
+/* The cluster must recover within this many election timeouts. */
+#define RUN_LIMIT_ELECTIONS 80u
+/* Each client makes this many operations in a burst. */
+#define RUN_BURST_OPERATIONS 3u
 
 /* A guest may refuse to save, and the engine asks once in a second. */
 #define RUN_GUEST_NS (60 * SIM_SECOND)
@@ -80,7 +83,7 @@ static unsigned draw_member(struct prng *prng, unsigned set)
     return id;
 }
 
-/* Everyone, or a random set that is just large enough, or something in between. */
+/* Returns all nodes, or a random set that is just large enough, or something in between. */
 static unsigned run_draw_survivors(struct sim_run *run, struct prng *prng)
 {
     const struct sim_options *options = &run->options;
@@ -118,8 +121,10 @@ static void run_drain(struct sim_run *run, unsigned nodes, decree_slot slot)
     liveness_drain(&run->workload, nodes, slot, run_limit(run));
 }
 
-/* All nodes are healed, then restart without power in between, and must still have everything that
- * was promised. */
+/*
+ * Heals all nodes, and restarts them after a loss of power. They must still have everything that
+ * was acknowledged.
+ */
 static void run_judge(struct sim_run *run)
 {
     unsigned everyone = sim_cluster_everyone(&run->cluster);
@@ -162,8 +167,11 @@ static bool run_is_changing(const struct sim_run *run)
     return !roster_is_at_rest(&run->cluster.roster) || admin_waits(&run->faults.admin);
 }
 
-/* The safety phase with a roster. Operations come in bursts, so that they last for the whole phase and still
- * compete. Bursts are four times as frequent during changes and repairs. Later phases have a light load. */
+/*
+ * Runs the safety phase with a roster. Operations come in bursts, so that they last for the whole
+ * phase and still compete. Bursts are four times as frequent during changes and repairs. Later
+ * phases have a light load.
+ */
 static void run_in_bursts(struct sim_run *run)
 {
     struct sim_options *options = &run->options;
@@ -216,9 +224,12 @@ static bool has_first_members(const struct sim_run *run, uint64_t epoch)
     return true;
 }
 
-/* The next phases count on the quorums of the options: all nodes are healed, and the leader is asked for them
- * until all have them. Where the log has room for a few slots only, another node's command may wait for
- * long. It must be a new configuration, so that earlier requests have no effect any more. */
+/*
+ * Restores the quorums of the options, which the next phases rely on. All nodes are healed, and the
+ * leader is asked until all have them. Where the log has room for only a few slots, another node's
+ * command could wait for long. The configuration must be a new one, so that earlier requests have
+ * no effect any more.
+ */
 static void run_restore_members(struct sim_run *run)
 {
     uint64_t until_ns = run->world.now_ns + run_limit(run);

@@ -31,48 +31,56 @@ struct sim_result {
     uint64_t digest; /* equal for equal runs */
     uint64_t events, virtual_ns, packets, crashes, partitions, disk_errors, transfers,
         unfit_programs;
-    uint64_t operations, acknowledged; /* of all clients */
-    uint64_t slots, leaders;           /* of the log: decided; changes of leader */
-    uint64_t versions, ballots;        /* of the registers: seen; used */
-    uint64_t runs, runs_completed;     /* see check_proposals.h */
+    uint64_t operations, acknowledged; /* Both count the operations of all clients. */
+    uint64_t slots, leaders; /* These count the log's decided slots, and its changes of leader. */
+    /* These count the registers' versions that were seen, and their ballots. */
+    uint64_t versions, ballots;
+    uint64_t runs, runs_completed; /* see check_proposals.h */
     struct sim_member_counts members;
-    /* Of the registers, as register_clients.h measures them, and what a script compares them to. */
+    /*
+     * register_clients.h measures the first two for the registers. A script compares them with
+     * retry_ns.
+     */
     uint64_t longest_wait_ns, longest_gap_ns, retry_ns;
 };
 
 struct sim_scenario {
     const char *name, *text;
-    void (*prepare)(struct sim_options *options); /* over the calm ones */
-    void (*script)(struct sim_run *run); /* fails run->verdict; a stopped world is not judged */
+    /* This changes the options of sim_options_calm(). */
+    void (*prepare)(struct sim_options *options);
+    /* This plays the scenario, and may fail run->verdict. A stopped world is not judged. */
+    void (*script)(struct sim_run *run);
 };
 
-/* A table that ends with a NULL name. */
+/* Returns the table of scenarios, which ends with a NULL name. */
 const struct sim_scenario *sim_scenarios(void);
 
-/* NULL: no such scenario. */
+/* Returns NULL if there is no such scenario. */
 const struct sim_scenario *sim_scenario_find(const char *name);
 
-/* The scenario of the registers, which is not in the table. */
+/* Returns the scenario of the registers, which is not in the table. */
 const struct sim_scenario *sim_register_scenario(void);
 
-/* Runs what sim_options_check() has no objection to: random faults, or the scenario if given. trace
- * is borrowed. */
+/*
+ * Makes one run with random faults, or with the scenario if that is not NULL. The options must pass
+ * sim_options_check(). `trace` is borrowed.
+ */
 void sim_run(const struct sim_options *options, const struct sim_scenario *scenario,
              struct sim_trace *trace, struct sim_result *ret_result);
 
-/* The steps of sim_run(), for the lab and for scripts that need a second cluster. */
+/* These are the steps of sim_run(), for the lab and for scripts that need a second cluster. */
 void sim_run_open(struct sim_run *run, const struct sim_options *options, struct sim_trace *trace);
 void sim_run_play(struct sim_run *run, const struct sim_scenario *scenario);
 void sim_run_result(const struct sim_run *run, struct sim_result *ret_result);
 void sim_run_close(struct sim_run *run);
 
-/* For scripts: virtual time goes on. */
+/* Lets this much virtual time pass, for scripts. */
 void sim_run_for(struct sim_run *run, uint64_t ns);
 
 /* Heals all faults, and runs until all nodes are voters of a roster at rest. */
 void sim_run_restore_roster(struct sim_run *run);
 
-/* For scripts: a failure with this text unless the condition holds. */
+/* Fails the run with this text unless the condition holds. Scripts use it. */
 __attribute__((format(printf, 3, 4))) void sim_run_expect(struct sim_run *run, bool condition,
                                                           const char *format, ...);
 

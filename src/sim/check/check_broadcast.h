@@ -9,28 +9,32 @@
 #include "network.h"
 #include "verdict.h"
 
-struct broadcast_checks { /* all zero, but for verdict: nothing has happened yet */
+struct broadcast_checks { /* It begins all zero, except for `verdict`. */
     struct verdict *verdict;
-    uint64_t lives[SIM_NODES_MAX + 1]; /* by node */
-    /* total_order */
-    struct message_name *order; /* one list for all, from 0 */
+    uint64_t lives[SIM_NODES_MAX + 1]; /* counts the starts ("lives") of each node */
+    /* For total_order, this is the one order of all nodes, from index 0. */
+    struct message_name *order;
     size_t order_count, order_room;
-    uint64_t places[SIM_NODES_MAX + 1]; /* by node: how many in this life */
-    /* no_duplication */
-    struct message_table last_life; /* by node: the life in which it was delivered */
-    /* no_creation */
-    struct message_table sums; /* a sum of its bytes, never 0 */
-    /* fifo */
-    struct message_name last[SIM_NODES_MAX + 1][DECREE_MEMBERS_MAX + 1]; /* by node and origin */
-    /* uniform_agreement */
-    struct message_table delivered; /* by node: the life in which it was; by 0: 1 */
-    struct message_name *anywhere;  /* each once */
+    /* This counts the messages that each node has delivered in its present life. */
+    uint64_t places[SIM_NODES_MAX + 1];
+    /* For no_duplication, this has the life in which each node last delivered each message. */
+    struct message_table last_life;
+    /* For no_creation, this has a checksum of each message's bytes, which is never 0. */
+    struct message_table sums;
+    /* For fifo, this has the last delivered message by node and origin. */
+    struct message_name last[SIM_NODES_MAX + 1][DECREE_MEMBERS_MAX + 1];
+    /*
+     * For uniform_agreement, this has the life in which each node delivered each message. Under
+     * node 0, it has 1 if any node did.
+     */
+    struct message_table delivered;
+    struct message_name *anywhere; /* lists each message that any node has delivered */
     size_t anywhere_count, anywhere_room;
 };
 
 void broadcast_checks_release(struct broadcast_checks *checks);
 
-/* A life of the node begins: it delivers everything again. */
+/* Call this when a node starts. It will deliver all messages again. */
 void broadcast_checks_on_boot(struct broadcast_checks *checks, unsigned node);
 
 /* All nodes deliver the same messages in the same order, each life of each node
@@ -42,22 +46,28 @@ void total_order_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, un
 void no_duplication_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                                const struct message_name *name);
 
-/* What is delivered was broadcast before, by the origin that is named, with these bytes. */
+/*
+ * Each delivered message was broadcast before, by the origin that it names, and with these bytes.
+ */
 void no_creation_on_broadcast(struct broadcast_checks *checks, uint64_t now_ns,
                               const struct message_name *name, const uint8_t *bytes, uint32_t size);
 void no_creation_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                             const struct message_name *name, const uint8_t *bytes, uint32_t size);
 
-/* FIFO per origin: who delivers a message has delivered all that the same life of its
- * origin broadcast before it, and nothing that a later life did. */
+/*
+ * A node that delivers a message has delivered all that the same life of its origin broadcast
+ * before it, and nothing from a later life of that origin.
+ */
 void fifo_on_deliver(struct broadcast_checks *checks, uint64_t now_ns, unsigned node,
                      const struct message_name *name);
 
-/* What any node ever delivered, even one that died at once, every node has
- * delivered in the end. */
+/*
+ * If any node has delivered a message, even one that crashed at once, every node must deliver it in
+ * the end.
+ */
 void uniform_agreement_on_deliver(struct broadcast_checks *checks, unsigned node,
                                   const struct message_name *name);
-/* The end of the run: this life of the node must have delivered everything. */
+/* Checks at the end of the run that the node has delivered everything in its present life. */
 void uniform_agreement_finish(struct broadcast_checks *checks, uint64_t now_ns, unsigned node);
 
 #endif

@@ -16,15 +16,16 @@ struct configurations_vote;
 
 struct configurations {
     struct verdict *verdict;
-    struct decree_members members; /* of the next slot; without notes */
+    /* These members govern the next slot. Their notes are left out. */
+    struct decree_members members;
     decree_slot decided;
     bool is_forced; /* an operator recovers the cluster, so slots are decided without votes */
-    struct configurations_vote *votes; /* in slots that are not decided */
+    struct configurations_vote *votes; /* the votes in slots that are not decided yet */
     size_t vote_count, vote_room;
-    struct message_table incarnations; /* the latest of each member */
+    struct message_table incarnations; /* the latest incarnation of each member */
 };
 
-/* The first members have the ids 1 to count. vote_quorum 0: a majority. */
+/* The first members have the ids 1 to `count`. A vote_quorum of 0 means a majority. */
 void configurations_init(struct configurations *checker, struct verdict *verdict, uint32_t count,
                          uint32_t vote_quorum);
 void configurations_release(struct configurations *checker);
@@ -36,7 +37,7 @@ void configurations_on_vote(struct configurations *checker, decree_node_id membe
 bool configurations_on_decision(struct configurations *checker, uint64_t now_ns, decree_slot slot,
                                 const struct decree_command *command);
 
-/* Called once in each run in which the member takes part. */
+/* Call this once for each start of a member in which it takes part in the protocol. */
 void configurations_on_run(struct configurations *checker, uint64_t now_ns, decree_node_id member,
                            uint64_t incarnation);
 

@@ -8,7 +8,7 @@
  * later depends on its last value, and the others have fewer operations to wait for.
  *
  * A write whose outcome is unknown and whose value nobody saw is left out: if it took effect, the
- * next operation did not look, and everything is as if it had not.
+ * next operation did not read it, and so the history is the same as if it had not.
  */
 #include "check_linearizability.h"
 
@@ -61,7 +61,10 @@ static size_t search_next_in_chain(const struct search *search, uint64_t left, u
     return next;
 }
 
-/* The register has the value, and these operations are left. Takes the rest of the chain, or nothing. */
+/*
+ * Takes the rest of the chain that begins with this value, or nothing. `left` has the operations
+ * that are still to come.
+ */
 static bool search_take_chain(struct search *search, uint64_t left, uint64_t value)
 {
     size_t next;
@@ -146,8 +149,10 @@ static int operation_print(char *text, size_t size, const struct sim_operation *
     return used;
 }
 
-/* The shortest beginning of the history, by return, that has no order: its last operation is the
- * one to look at. */
+/*
+ * Finds the shortest prefix of the history, by time of return, that has no valid order. Its last
+ * operation is the one to report.
+ */
 static size_t shortest_bad(const struct sim_operation *const *operations, size_t count,
                            const struct sim_operation **ret_bad)
 {
@@ -171,7 +176,10 @@ static size_t shortest_bad(const struct sim_operation *const *operations, size_t
     return taken;
 }
 
-/* Those that returned before moment, as they are, and those called before it, as if still open. */
+/*
+ * Checks the history as it was at `moment`. Operations that were called before it, but returned
+ * later, count as still open.
+ */
 static bool linearizable_until(const struct sim_operation *const *operations, size_t count,
                                uint64_t moment)
 {

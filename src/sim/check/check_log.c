@@ -13,7 +13,7 @@
 
 struct agreement_slot {
     bool known;
-    unsigned node; /* who handed it out first */
+    unsigned node; /* the node that handed it out first */
     decree_node_id origin;
     uint64_t incarnation, sequence, sum;
 };

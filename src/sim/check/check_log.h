@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* check_log.h -- the checkers of the decided log, one for each property. Unless it has a
- * function init, a checker begins all zero, but for its verdict. */
+/* check_log.h -- the checkers of the decided log, one for each property. A checker without an init
+ * function begins all zero, except for its verdict.
+ */
 #ifndef DECREE_SIM_CHECK_LOG_H
 #define DECREE_SIM_CHECK_LOG_H
 
@@ -14,20 +15,21 @@
  *
  * A slot holds the same command at every node, in every run of every node.
  *
- * PMMC's invariant R1, seen from outside. The first node that hands out a slot fixes it for all. */
+ * This is invariant R1 of "Paxos Made Moderately Complex", seen from outside. The first node that
+ * hands out a slot fixes it for all. */
 
 struct agreement_slot;
 
 struct agreement {
     struct verdict *verdict;
-    struct agreement_slot *slots; /* by slot; 0 is not used */
+    struct agreement_slot *slots; /* indexed by slot; index 0 is not used */
     size_t capacity;
     decree_slot highest;
 };
 
 void agreement_release(struct agreement *agreement);
 
-/* node hands out what was decided in slot. */
+/* Call this when a node hands out the decision of a slot. */
 void agreement_on_decision(struct agreement *agreement, uint64_t now_ns, unsigned node,
                            decree_slot slot, const struct decree_command *command);
 
@@ -35,16 +37,16 @@ void agreement_on_decision(struct agreement *agreement, uint64_t now_ns, unsigne
  *
  * A run of a node hands out slots 1, 2, 3, ... without gaps, each once.
  *
- * What reaches the machine is what was handed out for that slot just before, and no-ops do not
- * reach it. */
+ * The machine gets exactly the command that was just handed out for that slot, and it gets no
+ * no-ops. */
 
 struct apply_order {
     struct verdict *verdict;
-    decree_slot decided[SIM_NODES_MAX + 1]; /* in this run of the node */
+    decree_slot decided[SIM_NODES_MAX + 1]; /* the last slot since the node's start */
     bool to_apply[SIM_NODES_MAX + 1]; /* the last decision is a command that was not applied yet */
 };
 
-/* A run of the node begins. */
+/* Call this when a node starts. */
 void apply_order_on_boot(struct apply_order *order, unsigned node);
 
 void apply_order_on_decision(struct apply_order *order, uint64_t now_ns, unsigned node,
@@ -57,62 +59,70 @@ void apply_order_on_apply(struct apply_order *order, uint64_t now_ns, unsigned n
  *
  * No command is in the log twice.
  *
- * Neither by the name that the core gives it, <origin, incarnation, sequence>, nor by the number of
- * the client's operation inside. A slot that is seen again, at another node or after a restart, is
- * no second time. */
+ * A command is identified both by the name that the core gives it, <origin, incarnation, sequence>,
+ * and by the number of the client's operation inside it. The same slot may be seen again, at
+ * another node or after a restart. */
 
 struct exactly_once {
     struct verdict *verdict;
-    struct message_table slots; /* by the name of a command, and by <0, 0, operation> */
+    /* This finds a slot by its command's name, and by <0, 0, operation>. */
+    struct message_table slots;
 };
 
 void exactly_once_release(struct exactly_once *once);
 
-/* A command, not a no-op, is handed out. operation: the client's number inside it, from 1. */
+/*
+ * Call this when a command other than a no-op is handed out. `operation` is the client's number
+ * inside it, from 1.
+ */
 void exactly_once_on_decision(struct exactly_once *once, uint64_t now_ns, unsigned node,
                               decree_slot slot, const struct decree_command *command,
                               uint64_t operation);
 
 /* ---- durability ----
  *
- * What was acknowledged is there after everyone has restarted, at its slot, at every node. */
+ * After all nodes have restarted, each one has every acknowledged operation in its slot. */
 
 struct durability_slot {
-    uint64_t acknowledged;             /* the operation that a client was told of; 0: none */
-    uint64_t found[SIM_NODES_MAX + 1]; /* the operation that this run of the node holds */
+    uint64_t acknowledged; /* the operation that was acknowledged to a client; 0: none */
+    uint64_t found[SIM_NODES_MAX + 1]; /* the operation that each node has had since its start */
 };
 
 struct durability {
     struct verdict *verdict;
     struct durability_slot *slots;
     size_t capacity;
-    decree_slot highest; /* acknowledged */
-    uint64_t count;      /* acknowledged */
+    decree_slot highest; /* the highest acknowledged slot */
+    uint64_t count;      /* the number of acknowledged operations */
 };
 
 void durability_release(struct durability *durability);
 
-/* A client is told that its operation, from 1, was applied at slot. */
+/*
+ * Call this when a client learns that its operation was applied at this slot. Operations count from
+ * 1.
+ */
 void durability_on_acknowledged(struct durability *durability, uint64_t now_ns, uint64_t operation,
                                 decree_slot slot);
 
-/* A run of the node begins: it has to show everything again. */
+/* Call this when a node starts. It must then hand out all decisions again. */
 void durability_on_boot(struct durability *durability, unsigned node);
 
 void durability_on_decision(struct durability *durability, unsigned node, decree_slot slot,
                             uint64_t operation);
 
-/* The end of the run: node has to hold everything that was ever acknowledged. */
+/* Checks at the end of the run that the node has every operation that was ever acknowledged. */
 void durability_finish(struct durability *durability, uint64_t now_ns, unsigned node);
 
 /* ---- ballots ----
  *
- * A ballot is adopted once, whatever crashes: nobody leads twice under one number. */
+ * A ballot is adopted only once, even across crashes. So no node leads twice under one number. */
 
 struct ballots {
     struct verdict *verdict;
-    struct decree_ballot highest[SIM_NODES_MAX + 1]; /* adopted by that node */
-    uint64_t adopted;                                /* how often in all: changes of leader */
+    /* The highest ballot that each node has adopted. */
+    struct decree_ballot highest[SIM_NODES_MAX + 1];
+    uint64_t adopted; /* counts all adoptions, which are the changes of leader */
 };
 
 void ballots_init(struct ballots *ballots, struct verdict *verdict);
@@ -120,7 +130,7 @@ void ballots_init(struct ballots *ballots, struct verdict *verdict);
 /* The node runs a new member. Until this call, its member has the node's number as its id. */
 void ballots_on_member(struct ballots *ballots, unsigned node, decree_node_id member);
 
-/* Phase 1 of node is done: it leads in ballot. */
+/* Call this when the node has finished phase 1, and leads in this ballot. */
 void ballots_on_adopted(struct ballots *ballots, uint64_t now_ns, unsigned node,
                         struct decree_ballot ballot);
 

@@ -32,46 +32,57 @@ enum sim_node_state { SIM_NODE_DOWN = 1, SIM_NODE_UP, SIM_NODE_FROZEN };
 struct sim_packet;
 struct sim_cluster;
 
-struct sim_sending { /* messages of a turn that look alike, for the trace */
+/* The trace prints the messages of a turn that differ only in their receiver as one. */
+struct sim_sending {
     struct decree_message message;
-    unsigned to; /* bit per node */
+    unsigned to; /* has a bit for each receiver */
 };
 
 #define SIM_SENDINGS_MAX 32u
 #define SIM_TURN_EVENTS_MAX 8u
 
-/* Of a command, beside its padding. */
+/* This is the size of a command without its padding. */
 #define SIM_COMMAND_BYTES (SIM_MACHINE_COMMAND_BYTES + BROADCASTS_BYTES)
-#define SIM_REGISTER_BYTES 8u /* the same of a register's value */
+/* This is the size of a register's value without its padding. */
+#define SIM_REGISTER_BYTES 8u
 
 struct sim_node {
     struct sim_cluster *cluster;
     unsigned id;
     struct sim_member member;
     enum sim_node_state state;
-    bool power_lost; /* by the last crash: what was not synced is in doubt */
-    uint64_t life;   /* events of an earlier life are void */
+    /* The last crash was a loss of power, so writes that were not synced may be gone. */
+    bool power_lost;
+    uint64_t life; /* This changes with each restart. Events of an earlier life are ignored. */
     struct disk *disk;
     struct disk *copy; /* see sim_member_copy() */
     struct sim_journal journal;
     struct transport transport;
     struct engine *engine;
-    struct engine_versions
-        versions;      /* of the program of this life; a guest sets them at its start */
+    /*
+     * These are the machine's versions that the node's present program has. A guest sets them at
+     * its start.
+     */
+    struct engine_versions versions;
     bool may_be_unfit; /* that program lacks a version that the cluster may have agreed to */
     struct sim_machine machine;
-    struct sim_state history; /* what the machine saves */
-    decree_slot replayed;     /* by an earlier engine of this start, which has found damage */
+    struct sim_state history; /* This is the state that the machine saves. */
+    /* An earlier engine of this start has replayed up to this slot, and then found damage. */
+    decree_slot replayed;
     struct sim_tally tally;
     struct prng prng;
-    uint64_t turn_at_ns; /* the next turn that was asked for; UINT64_MAX: none */
-    uint64_t turn_events[SIM_TURN_EVENTS_MAX]; /* times of events for turns, the earliest last */
+    uint64_t turn_at_ns; /* the time of the next turn; UINT64_MAX: none is due */
+    /* These are the times of the scheduled events for turns, the earliest last. */
+    uint64_t turn_events[SIM_TURN_EVENTS_MAX];
     unsigned turn_event_count;
-    unsigned restless_turns; /* in a row, after which the next one was due at once */
-    unsigned slowness;       /* multiplies its heartbeat and election timeout; 0: not */
+    /* This counts the turns in a row after which the next one was due at once. */
+    unsigned restless_turns;
+    /* This multiplies the node's heartbeat and election timeout, unless it is 0. */
+    unsigned slowness;
     uint64_t boot_ns, clock_offset_ns;
-    int64_t clock_skew;                        /* per million */
-    struct sim_packet *waiting, **waiting_end; /* arrived while frozen */
+    int64_t clock_skew; /* in parts per million */
+    /* These packets have arrived while the node was frozen. */
+    struct sim_packet *waiting, **waiting_end;
     struct sim_sending sendings[SIM_SENDINGS_MAX];
     unsigned sending_count;
 };
@@ -89,12 +100,15 @@ struct sim_watch { /* hooks for faults that follow from what a node does; each m
     void (*on_event)(void *context, struct sim_node *node, const struct engine_event *event);
 };
 
-struct sim_observer { /* for the lab; all zero: none */
+struct sim_observer { /* The lab sets these hooks. Otherwise they are all zero. */
     void *context;
     void (*on_trace)(void *context, struct sim_node *node, const struct decree_trace *trace);
     /* The node appends a record; or restores it, if the node is still down. */
     void (*on_record)(void *context, struct sim_node *node, const struct decree_record *record);
-    /* Returns true to keep the packet in cluster->wire.bytes from the network. */
+    /*
+     * Returns true to take the packet in cluster->wire.bytes, which then does not enter the
+     * network.
+     */
     bool (*takes_packet)(void *context, struct sim_node *node, unsigned to,
                          const struct peer_message *message);
 };
@@ -117,16 +131,16 @@ struct sim_cluster {
     struct broadcasts broadcasts;
     struct proposals proposals;
     uint64_t crashes, checkpoints, transfers, disk_errors, unfit_programs;
-    uint64_t register_pages; /* sent, for moves and repairs */
+    uint64_t register_pages; /* counts the pages of registers sent for moves and repairs */
     struct sim_member_counts counts;
     bool has_spread;     /* a checkpoint has given a wrong state to another node */
     bool has_lacked_sum; /* a node has loaded a checkpoint without a sum of commands */
     struct sim_watch watch;
     struct sim_observer observer;
-    struct roster roster; /* the latest that any node has applied */
+    struct roster roster; /* the latest roster that any node has applied */
 };
 
-/* Starts all nodes. What is given is borrowed until the release. */
+/* Starts all nodes. The arguments are borrowed until the release. */
 void sim_cluster_init(struct sim_cluster *cluster, struct world *world,
                       const struct sim_options *options, struct verdict *verdict,
                       struct sim_trace *trace);
@@ -140,61 +154,77 @@ unsigned sim_cluster_node_of(const struct sim_cluster *cluster, decree_node_id m
 /* Returns a random node of the set that runs a member; there must be one. */
 unsigned sim_cluster_draw_used(const struct sim_cluster *cluster, unsigned set, struct prng *prng);
 
-/* For sim_cluster.c: makes a node that is down; ends it; hands it a packet that has arrived. */
+/*
+ * Only sim_cluster.c calls these. They make a node that is down, release it, and pass it a packet
+ * that has arrived.
+ */
 void sim_node_init(struct sim_node *node, struct sim_cluster *cluster, unsigned id);
 void sim_node_release(struct sim_node *node);
 void sim_node_receive(struct sim_node *node, unsigned from, const uint8_t *bytes, size_t size);
 
-/* Ends a node, frozen or not; with power_lost its disk forgets. One that is down
- * stays down, whatever would have started it. */
+/*
+ * Ends a node, frozen or not. With power_lost, its disk may lose writes that were not synced. A
+ * node that is already down stays down, and any planned restart is cancelled.
+ */
 void sim_node_crash(struct sim_node *node, bool power_lost);
 
-/* Starts a node that is down; when its disk does not let it, it tries again by itself. */
+/* Starts a node that is down. If its disk fails, the node tries again by itself. */
 void sim_node_restart(struct sim_node *node);
 
 void sim_node_freeze(struct sim_node *node);
 void sim_node_thaw(struct sim_node *node);
 
-/* Clients. Errors: CLOSED when the node is down or frozen, or the engine's. done may be called
- * later, never from here. */
+/*
+ * These make a client's request. They return CLOSED if the node is down or frozen, or the engine's
+ * error. `done` is never called before they return.
+ */
 int sim_node_propose(struct sim_node *node, struct decree_value *value, decree_done *done,
                      void *argument);
 int sim_node_read(struct sim_node *node, decree_done *done, void *argument);
 
-/* The same for an operation on registers, whose deadline is in the world's time. */
+/* Works like those for an operation on registers. Its deadline is in the world's time. */
 int sim_node_register(struct sim_node *node, const struct decree_register_request *request,
                       decree_register_done *done, void *argument);
 
-/* Asks a node to have another one lead, as an operator may ask anybody at any time; nothing at one
- * that is down or frozen. */
+/*
+ * Asks a node to hand the lead over to `to`, as an operator may ask any node at any time. Does
+ * nothing if the node is down or frozen.
+ */
 void sim_node_hand_over(struct sim_node *node, unsigned to);
 
-/* For a node that is up: it begins phase 1, if it can; it checks the timers of its cores. */
+/*
+ * The node must be up. The first function makes it begin phase 1, if it can. The second makes it
+ * check the timers of its cores.
+ */
 void sim_node_campaign(struct sim_node *node);
 void sim_node_wake(struct sim_node *node);
 
-/* Asks a node for these members, from the configuration that it knows; nothing at one that is down or
- * frozen. Sets their epoch. */
+/*
+ * Asks a node to change to these members, and sets their epoch from the configuration that it
+ * knows. Does nothing if the node is down or frozen.
+ */
 void sim_node_configure(struct sim_node *node, struct decree_members *members);
 
-/* Asks a node for a change of the roster. Errors: as for clients. */
+/* Asks a node for a change of the roster. The errors are those of sim_node_propose(). */
 int sim_node_change(struct sim_node *node, const struct roster_change *change, uint64_t timeout_ns,
                     engine_changed *done, void *argument);
 
-/* Zeros for a node that is not up. */
+/* Returns zeros for a node that is not up. */
 struct decree_status sim_node_status(const struct sim_node *node);
 
-/* All nodes in the set (bit per id) are up, follow one leader that leads, and see no other: its id;
- * else 0. */
+/*
+ * Returns the leader's id if all nodes in the set (a bit for each id) are up and follow this one
+ * leader, which leads. Otherwise it returns 0.
+ */
 unsigned sim_cluster_leader(const struct sim_cluster *cluster, unsigned set);
 
-/* The node that leads in the highest ballot, whatever others think; 0: none. */
+/* Returns the node that leads in the highest ballot, whatever the others think, or 0. */
 unsigned sim_cluster_top_leader(const struct sim_cluster *cluster);
 
-/* The set of all nodes. */
+/* Returns the set of all nodes. */
 unsigned sim_cluster_everyone(const struct sim_cluster *cluster);
 
-/* The retransmission interval of the registers. */
+/* Returns the retransmission interval of the registers. */
 uint64_t sim_cluster_retry_ns(const struct sim_cluster *cluster);
 
 #endif

@@ -10,12 +10,13 @@
 #define HINT_BYTES 8u
 
 struct sim_stream {
-    struct byte_buffer state; /* the sender's; or the receiver's, to which the stream is added */
-    size_t at, known;         /* the receiver has the bytes before known, but for the tally */
-    size_t decisions;         /* of the receiver, at the beginning */
+    /* This is the sender's state, or the receiver's, to which the stream is added. */
+    struct byte_buffer state;
+    size_t at, known; /* The receiver has the bytes before `known`, except for the tally. */
+    size_t decisions; /* the receiver's number of decisions at the beginning */
 };
 
-/* The tally comes first in a state, and does change. */
+/* The tally comes first in a state, and is the only part that changes. */
 static size_t tally_bytes(const struct sim_node *node)
 {
     return node->cluster->options->compare != 0 ? SIM_TALLY_SAVED_BYTES : 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_exchange.h -- the machine of sim_state.h behind the port machine_exchange.h.
+/* sim_exchange.h -- implements machine_exchange.h for the machine of sim_state.h.
  *
  * Its saved state only grows at its end. So the hint is the size of the receiver's state, and the stream has the rest.
  * All calls work in portions of any size, and make the engine wait now and then.

@@ -18,25 +18,34 @@ struct sim_node;
 
 struct sim_guest {
     void *context;
-    /* A node starts, before its engine opens; it stops, after its engine has closed. */
+    /* start() comes before the node's engine opens, and stop() after it has closed. */
     void (*start)(void *context, struct sim_node *node);
     void (*stop)(void *context, struct sim_node *node);
-    /* These two may be NULL. The node crashes, and its engine is still open; its engine has had a turn. The
-     * second returns the time of the node's clock at which the guest needs the next one. */
+    /*
+     * These two may be NULL. halt() comes when the node crashes, while its engine is still open.
+     * turn() comes after each turn of the engine, and returns the time of the node's clock at which
+     * the guest needs the next one.
+     */
     void (*halt)(void *context, struct sim_node *node);
     uint64_t (*turn)(void *context, struct sim_node *node);
     /* Returns the machine for the engine, which must pass all calls on to sim_state_machine(). */
     struct decree_machine (*machine)(void *context, struct sim_node *node);
     /* Returns the port of that machine, for the knob exchange. May be NULL. */
     struct machine_exchange (*exchange)(void *context, struct sim_node *node);
-    /* May be NULL. Changes the settings of the engine that opens next. */
+    /* Changes the settings of the engine that opens next. It may be NULL. */
     void (*configure)(void *context, struct sim_node *node, struct engine_config *config,
                       struct engine_checks *checks);
-    /* May be NULL. That engine has started. */
+    /* This is called when that engine has started. It may be NULL. */
     void (*started)(void *context, struct sim_node *node);
-    /* A client begins an operation. Returns at most value_bytes, which stay until its outcome. */
+    /*
+     * Returns the bytes for a client's new operation. They are at most value_bytes long, and must
+     * stay valid until its outcome.
+     */
     const struct byte_buffer *(*request)(void *context, unsigned client, bool is_read);
-    /* The client stops waiting. Errors: LOST, or CLOSED if no node has taken the operation. */
+    /*
+     * This is called when the client stops waiting. The error is 0, LOST, or CLOSED if no node has
+     * taken the operation.
+     */
     void (*outcome)(void *context, unsigned client, unsigned node, int error, decree_slot slot);
 };
 

@@ -11,12 +11,14 @@
 #include "random_range.h"
 
 #define STALL_CHECK_NS (3 * SIM_MILLISECOND)
-#define JOB_OPERATIONS 8u /* on the disk, about, in the longest job */
+/* The longest job makes about this many operations on the disk. */
+#define JOB_OPERATIONS 8u
 
 struct sim_executor {
-    struct journal_driver driver; /* first */
+    struct journal_driver driver; /* must be first */
     struct sim_journal *journal;
-    struct journal_ops shipped;     /* the driver's, of which this file wraps some */
+    /* These are the driver's own functions. This file wraps some of them. */
+    struct journal_ops shipped;
     uint64_t timer_ns[WORKERS_END]; /* the earliest event for a sleeping worker */
     uint64_t members_ns;            /* the duration of the next JOB_MEMBERS */
     bool runs;
@@ -34,7 +36,7 @@ static struct job *job_of(const struct sim_journal *journal, enum worker worker)
 
 /* ---- time ---- */
 
-/* The event is void in the next life. */
+/* Schedules an event, which is ignored if the journal has restarted by then. */
 static void later(struct sim_journal *journal, uint64_t at_ns, world_action *action,
                   enum worker worker)
 {
@@ -209,7 +211,8 @@ static void port_flush(struct journal *port)
 
 static void port_fetch(struct journal *port, const struct decree_fetch *fetch)
 {
-    if (prng_below(&journal_of(port)->prng, 20) != 0) /* else it is forgotten, as the port allows */
+    /* Otherwise it is forgotten, as the port allows. */
+    if (prng_below(&journal_of(port)->prng, 20) != 0)
         journal_of(port)->executor->shipped.fetch(port, fetch);
 }
 
@@ -263,7 +266,10 @@ void sim_journal_begin(struct sim_journal *journal)
     journal->life++;
 }
 
-/* In half of the lives the knob is the operator's size. In the others it scales the sizes that the journal chooses. */
+/*
+ * In half of the starts, the knob is used as a size that the operator has set. In the others it
+ * scales the sizes that the journal chooses.
+ */
 static struct schedule_limits draw_limits(struct sim_journal *journal)
 {
     uint64_t bytes = journal->checkpoint_bytes;

@@ -17,32 +17,35 @@
 
 struct sim_journal_owner {
     void *context;
-    void (*notify)(void *context);                  /* the sink was called: take a turn */
-    void (*synced)(void *context);                  /* records have become durable */
+    void (*notify)(void *context); /* The sink was called, so the node needs a turn. */
+    void (*synced)(void *context); /* records have become durable */
     void (*fatal)(void *context, const char *text); /* a sync failed: the node must end */
-    void (*kept)(void *context, const struct decree_value *members);     /* that file is durable */
+    /* The file "members" is durable with these contents. */
+    void (*kept)(void *context, const struct decree_value *members);
     void (*appended)(void *context, const struct decree_record *record); /* may be NULL */
 };
 
 struct sim_journal {
-    struct journal *port; /* without close(): the functions below end a run */
+    struct journal *port; /* This port has no close(). The functions below end a run instead. */
     struct sim_executor *executor;
     struct world *world;
     struct disk *disk;
     struct disk_journal *journal;
     struct sim_journal_owner owner;
     const struct sim_options *options;
-    uint64_t checkpoint_bytes, tail_bytes; /* as the knobs; see sim_node_open.c */
-    struct prng prng;                      /* the lab's lessons depend on the order of its draws */
-    struct prng luck;                      /* for all other choices */
-    uint64_t life; /* grows with every opening and closing: events of before are void */
+    /* These are this node's values of the knobs; see sim_node_open.c. */
+    uint64_t checkpoint_bytes, tail_bytes;
+    struct prng prng; /* The lab's lessons depend on the order of this generator's draws. */
+    struct prng luck; /* This generator makes all other choices. */
+    /* This grows with every opening and closing. Events of an earlier life are ignored. */
+    uint64_t life;
     uint64_t stalled_until_ns;
     bool frozen;
-    bool members_are_unknown; /* to the owner */
-    decree_lsn appended_lsn;  /* the last that was queued */
+    bool members_are_unknown; /* The owner does not know what the file "members" now contains. */
+    decree_lsn appended_lsn;  /* the last record that was queued */
 };
 
-/* Once per node. world, disk and options are borrowed. */
+/* Call this once for each node. `world`, `disk` and `options` are borrowed. */
 void sim_journal_init(struct sim_journal *journal, struct world *world, struct disk *disk,
                       uint64_t seed, const struct sim_options *options,
                       const struct sim_journal_owner *owner);
@@ -51,19 +54,22 @@ void sim_journal_release(struct sim_journal *journal);
 /* A run begins, and start.h opens journal->journal. After an error of the start, the owner calls sim_journal_kill(). */
 void sim_journal_begin(struct sim_journal *journal);
 
-/* All records are restored. */
+/* Starts the journal, after all records have been restored. */
 void sim_journal_start(struct sim_journal *journal, const struct journal_sink *sink);
 
-/* Ends the run in order, on a disk that works. */
+/* Ends the run with an orderly stop. The disk must work. */
 void sim_journal_close(struct sim_journal *journal);
 
 /* The run ends as in a crash. */
 void sim_journal_kill(struct sim_journal *journal);
 
-/* No job that takes time ends before until_ns. 0 ends a stall, and UINT64_MAX waits for that. */
+/*
+ * No job that takes time ends before until_ns. 0 ends a stall, and UINT64_MAX makes it last until
+ * such a call.
+ */
 void sim_journal_stall(struct sim_journal *journal, uint64_t until_ns);
 
-/* A frozen node hears nothing of its disk, which goes on. */
+/* While a node is frozen, its disk keeps working, but the node gets no news of it. */
 void sim_journal_freeze(struct sim_journal *journal);
 void sim_journal_thaw(struct sim_journal *journal);
 

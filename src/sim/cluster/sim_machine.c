@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sim_machine.c -- an array that grows. */
+/* sim_machine.c -- keeps the numbers of sim_machine.h in an array that grows. */
 #include "sim_machine.h"
 
 #include <assert.h>

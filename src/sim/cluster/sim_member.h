@@ -15,56 +15,70 @@
 struct sim_cluster;
 struct sim_node;
 
-enum sim_folder { /* the truth about a data folder, which the engine must find out by itself */
-                  SIM_FOLDER_WHOLE = 1,
-                  SIM_FOLDER_DAMAGED, /* until the next start */
-                  SIM_FOLDER_EMPTIED,
-                  SIM_FOLDER_FOREIGN, /* of another cluster; the checkers ignore its decisions */
-                  SIM_FOLDER_OUTDATED /* an old copy; until its repair begins */
+/* This is the truth about a data folder, which the engine must find out by itself. */
+enum sim_folder {
+    SIM_FOLDER_WHOLE = 1,
+    SIM_FOLDER_DAMAGED, /* It stays so until the next start. */
+    SIM_FOLDER_EMPTIED,
+    /* The folder is from another cluster. The checkers ignore its decisions. */
+    SIM_FOLDER_FOREIGN,
+    /* The folder is an old copy. It stays so until its repair begins. */
+    SIM_FOLDER_OUTDATED
 };
 
 struct sim_member {
     decree_node_id id; /* 0: the node is unused */
     enum sim_folder folder;
-    enum engine_fate fate;     /* that has ended its last run */
+    enum engine_fate fate;     /* why its last run has ended */
     bool recovers;             /* the next start makes a new cluster */
-    bool in_doubt, has_spoken; /* in this run */
-    uint64_t known_epoch;      /* the first roster that has its folder; 0: none */
-    uint64_t last_round;       /* of its heartbeats, in any run */
-    /* How far the copy of its disk goes; 0: there is none. */
+    bool in_doubt, has_spoken; /* Both concern the member's present run. */
+    uint64_t known_epoch;      /* the epoch of the first roster that names its folder; 0: none */
+    uint64_t last_round;       /* the last round of its heartbeats, in any run */
+    /* These say how far the saved copy of its disk reaches. They are 0 if there is no copy. */
     uint64_t copy_incarnation;
     decree_lsn copy_lsn;
-    bool lacks_witness; /* it runs on that copy, beside members that have not seen a later state */
+    /* The member runs on that copy, beside members that have not seen a later state. */
+    bool lacks_witness;
     bool is_suspect, edits_checkpoint; /* see sim_tally.h */
     uint8_t edited_bits;
     bool has_rot; /* a slab file that its next start may need is damaged */
-    /* From the durable file "members". */
+    /* These fields reflect the durable file "members". */
     uint64_t kept_epoch;
     bool kept_doubt, can_repair;
 };
 
 struct sim_member_counts {
-    uint64_t changes; /* that operators have got accepted */
+    uint64_t changes; /* the changes of members that were accepted */
     uint64_t wipes;
-    uint64_t old_copies;        /* that were put back */
-    uint64_t repairs, renewals; /* the second are a part of the first */
-    uint64_t spoiled, noticed,
-        conceded; /* states made wrong; fates for that; those that an operator chose */
+    uint64_t old_copies;        /* the old copies of disks that were put back */
+    uint64_t repairs, renewals; /* Renewals also count as repairs. */
+    /*
+     * These count the states that faults have made wrong, the nodes that ended for that reason, and
+     * those that an operator told to concede.
+     */
+    uint64_t spoiled, noticed, conceded;
 };
 
 struct roster_contact sim_member_contact(unsigned node);
 
-/* The roster of epoch 0. */
+/* Writes the roster of epoch 0. */
 void sim_member_founders(const struct sim_cluster *cluster, struct roster *ret_roster);
 
-/* Stops the node, wipes its disk, and gives it the settings of this member; 0: of no member. */
+/*
+ * Stops the node, wipes its disk, and gives it the settings of this member. The id 0 means no
+ * member.
+ */
 void sim_member_assign(struct sim_node *node, decree_node_id id);
-void sim_member_become(struct sim_node *node, decree_node_id id); /* only the last step */
+/* This only changes the settings. */
+void sim_member_become(struct sim_node *node, decree_node_id id);
 
 /* Wipes the disk of a node that is down. Its settings stay. */
 void sim_member_wipe(struct sim_node *node);
 
-/* Copies the disk of a node that runs. Later: stops the node, and puts the copy back, any number of times. */
+/*
+ * The first copies the disk of a running node. The second stops the node and puts the copy back,
+ * and may be called any number of times.
+ */
 void sim_member_copy(struct sim_node *node);
 void sim_member_return_copy(struct sim_node *node);
 
@@ -82,7 +96,7 @@ void sim_member_on_event(void *context, const struct engine_event *event);
 void sim_member_on_refusal(struct sim_node *node, const struct start_refusal *refusal);
 void sim_member_on_send(struct sim_node *node, const struct peer_message *message);
 
-/* A configuration with a roster has taken effect at the first node. */
+/* Call this when a configuration with a roster has taken effect at the first node. */
 void sim_member_on_roster(struct sim_cluster *cluster, const struct decree_value *command);
 
 #endif

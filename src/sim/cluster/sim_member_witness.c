@@ -136,8 +136,10 @@ static void member_on_fate(struct sim_node *node)
              member_on_exit, node, node->life, NULL);
 }
 
-/* A failing disk or a silent peer may let the node in later. Only a member that is gone or emptied deserves another
- * refusal: a journal must be readable after every crash. */
+/*
+ * A failing disk or a silent peer may let the node in later. Any other refusal is right only for a
+ * member that is gone or emptied, because a journal must be readable after every crash.
+ */
 void sim_member_on_refusal(struct sim_node *node, const struct start_refusal *refusal)
 {
     struct sim_cluster *cluster = node->cluster;

@@ -15,10 +15,10 @@ int sim_node_open(struct sim_node *node);
 /* Gives the engine the time of the node's clock, as its owner must before each call. */
 void sim_node_set_now(struct sim_node *node);
 
-/* The node's time for a time of the world that is not past. */
+/* Converts a time of the world, which must not be in the past, to the node's clock. */
 uint64_t sim_node_time(const struct sim_node *node, uint64_t world_ns);
 
-/* Something has arrived: a turn follows shortly. */
+/* Schedules a turn shortly, because something has arrived. */
 void sim_node_turn_soon(struct sim_node *node);
 
 #endif

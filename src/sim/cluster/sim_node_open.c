@@ -28,7 +28,7 @@ static bool settings_begin(const struct sim_node *node, struct prng *ret_prng)
     return prng_chance(ret_prng, (uint32_t)node->cluster->options->unequal);
 }
 
-/* From a quarter to the fourfold. */
+/* Returns a random value between a quarter of the number and four times it. */
 static uint64_t settings_around(struct prng *prng, uint64_t number)
 {
     return number == 0 ? 0 : random_magnitude(prng, (number + 3) / 4, 4 * number);
@@ -113,7 +113,7 @@ static struct decree_machine node_machine(struct sim_node *node)
     return guest != NULL ? guest->machine(guest->context, node) : sim_state_machine(node);
 }
 
-/* A start without the port is like one of an earlier release. */
+/* A node that starts without this port behaves like one of an earlier release. */
 static struct machine_exchange node_exchange(struct sim_node *node)
 {
     const struct sim_options *options = node->cluster->options;
@@ -140,7 +140,10 @@ static uint64_t node_vote_bytes_max(const struct sim_node *node)
     return node->cluster->options->vote_bytes_max * (node->id % 3);
 }
 
-/* Small numbers are easier to read in a trace, so they are random only where copies can occur. */
+/*
+ * Small numbers are easier to read in a trace, so they are random only in runs with old copies of
+ * disks.
+ */
 static struct engine_numbers node_numbers(const struct sim_node *node,
                                           const struct standing *standing)
 {
@@ -217,7 +220,7 @@ static void sim_settings_open_engine(struct sim_node *node, const struct start *
     sim_node_set_now(node);
 }
 
-/* Changes what the options of the run have set. */
+/* Gives the journal the run's settings, or this node's own variation of them. */
 static void sim_settings_of_journal(struct sim_node *node, struct disk_journal_options *disk)
 {
     const struct sim_options *options = node->cluster->options;
@@ -236,8 +239,10 @@ static void sim_settings_of_journal(struct sim_node *node, struct disk_journal_o
 
 /* ---- the port of the start ---- */
 
-#define SET_ASIDE_OPERATIONS 36u   /* of the disk, about, while a journal is set aside */
-#define RECORD_OVERHEAD_BYTES 128u /* the most that a record has beside the padding of its value */
+/* Setting a journal aside takes about this many operations on the disk. */
+#define SET_ASIDE_OPERATIONS 36u
+/* A record has at most this many bytes beside the padding of its value. */
+#define RECORD_OVERHEAD_BYTES 128u
 
 struct node_start {
     struct sim_node *node;

@@ -11,9 +11,10 @@
 #include "sim_cluster.h"
 #include "sim_witness.h"
 
-#define ENTRY_BYTES 24u /* without the value */
+/* This is the size of an entry without its value. */
+#define ENTRY_BYTES 24u
 
-struct sim_bytes { /* of a save */
+struct sim_bytes { /* the bytes of a save */
     uint8_t *data;
     size_t size, at;
 };
@@ -69,7 +70,7 @@ static void *save_begin(void *context)
     return bytes;
 }
 
-/* Portions of any size, also none. */
+/* Returns portions of random size, including empty ones. */
 static int save_next(void *context, void *save, uint8_t *data, size_t size, size_t *ret_size)
 {
     struct sim_node *node = context;

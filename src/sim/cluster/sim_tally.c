@@ -9,7 +9,8 @@
 #include "sim_node_inside.h"
 
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-#define SUM_BASE_AT 8u /* in a checkpoint; see loader.h */
+/* This is an offset in a checkpoint; see loader.h. */
+#define SUM_BASE_AT 8u
 
 /* ---- the machine ---- */
 
@@ -173,7 +174,7 @@ bool sim_tally_has_suspects(struct sim_cluster *cluster)
     return has_suspects;
 }
 
-/* One node at a time, so that the others keep all decisions. */
+/* Only one node concedes at a time, so that the others keep all decisions. */
 static void tally_decide_dispute(struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)

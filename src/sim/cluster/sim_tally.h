@@ -20,18 +20,18 @@ struct sim_cluster;
 struct sim_node;
 
 enum tally_fault {
-    TALLY_WRONG_APPLY = 1, /* the next command has another effect */
-    TALLY_SKIP,            /* it has none */
-    TALLY_FLIP,            /* a bit flips, where only the peers can show it */
-    TALLY_ROT,             /* a bit flips, where the scrub finds it */
+    TALLY_WRONG_APPLY = 1, /* The next command has a wrong effect. */
+    TALLY_SKIP,            /* The next command has no effect. */
+    TALLY_FLIP,            /* A bit flips, and only the comparison with peers can show it. */
+    TALLY_ROT,             /* A bit flips, and the scrub finds it. */
     TALLY_OTHER_COMMANDS   /* the next start finds a checkpoint of a log with other commands */
 };
 
 struct sim_tally { /* all zero at a start */
     uint64_t sum;
-    uint64_t error;        /* is added to the sum */
-    uint64_t other;        /* not 0: the engine's sum of commands is wrong by these bits */
-    enum tally_fault next; /* happens at the next command; 0: none */
+    uint64_t error; /* is added to the sum */
+    uint64_t other; /* If this is not 0, the engine's sum of commands is wrong by these bits. */
+    enum tally_fault next; /* This fault happens at the next command, unless it is 0. */
     bool is_rotten;
 };
 
@@ -40,13 +40,16 @@ struct sim_tally { /* all zero at a start */
 struct engine_checks sim_tally_checks(struct sim_node *node);
 void sim_tally_apply(struct sim_node *node, decree_slot slot, uint64_t operation);
 
-/* Only in runs that compare. A load precedes the commands of the loaded state. */
+/*
+ * These are used only in runs with the knob `compare`. A load precedes the commands of the loaded
+ * state.
+ */
 void sim_tally_save(const struct sim_node *node, struct writer *writer);
 void sim_tally_load(struct sim_node *node, struct reader *reader);
 
 /* ---- faults ---- */
 
-/* The node runs. */
+/* Injects the fault. The node must not be down. */
 void sim_tally_spoil(struct sim_node *node, enum tally_fault fault);
 
 /* Passes a piece of the node's own checkpoint to its engine, changed if that fault is due. With even seeds, a
@@ -55,7 +58,7 @@ int sim_tally_load_piece(struct sim_node *node, const uint8_t *data, size_t size
 
 /* ---- the checker ---- */
 
-/* The engine has followed a checkpoint. */
+/* Call this when the engine has loaded a checkpoint. */
 void sim_tally_on_loaded(struct sim_node *node);
 
 /* Returns true if the node has a reason for one of the two fates of engine_compare.h. */
@@ -63,10 +66,13 @@ bool sim_tally_deserves(const struct sim_node *node, enum engine_fate fate);
 
 void sim_tally_on_event(struct sim_node *node, const struct engine_event *event);
 
-/* Clears the nodes that are right again. Returns true if a suspect is left. */
+/* Ends the suspicion of nodes whose state is right again. Returns true if a suspect is left. */
 bool sim_tally_has_suspects(struct sim_cluster *cluster);
 
-/* After the faults: decides a dispute, as an operator would. Returns true when no difference is left. */
+/*
+ * Decides a dispute after the faults have ended, as an operator would. Returns true when no
+ * difference is left.
+ */
 bool sim_tally_settle(struct sim_cluster *cluster);
 
 #endif

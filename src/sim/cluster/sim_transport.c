@@ -24,8 +24,10 @@ static bool message_is_heartbeat(const struct decree_message *message)
     return message->type == DECREE_HEARTBEAT || message->type == DECREE_HEARTBEAT_ACK;
 }
 
-/* The turn is over: prints what was added. Messages of the log that differ only in their receiver
- * are printed once. */
+/*
+ * Prints the messages of the turn that has ended. Messages of the log that differ only in their
+ * receiver are printed once.
+ */
 static void sim_sendings_flush(struct sim_node *node)
 {
     struct sim_cluster *cluster = node->cluster;
@@ -167,7 +169,7 @@ static void add_register_message(struct sim_node *node, unsigned to,
         cluster->watch.on_register_promise(cluster->watch.context, node);
 }
 
-/* The message is sent next, to the node with this number. */
+/* Notes a message that is about to be sent to the node with this number. */
 static void sim_sendings_add(struct sim_node *node, unsigned to, const struct peer_message *message)
 {
     assert(peer_message_from(message) == node->member.id);
@@ -193,7 +195,7 @@ static struct sim_node *node_of_transport(struct transport *transport)
     return (struct sim_node *)(void *)((char *)transport - offsetof(struct sim_node, transport));
 }
 
-/* The node at which the sender expects that member. */
+/* Returns the node at which the sender expects that member. */
 static unsigned transport_route(const struct sim_node *node, decree_node_id member)
 {
     const struct roster_contact *contact;

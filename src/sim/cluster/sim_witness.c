@@ -13,7 +13,7 @@ static void judge(struct sim_cluster *cluster)
         world_stop(cluster->world);
 }
 
-/* Of the operation or the message in a command; 0: it is none. */
+/* Returns the number of the operation or the message in a command, or 0 if it is neither. */
 static uint64_t number_of(const struct decree_value *value)
 {
     struct sim_machine_command command = {.operation = 0};

@@ -9,13 +9,13 @@
 
 void sim_witness_decision(void *context, decree_slot slot, const struct decree_command *command);
 
-/* Applies a command to the node's machine; returns the number before it. */
+/* Applies a command to the node's machine, and returns the number that the command found. */
 void *sim_witness_apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size);
 
-/* The node loads a state, and shows all of it again. */
+/* Tells the checkers that the node loads a state, and will hand out all decisions again. */
 void sim_witness_load(struct sim_node *node);
 
-/* The state is being saved or replaced. */
+/* Call this while the state is being saved or replaced. */
 void sim_witness_state(struct sim_node *node);
 
 void sim_witness_checkpoint(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns);
@@ -25,7 +25,7 @@ void sim_witness_trouble(void *context, int system_errno, const char *what);
 void sim_witness_trace(void *context, const struct decree_trace *trace);
 void sim_witness_record(void *context, const struct decree_record *record);
 
-/* The node decides the slot, and applies its command. */
+/* Reports that the node decides the slot, and applies its command. */
 void sim_witness_command(struct sim_node *node, decree_slot slot,
                          const struct decree_command *command);
 

@@ -12,7 +12,7 @@
 #include "kv_digest.h"
 #include "kv_mend.h"
 
-struct store_sums { /* 0: no member has shown it */
+struct store_sums { /* A sum is 0 until a member has shown it. */
     uint64_t hash, digest;
 };
 

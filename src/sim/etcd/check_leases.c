@@ -16,11 +16,14 @@
 #include <inttypes.h>
 
 #define MS SIM_MILLISECOND
-#define ROUNDING_NS (3 * MS) /* members count whole milliseconds */
-#define GRACE_MS 250         /* that a new leader adds to each lease */
+/* Members count whole milliseconds, so the checks allow this much error. */
+#define ROUNDING_NS (3 * MS)
+/* A new leader adds this grace to each lease. */
+#define GRACE_MS 250
 #define PROOF_NS \
-    (100 * MS) /* so long a deposed leader may renew a lease that another has revoked */
-#define CHECKPOINTED_SECONDS 4 /* a shorter lease may end without a checkpoint */
+    (100 * MS) /* For this long, a deposed leader may renew a lease that another has revoked. */
+/* A shorter lease may end without a checkpoint. */
+#define CHECKPOINTED_SECONDS 4
 
 static uint64_t later(uint64_t a, uint64_t b)
 {
@@ -174,7 +177,10 @@ void check_lease_touched(struct etcd_checks *checks, int64_t id)
     checks->renewed_ids[checks->renewed_count++] = id;
 }
 
-/* The leader counts the lease's time from this moment at the latest. The cluster is steady. */
+/*
+ * Returns the latest moment from which the leader may count the lease's time. The cluster must be
+ * steady.
+ */
 static uint64_t counted_since_ns(const struct etcd_checks *checks, const struct model_lease *lease)
 {
     const struct model *model = &checks->model;
@@ -183,7 +189,7 @@ static uint64_t counted_since_ns(const struct etcd_checks *checks, const struct 
                  model->steps[later(lease->renewed_step, model->begun_step)].at_ns);
 }
 
-/* A member reports that the lease has so many whole seconds at this moment. */
+/* Checks a member's report that the lease has `left` whole seconds at this moment. */
 static void check_not_too_long(struct etcd_checks *checks, const struct model_lease *lease,
                                uint64_t at_ns, int64_t left)
 {
@@ -220,7 +226,10 @@ static void check_overdue(struct etcd_checks *checks, const struct model_lease *
                          lease->id, seconds, noted_ns / MS);
 }
 
-/* Another member waits for that checkpoint. A leader without room tries again, but other commands may come first. */
+/*
+ * The leader must answer a question with a checkpoint, because another member waits for it. A
+ * leader without room tries again, but other commands may come first.
+ */
 static void check_question(struct etcd_checks *checks, const struct model_lease *lease)
 {
     const struct model_step *asked = &checks->model.steps[lease->question_step];
@@ -362,7 +371,7 @@ static void check_may_list(struct etcd_checks *checks, const struct check_call *
                      call->node, id, model_user_name(call->caller.user));
 }
 
-/* A list may take several turns, so it need not be of one step. */
+/* A list may take several turns, so it need not match any single step. */
 void check_leases_listed(struct etcd_checks *checks, const struct check_call *call,
                          const int64_t *ids, size_t count)
 {

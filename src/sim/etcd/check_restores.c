@@ -9,7 +9,8 @@
 
 #include "kv_auth.h"
 
-#define HISTORY_SAMPLES 4 /* of the revisions before the last one, so many are compared */
+/* The checker compares this many of the revisions before the last one. */
+#define HISTORY_SAMPLES 4
 
 static bool has_history(struct model *model, const struct kv *kv)
 {

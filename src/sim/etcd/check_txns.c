@@ -11,7 +11,7 @@
 struct open_write {
     const char *request;
     struct model_caller caller; /* with the newest proof among them */
-    size_t count;               /* of equal ones */
+    size_t count;               /* the number of equal writes */
 };
 
 static const char *request_of(struct etcd_checks *checks, const struct check_call *call)
@@ -102,8 +102,10 @@ static bool is_refusal(enum kv_error error)
            error == KV_OLD_AUTH_REVISION || error == KV_USER_NOT_FOUND;
 }
 
-/* Takes the oldest step of the call's time that no other answer has taken. result NULL: any refusal. Sets
- * *other to the result of a step that differs only in it. */
+/*
+ * Marks the oldest step during the call that matches it and has no other answer. A NULL result
+ * matches any refusal. *other gets the result of a step that differs only in its result.
+ */
 static bool take_step(struct etcd_checks *checks, const struct check_call *call,
                       const char *request, const char *result, const char **other)
 {

@@ -25,7 +25,7 @@ struct saved_snapshot {
 struct archivist {
     struct etcd_client client;
     struct saved_snapshot last;
-    uint8_t *file; /* that it receives; NULL before the first blob */
+    uint8_t *file; /* the file that it receives; NULL before the first blob */
     size_t size, received;
     bool is_native, is_deaf;
     uint64_t due_ns;
@@ -41,7 +41,7 @@ struct kept_frame { /* a message of the stream of changes */
 struct follower {
     struct etcd_client client;
     struct kept_frame *first, *last, *last_whole; /* NULL: the backup begins anew */
-    Decree__V1__BackupRequest position;           /* of last_whole */
+    Decree__V1__BackupRequest position;           /* the position of last_whole */
     int64_t first_revision;
     bool is_deaf;
     bool is_foreign; /* its request has the digest of another history */

@@ -22,7 +22,7 @@ struct known_hash {
 struct inspector {
     struct etcd_client client;
     const struct question *asked;
-    unsigned name; /* of the user or role in the question */
+    unsigned name; /* the user or role in the question */
     struct known_hash *hashes;
     uint64_t due_ns;
 };

@@ -9,7 +9,8 @@
 
 #include <inttypes.h>
 
-#define RENEWALS_MAX 4u /* of a keeper, at a time */
+/* A keeper has at most this many renewals under way. */
+#define RENEWALS_MAX 4u
 
 struct keeper {
     struct etcd_client client;
@@ -17,13 +18,17 @@ struct keeper {
         int64_t id; /* 0: the place is free */
         struct check_call call;
     } renewals[RENEWALS_MAX];
-    uint64_t percent; /* of the lease's time after which it renews next */
-    /* Not 0: it renews this lease there when it acts next; lease 0: a recent one. */
+    uint64_t percent; /* It renews next after this share of the lease's time. */
+    /*
+     * If chance_node is not 0, the keeper renews chance_lease at that node when it acts next. The
+     * lease 0 stands for a recent one.
+     */
     unsigned chance_node;
     int64_t chance_lease;
-    int64_t permitted;      /* the last lease that its stream has renewed; 0: none */
-    int64_t tried;          /* not 0: it renews this lease on its stream when it acts next */
-    uint64_t deaf_until_ns; /* 0: it reads */
+    int64_t permitted; /* the last lease that its stream has renewed; 0: none */
+    /* If this is not 0, the keeper renews this lease on its stream when it acts next. */
+    int64_t tried;
+    uint64_t deaf_until_ns; /* The keeper does not read until this time. It is 0 while it reads. */
 };
 
 static struct session *session_of(const struct etcd_client *keeper)
@@ -131,7 +136,7 @@ static void keeper_tempt(struct etcd_client *client, unsigned node, int64_t leas
                                                2 * options->heartbeat));
 }
 
-/* The renewal is the lease's last one as a rule, so that its promise is put to the test. */
+/* As a rule this is the lease's last renewal, so that its promise is put to the test. */
 static void keeper_take_chance(struct keeper *keeper)
 {
     struct etcd_client *client = &keeper->client;

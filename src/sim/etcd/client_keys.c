@@ -4,11 +4,14 @@
 
 #include "arithmetic.h"
 
-#define TXN_OPS_MAX 8u /* of all levels */
+/* This limits the ops of a txn, including those of nested ones. */
+#define TXN_OPS_MAX 8u
 #define FEW_KEYS 10u
 #define BULK_OPS_MAX 48u
-#define BULK_OP_BYTES 100u /* a put with a short value takes no more of its command */
-#define PUT_BYTES 200u     /* likewise, a single put without its value */
+/* A put with a short value takes at most this many bytes of a txn's command. */
+#define BULK_OP_BYTES 100u
+/* A single put takes at most this many bytes, without its value. */
+#define PUT_BYTES 200u
 
 /* ---- writers ---- */
 
@@ -123,7 +126,7 @@ static void draw_whole_txn(struct etcd_client *client, bool writes, struct model
     draw_txn(client, &plan, op);
 }
 
-/* Many keys at once make the deletions and the revisions that take several slices. */
+/* Writing many keys at once leads to deletions and revisions that take several slices. */
 static void draw_fill(struct etcd_client *client, struct model_op *op)
 {
     uint64_t keys = client->clients->options->keys, first = prng_below(&client->prng, keys);
@@ -138,7 +141,10 @@ static void draw_fill(struct etcd_client *client, struct model_op *op)
                                        .value = client_draw_value(client)};
 }
 
-/* A store with many keys needs more than fills to grow. The keys have a random stride, so that leaves split anywhere. */
+/*
+ * A store with many keys would grow too slowly by draw_fill() alone. The keys have a random stride,
+ * so that leaves split anywhere.
+ */
 static void draw_bulk(struct etcd_client *client, struct model_op *op)
 {
     const struct sim_options *options = client->clients->options;
@@ -232,7 +238,7 @@ struct administrator {
 
 enum { PERMISSION_ALL = 0, PERMISSION_LOWER, PERMISSION_UPPER, PERMISSION_COUNT = 6 };
 
-/* The lower and the upper part are together as good as all keys. */
+/* The lower and the upper part together cover all keys. */
 static struct model_permission permission_of(struct etcd_client *client, uint64_t number)
 {
     uint64_t keys = client->clients->options->keys, border = keys > FEW_KEYS ? keys / 2 : 2;
@@ -273,7 +279,11 @@ static bool set_permission(struct model_op *op, enum auth_action action, unsigne
     return set_action(op, action, 0, role);
 }
 
-/* Each user has the role of its number, and each role some permission; with the knob narrow, both parts of the keys. Returns false if nothing is missing. */
+/*
+ * Draws the next command towards this state: each user has the role of its number, and each role
+ * some permission. With the knob `narrow`, a role has both parts of the keys. Returns false if
+ * nothing is missing.
+ */
 static bool draw_repair(struct etcd_client *client, const struct model_rights *rights,
                         struct model_op *op)
 {

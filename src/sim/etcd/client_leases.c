@@ -82,7 +82,7 @@ static void session_unlock(struct session *session)
     client_perform(client, op, false);
 }
 
-/* At times it names a key of another revision, which must be refused. */
+/* At times the session names a key of another revision, which must be refused. */
 static void session_proclaim(struct session *session)
 {
     struct etcd_client *client = &session->client;
@@ -244,7 +244,7 @@ static void session_closed(struct etcd_client *client)
     session->last_lease = 0;
 }
 
-/* In the quiet phases it only asks about leases. */
+/* In the quiet phases a session only asks about leases. */
 static bool session_waits(const struct etcd_client *client)
 {
     return client->stream != NULL;

@@ -70,7 +70,7 @@ static void observer_rests(struct etcd_client *client, int64_t revision)
         check_observer_complete(client->clients->checks, &observing->check, revision);
 }
 
-/* It stays in the quiet phases, but nobody waits for it. */
+/* The observer stays in the quiet phases, but the run does not wait for it. */
 static bool observer_waits(const struct etcd_client *client)
 {
     (void)client;

@@ -25,7 +25,7 @@ struct registrar {
     enum registrar_call call;
     uint8_t offered;              /* the last value; each is one byte, from 1 */
     uint8_t values[VERSIONS_MAX]; /* by version; 0: not known */
-    uint64_t count;               /* of the versions that an answer has shown to exist */
+    uint64_t count;               /* the number of versions that an answer has shown to exist */
     uint64_t due_ns;
 };
 
@@ -54,7 +54,7 @@ static uint64_t registrar_act(struct etcd_client *client)
     return every_ns;
 }
 
-/* least: the lowest version that the answer may have. */
+/* `least` is the lowest version that the answer may have. */
 static void registrar_learn(struct registrar *registrar, uint64_t version, uint8_t value,
                             uint64_t least)
 {

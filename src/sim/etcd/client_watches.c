@@ -12,30 +12,33 @@
 #include <inttypes.h>
 
 #define WATCHES_FEW 4u
-#define WATCHES_MANY 10u /* more than the first table of ids has room for */
-#define SPARE 0u         /* the place of the first of two */
+/* This is more than the server's first table of ids has room for. */
+#define WATCHES_MANY 10u
+/* This is the index of the first of the two spare watches. */
+#define SPARE 0u
 #define WATCHES_MAX (WATCHES_MANY + 2)
-#define STREAM_ID (-1) /* in the progress of a whole stream */
+/* A progress response for a whole stream has this id. */
+#define STREAM_ID (-1)
 
 enum watch_state { WATCH_FREE = 0, WATCH_WANTED, WATCH_ASKED, WATCH_OPEN, WATCH_CANCELLED };
 
 struct client_watch {
     struct check_watch check;
     enum watch_state state;
-    int64_t id;      /* while it is asked for: the client's choice, or 0 */
-    bool is_wrong;   /* there can be no such watch */
-    uint64_t number; /* of its request; the answers come in that order */
+    int64_t id; /* Until the watch is created, this is the id that the client has chosen, or 0. */
+    bool is_wrong;   /* The request is invalid, so no such watch can exist. */
+    uint64_t number; /* This numbers its request. The answers come in that order. */
 };
 
 struct watching {
     struct etcd_client client;
     struct client_watch watches[WATCHES_MAX];
-    unsigned usual_count; /* of watches beside the spare ones */
+    unsigned usual_count; /* the number of watches, without the spare ones */
     bool meets_large;     /* it acts because its member has a large revision */
-    size_t first_step;    /* of its member, when the stream began */
+    size_t first_step;    /* its member's step when the stream began */
     uint64_t requests;
-    uint64_t reads_left; /* messages that it takes before it stops reading */
-    bool is_blocked;     /* it has refused one */
+    uint64_t reads_left; /* It takes this many more messages, and then stops reading. */
+    bool is_blocked;     /* It has refused a message. */
     int64_t rested;      /* the revision at which its watches were last found complete */
 };
 
@@ -141,7 +144,10 @@ static void watcher_read(struct watching *watching, uint64_t count)
     client_read_on(client);
 }
 
-/* The first must be cancelled, and the second, which reads history together with it, must not. */
+/*
+ * Creates two watches on either side of a compaction. The first must be cancelled, and the second,
+ * which reads history together with it, must not.
+ */
 static void watcher_straddle(struct watching *watching)
 {
     struct etcd_client *client = &watching->client;
@@ -418,7 +424,7 @@ static void watcher_rests(struct etcd_client *client, int64_t revision)
     }
 }
 
-/* Its watches still get events after it has closed its side. */
+/* A watcher still gets events after it has closed its side, so its stream must not end. */
 static bool watcher_may_end(const struct etcd_client *client)
 {
     (void)client;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_checks.h -- the checkers of `decree sim --etcd`. They hold what clients and members show against the model.
+/* etcd_checks.h -- the checkers of `decree sim --etcd`. They compare what clients and members see
+ * with a model (model_store.h).
  *
  *     txns      check_txns.c      each answer is that of the model, at one step during its call
  *     rights    check_txns.c      the caller had the rights at that step; a refusal has a reason
@@ -26,7 +27,8 @@
 #include "verdict.h"
 #include "world.h"
 
-#define CHECK_LOCK_PREFIX 'a' /* the first byte of the keys of locks, and of no other key */
+/* The keys of locks begin with this byte, and no other key does. */
+#define CHECK_LOCK_PREFIX 'a'
 
 struct check_call {
     const struct model_op *op;
@@ -34,31 +36,39 @@ struct check_call {
     size_t floor;
     uint64_t sent_ns;
     unsigned node;
-    size_t own_step;   /* that this node had made then */
-    uint64_t awake_ms; /* of its lessor then */
+    size_t own_step;   /* the step that this node had made when the call began */
+    uint64_t awake_ms; /* the awake_ms of that node's lessor then */
 };
 
 struct check_lessor {
-    uint64_t clock_ms, awake_ms; /* the node's; the same without pauses */
-    uint64_t asked_ms, asked_ns; /* of its last read */
-    uint64_t proven_ns,
-        quickly_proven_ns; /* when the last read began that has ended; that was also quick */
+    /* This is the node's clock, and the same clock without the node's pauses. */
+    uint64_t clock_ms, awake_ms;
+    uint64_t asked_ms, asked_ns; /* when its last read began, by both clocks */
+    /*
+     * These are the beginnings of the last read that has ended, and of the last one that was also
+     * quick.
+     */
+    uint64_t proven_ns, quickly_proven_ns;
 };
 
 struct etcd_checks {
     struct model model;
     struct world *world;
     struct verdict *verdict;
-    uint64_t skew;     /* of the members' clocks, per million */
-    uint64_t slack_ns; /* that a healthy cluster may need to end a lease */
-    uint64_t
-        steady_ns; /* since then the cluster is healthy and has one leader; UINT64_MAX: not now */
+    uint64_t skew;     /* the skew of the members' clocks, in parts per million */
+    uint64_t slack_ns; /* A healthy cluster may need this much extra time to end a lease. */
+    /*
+     * The cluster has been "steady" since this time: it is healthy, and has one leader. This is
+     * UINT64_MAX if it is not.
+     */
+    uint64_t steady_ns;
     uint64_t crowded_ns; /* when a member last had no room for a command */
     bool server_compacts;
     struct check_lessor lessors[SIM_NODES_MAX + 1]; /* by node */
-    struct open_write *writes; /* offered, and neither in the log nor refused */
+    /* These writes were sent, and are neither in the log nor refused yet. */
+    struct open_write *writes;
     size_t write_count;
-    int64_t *renewed_ids; /* of all leases that a client has ever tried to renew */
+    int64_t *renewed_ids; /* the ids of all leases that a client has tried to renew */
     size_t renewed_count;
     struct model_pair *held; /* the keys of locks that clients hold */
     size_t held_count;
@@ -69,7 +79,10 @@ struct etcd_checks {
 void etcd_checks_init(struct etcd_checks *checks, struct world *world, struct verdict *verdict);
 void etcd_checks_release(struct etcd_checks *checks);
 
-/* The first member applies this command of a node: the model makes a step, and all checkers look at it. */
+/*
+ * Call this when the first member applies a command that `node` has proposed. The model makes a
+ * step, and all checkers inspect it.
+ */
 void etcd_checks_step(struct etcd_checks *checks, uint64_t slot, unsigned node, const uint8_t *data,
                       size_t size);
 
@@ -78,7 +91,10 @@ __attribute__((format(printf, 3, 4))) void etcd_checks_fail(struct etcd_checks *
                                                             const char *checker, const char *format,
                                                             ...);
 
-/* The world's time in which the fastest clock counts so many milliseconds; and the slowest. */
+/*
+ * These convert milliseconds of a member's clock to the world's time. The first assumes the fastest
+ * clock, and the second the slowest.
+ */
 uint64_t check_at_least_ns(const struct etcd_checks *checks, int64_t ms);
 uint64_t check_at_most_ns(const struct etcd_checks *checks, int64_t ms);
 
@@ -88,10 +104,13 @@ uint64_t check_at_most_ns(const struct etcd_checks *checks, int64_t ms);
  * could not show whose it is. */
 bool check_write_offered(struct etcd_checks *checks, const struct check_call *call);
 
-/* result: a text as model_store.h makes it. */
+/* `result` is a text in the form that model_store.h makes. */
 void check_answered(struct etcd_checks *checks, const struct check_call *call, const char *result);
 
-/* The member says that the call has no effect. is_denied: because the user lacks a permission. */
+/*
+ * Call this when a member says that the call has no effect. is_denied means that the user lacks a
+ * permission.
+ */
 void check_refused(struct etcd_checks *checks, const struct check_call *call, bool is_denied);
 
 void check_txns_step(struct etcd_checks *checks);
@@ -101,17 +120,20 @@ void check_txns_step(struct etcd_checks *checks);
 struct check_watch {
     const char *key, *end;
     bool no_put, no_delete, prev_kv, progress_notify, fragment;
-    int64_t next;           /* it has all earlier revisions; 0: it begins when it is created */
-    size_t part;            /* events of the next revision that have come in fragments */
-    int64_t offered;        /* its member has rested at this revision, so it lacks none up to it */
-    struct check_call call; /* that has created it; the floor is its member's */
+    /* The watch has all revisions before this one. 0 means that it begins when it is created. */
+    int64_t next;
+    size_t part; /* This counts the events of the next revision that have come in fragments. */
+    /* Its member has been idle at this revision, so the watch must lack no event up to it. */
+    int64_t offered;
+    /* This call has created the watch. Its floor is the step of its member. */
+    struct check_call call;
 };
 
 struct check_event {
     struct model_pair pair, previous; /* previous.key is NULL if there is none */
 };
 
-/* revision is always that of the response's header. */
+/* In these functions, `revision` is that of the response's header. */
 void check_watch_created(struct etcd_checks *checks, struct check_watch *watch, int64_t revision);
 void check_watch_events(struct etcd_checks *checks, struct check_watch *watch, int64_t revision,
                         const struct check_event *events, size_t count, bool is_fragment);
@@ -122,7 +144,10 @@ void check_watch_compacted(struct etcd_checks *checks, const struct check_watch 
 /* The watch was refused for want of a permission. Its stream began at this step of its member. */
 void check_watch_denied(struct etcd_checks *checks, const struct check_watch *watch, size_t floor);
 
-/* The client reads, and its member rests at this revision: no event may be missing. */
+/*
+ * Checks that no event is missing. The client must be reading, and its member must be idle at this
+ * revision.
+ */
 void check_watch_complete(struct etcd_checks *checks, const struct check_watch *watch,
                           int64_t revision);
 
@@ -131,12 +156,18 @@ void check_watch_complete(struct etcd_checks *checks, const struct check_watch *
 /* A renewal of the lease is sent or answered, so it may live longer. */
 void check_lease_touched(struct etcd_checks *checks, int64_t id);
 
-/* The answers to a grant and to a renewal. seconds is 0 if the member finds no such lease. */
+/*
+ * These check the answers to a grant and to a renewal. `seconds` is 0 if the member finds no such
+ * lease.
+ */
 void check_lease_granted(struct etcd_checks *checks, const struct check_call *call, int64_t id);
 void check_lease_renewed(struct etcd_checks *checks, const struct check_call *call, int64_t id,
                          int64_t seconds);
 
-/* The answer to a question. left is -1 if there is no such lease. keys: each after a space; NULL: not asked for. */
+/*
+ * Checks the answer to a question about a lease. `left` is -1 if there is no such lease. `keys` has
+ * each key after a space, or is NULL if they were not asked for.
+ */
 void check_lease_told(struct etcd_checks *checks, const struct check_call *call, int64_t id,
                       int64_t left, int64_t granted, const char *keys);
 void check_leases_listed(struct etcd_checks *checks, const struct check_call *call,
@@ -149,16 +180,25 @@ size_t check_leases_end(struct etcd_checks *checks);
 
 /* ---- check_lessors.c ---- */
 
-/* The node runs now. This precedes the next four, and each turn of its services. */
+/*
+ * Call this whenever the node runs: before the next four functions, and before each turn of its
+ * services.
+ */
 void check_lessor_runs(struct etcd_checks *checks, unsigned node, uint64_t clock_ms);
 
-/* It is the first to apply the last step; it proposes an expiry; its lessor begins a read; that read ends. */
+/*
+ * These report that the node is the first to apply the last step, that it proposes an expiry, that
+ * its lessor begins a read, and that this read ends.
+ */
 void check_lessor_step(struct etcd_checks *checks, unsigned node);
 void check_lessor_expires(struct etcd_checks *checks, unsigned node, int64_t id);
 void check_lessor_asks(struct etcd_checks *checks, unsigned node);
 void check_lessor_is_proven(struct etcd_checks *checks, unsigned node);
 
-/* The two answers to a renewal. */
+/*
+ * These check the two possible answers to a renewal: that the lease is renewed, and that it is
+ * missing.
+ */
 void check_lessor_renews(struct etcd_checks *checks, const struct check_call *call,
                          struct model_lease *lease);
 void check_lessor_misses(struct etcd_checks *checks, const struct check_call *call, int64_t id);
@@ -174,20 +214,27 @@ void check_lock_won(struct etcd_checks *checks, const struct check_call *call, c
 void check_lock_released(struct etcd_checks *checks, const char *key);
 void check_locks_step(struct etcd_checks *checks);
 
-/* A Proclaim was answered with this revision. wanted has the key, the revision that made it, and the value. */
+/*
+ * Checks a Proclaim that was answered with this revision. `wanted` has the key, the revision that
+ * created it, and the value.
+ */
 void check_proclaimed(struct etcd_checks *checks, const struct check_call *call,
                       const struct model_pair *wanted, int64_t revision);
 
 struct check_observer {
     struct check_call call; /* its op names the range of the election's keys */
-    struct model_pair last; /* that it has got; the key is NULL at first */
+    /* This is the last pair that the observer has got. Its key is NULL at first. */
+    struct model_pair last;
     uint64_t reads_since_ns;
 };
 
 void check_observed(struct etcd_checks *checks, struct check_observer *observer,
                     const struct model_pair *pair);
 
-/* The observer reads. Its member rests at this revision; a steady cluster must have told it within this time. */
+/*
+ * Both check an observer that is reading. For the first, its member is idle at this revision. For
+ * the second, a steady cluster must have told it the leader within this time.
+ */
 void check_observer_complete(struct etcd_checks *checks, const struct check_observer *observer,
                              int64_t revision);
 void check_observer_knows(struct etcd_checks *checks, const struct check_observer *observer,
@@ -195,26 +242,30 @@ void check_observer_knows(struct etcd_checks *checks, const struct check_observe
 
 /* ---- check_hashes.c ---- */
 
-/* A member has made this step, with this result. */
+/* Call this when a member has made this step, with this result. */
 void check_applied(struct etcd_checks *checks, unsigned node, size_t step,
                    const struct kv_result *result);
 
 /* Reads the whole store of a member that has made this step. */
 void check_store(struct etcd_checks *checks, unsigned node, size_t step, const struct kv *kv);
 
-/* Whether a store has the model's keys of a revision; its leases after a step. The model has the remaining times only of its last
- * step. */
+/*
+ * These return true if the store has the model's keys at a revision, and its leases after a step.
+ * The model knows the remaining times only at its last step.
+ */
 bool check_has_keys(struct model *model, const struct kv *kv, int64_t revision);
 bool check_has_leases(const struct model *model, size_t step, const struct kv *kv, bool with_times);
 
 /* ---- check_restores.c ---- */
 
-/* The store was restored from a snapshot that this call has saved. */
+/* Checks a store that was restored from a snapshot which this call has saved. */
 void check_snapshot_restored(struct etcd_checks *checks, const struct check_call *call,
                              const struct kv *kv);
 
-/* The store was restored from a backup, up to this revision. is_exact: a follower saw that revision happen, so users and leases
- * count too. */
+/*
+ * Checks a store that was restored from a backup, up to this revision. is_exact says that a
+ * follower saw that revision happen, so users and leases must match too.
+ */
 void check_backup_restored(struct etcd_checks *checks, const struct kv *kv, int64_t revision,
                            bool is_exact);
 

@@ -9,7 +9,8 @@
 
 #define ANSWER_NS SIM_SECOND
 #define SLOW_ELECTIONS 40u
-#define VALUE_SHARE 16u /* of the largest command: a txn has several values */
+/* A value takes at most this fraction of the largest command, because a txn has several. */
+#define VALUE_SHARE 16u
 
 void client_trace(const struct etcd_client *client, unsigned node, const char *format, ...)
 {
@@ -82,7 +83,7 @@ struct kv_bytes client_draw_value(struct etcd_client *client)
     return client_make_value(client, (size_t)random_magnitude(&client->prng, least, most));
 }
 
-/* Often one at an edge of the history, or just beyond it. */
+/* Returns a revision, often one at an edge of the history or just beyond it. */
 int64_t client_draw_revision(struct etcd_client *client)
 {
     const struct model_step *now = model_now(client_model(client));
@@ -95,7 +96,7 @@ int64_t client_draw_revision(struct etcd_client *client)
     return revision > 0 ? revision : 1;
 }
 
-/* One of the latest leases, which may have ended. */
+/* Returns one of the latest leases, which may have ended. */
 int64_t client_draw_lease(struct etcd_client *client)
 {
     const struct model *model = client_model(client);
@@ -295,7 +296,7 @@ static int client_on_chunk(void *context, struct grpc_call *call, const struct g
     return 0;
 }
 
-/* The next turn gives up the call. */
+/* Sends the request. If the client's next turn comes before the answer, it gives up the call. */
 static void client_begin(struct etcd_client *client, const char *path)
 {
     struct etcd_member *member = member_of(client, client->node);
@@ -508,7 +509,7 @@ uint64_t client_patience_ns(const struct etcd_client *client)
            (may_be_slow ? SLOW_ELECTIONS * clients->options->election : 0);
 }
 
-/* A steady cluster must answer, so the client goes on waiting then. Returns false in that case. */
+/* A steady cluster must answer, so the client keeps waiting then, and this returns false. */
 static bool client_give_up(struct etcd_client *client)
 {
     struct etcd_checks *checks = client->clients->checks;

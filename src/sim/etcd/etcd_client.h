@@ -25,8 +25,8 @@
 
 enum etcd_phase {
     ETCD_PHASE_WORK = 1,
-    ETCD_PHASE_QUIET,   /* nothing new begins; watchers stay and read */
-    ETCD_PHASE_PROGRESS /* likewise, and watchers ask for progress */
+    ETCD_PHASE_QUIET,   /* No new work begins, but watchers stay and read. */
+    ETCD_PHASE_PROGRESS /* This is like QUIET, and watchers also ask for progress. */
 };
 
 struct etcd_client;
@@ -36,38 +36,51 @@ struct etcd_clients {
     struct etcd_checks *checks;
     const struct sim_options *options;
     enum etcd_phase phase;
-    unsigned nodes; /* the set that clients try */
+    unsigned nodes; /* the set of nodes that clients try */
     struct etcd_client *all[ETCD_CLIENTS_MAX];
     unsigned count;
-    unsigned user_count; /* of those that are no operators; they share the run's operations */
-    struct byte_buffer out, text; /* the next request; a result */
-    struct model_heap scratch;    /* of the response that is being read */
-    uint64_t values;              /* made so far */
-    int64_t leases;               /* the last id */
+    /* This counts the clients that are no operators. They share the run's operations. */
+    unsigned user_count;
+    /* These are buffers for the next request, and for the text of a result. */
+    struct byte_buffer out, text;
+    struct model_heap scratch; /* holds the response that is being read */
+    uint64_t values;           /* the number of values made so far */
+    int64_t leases;            /* the id of the last lease */
     uint64_t calls, answers;
 };
 
 struct etcd_role {
-    size_t size;      /* of its struct, which begins with the client */
-    bool is_operator; /* it is root, and has a pace of its own */
+    size_t size;      /* the size of the role's struct, which begins with the client */
+    bool is_operator; /* The client is root, and has a pace of its own. */
     /* Begins a call, or returns the time until it acts again. */
     uint64_t (*act)(struct etcd_client *client);
-    /* Its call was answered without an error. May be NULL, as may all that follow. */
+    /* Handles an answer without an error. This function and all that follow may be NULL. */
     void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
-    /* A message of its stream. Returns false if the client does not read now. */
+    /* Handles a message of the stream. Returns false if the client does not read now. */
     bool (*receive)(struct etcd_client *client, const uint8_t *message, size_t size);
-    /* The member has ended its stream. closed follows, and also comes when the client leaves. */
+    /*
+     * ended() is called when the member ends the stream. closed() follows it, and is also called
+     * when the client leaves.
+     */
     void (*ended)(struct etcd_client *client, enum grpc_status status, const char *text);
     void (*closed)(struct etcd_client *client);
-    /* The member of its stream has nothing to do. */
+    /* This is called when the member of the stream has nothing to do. */
     void (*rests)(struct etcd_client *client, int64_t revision);
-    /* The member of its stream has applied commands. It must not call a member. */
+    /*
+     * This is called when the member of the stream has applied commands. It must not call a member.
+     */
     void (*sees)(struct etcd_client *client);
-    /* Whether the server may end its stream without an error now. If it is NULL, every end is right. */
+    /*
+     * Returns true if the server may end the stream without an error now. If this is NULL, every
+     * end is right.
+     */
     bool (*may_end)(const struct etcd_client *client);
-    /* As etcd_members.on_chance. It must not call a member. */
+    /* This receives etcd_members.on_chance. It must not call a member. */
     void (*tempt)(struct etcd_client *client, unsigned node, int64_t lease);
-    /* In the quiet phases: it still waits for something on its stream. */
+    /*
+     * Returns true if the client still waits for something on its stream. The quiet phases use
+     * this.
+     */
     bool (*waits)(const struct etcd_client *client);
 };
 
@@ -78,14 +91,14 @@ struct etcd_client {
     struct prng prng;
     struct model_caller caller;
     char token[ETCD_TOKEN_BYTES];
-    bool needs_login, lies;            /* lies: its login has a wrong password */
-    bool has_said_all;                 /* on its stream */
+    bool needs_login, lies;            /* `lies` says that its login has a wrong password. */
+    bool has_said_all;                 /* It has closed its side of the stream. */
     bool is_stirred;                   /* it acts because of etcd_clients_stir() */
-    uint64_t turn;                     /* events of an earlier turn are void */
+    uint64_t turn;                     /* Events of an earlier turn are ignored. */
     uint64_t answers;                  /* refusals for want of a right count too */
     struct grpc_local *local, *stream; /* NULL: none */
     struct check_call call, stream_call;
-    struct byte_buffer pieces; /* of a large message of the stream */
+    struct byte_buffer pieces; /* gathers the pieces of a large message of the stream */
     void (*answered)(struct etcd_client *client, const uint8_t *message, size_t size);
     bool is_chunked;  /* its range comes from RangeStream, and the chunks gather in pieces */
     bool is_modelled; /* call.op is the request, so check_txns.c judges the answer */
@@ -93,32 +106,35 @@ struct etcd_client {
 
 struct session {
     struct etcd_client client;
-    int64_t lease, seconds; /* 0: it has none */
+    int64_t lease, seconds; /* The lease is 0 if the session has none. */
     int64_t last_lease;
-    uint64_t renewed_ns;          /* when the last grant or renewal was sent */
-    const char *held;             /* the key of its lock; NULL: none */
-    int64_t made;                 /* the revision of that key, if a campaign has won it; or 0 */
-    int64_t asked;                /* the lease of its question; 0: it has asked for the list */
-    struct model_pair proclaimed; /* by its call; the key is NULL for other calls */
+    uint64_t renewed_ns; /* when the last grant or renewal was sent */
+    const char *held;    /* the key of its lock; NULL: none */
+    int64_t made;        /* the revision of that key, if a campaign has won it; or 0 */
+    /* This is the lease that it has asked about, or 0 if it has asked for the list. */
+    int64_t asked;
+    /* This is the pair of its present Proclaim. The key is NULL for other calls. */
+    struct model_pair proclaimed;
     bool with_keys, campaigns, has_won;
 };
 
-/* A lock that it holds ends with the lease. */
+/* Forgets the session's lease. A lock that it holds ends with the lease. */
 void session_drop_lease(struct session *session);
 
 extern const struct etcd_role etcd_writer, etcd_administrator, etcd_session, etcd_keeper,
     etcd_observer, etcd_watcher, etcd_archivist, etcd_follower, etcd_inspector, etcd_registrar;
 
 void etcd_clients_init(struct etcd_clients *clients, struct etcd_members *members);
-void etcd_clients_release(struct etcd_clients *clients); /* after the members have stopped */
+/* Call this after the members have stopped. */
+void etcd_clients_release(struct etcd_clients *clients);
 
 /* A keeper is added right after its session, and a follower right after its archivist. */
 void etcd_clients_add(struct etcd_clients *clients, const struct etcd_role *role);
 
-/* About half of the clients that rest act within this time. */
+/* Makes about half of the resting clients act within this time. */
 void etcd_clients_stir(struct etcd_clients *clients, uint64_t within_ns);
 
-/* Clients leave all other nodes. */
+/* Restricts the clients to this set of nodes. */
 void etcd_clients_use(struct etcd_clients *clients, unsigned nodes);
 
 /* ---- for the roles ---- */
@@ -143,13 +159,16 @@ static inline bool client_one_in(struct etcd_client *client, uint64_t count)
     return prng_below(&client->prng, count) == 0;
 }
 
-/* A pause of about this mean. Many pauses end at the same moments, so that calls of different clients meet. */
+/*
+ * Returns a random pause with about this mean. Many pauses end at the same moments, so that calls
+ * of different clients meet.
+ */
 uint64_t client_pause(struct etcd_client *client, uint64_t mean_ns);
 
-/* The client acts after this time, and not when it would have. */
+/* Makes the client act after this time, instead of when it had planned to. */
 void client_rest(struct etcd_client *client, uint64_t pause_ns);
 
-/* The time in which a steady cluster must answer. */
+/* Returns the time in which a steady cluster must answer. */
 uint64_t client_patience_ns(const struct etcd_client *client);
 
 /* Chooses a member anew, often the leader. */
@@ -158,7 +177,7 @@ void client_move(struct etcd_client *client);
 /* Returns the client's member if it takes a request now. Otherwise the client chooses another for the next time. */
 struct etcd_member *client_member(struct etcd_client *client);
 
-/* Parts of requests. */
+/* These make the parts of requests. */
 struct model_op *client_new_op(struct etcd_client *client, enum command_op kind);
 const char *client_key(struct etcd_client *client, uint64_t number);
 void client_draw_range(struct etcd_client *client, const char **ret_key, const char **ret_end);
@@ -171,17 +190,23 @@ int64_t client_draw_lease(struct etcd_client *client);
 struct check_call client_describe(const struct etcd_client *client, unsigned node,
                                   const struct model_op *op, bool is_serializable);
 
-/* These send clients->out to the client's member, which takes requests. client_perform() first adds the op's request.
- * A stream that waits for a range of keys is a call: it has this one request, and the client waits for its end. */
+/*
+ * These send clients->out to the client's member, which must be serving. client_perform() first
+ * adds the op's request. A stream that waits for a range of keys counts as a call: it has this one
+ * request, and the client waits for its end.
+ */
 void client_perform(struct etcd_client *client, const struct model_op *op, bool is_serializable);
 void client_invoke(struct etcd_client *client, const char *path, const char *what);
 void client_open(struct etcd_client *client, const char *path, const struct model_op *waits_for);
 
-/* Sends clients->out on the stream, whose member takes requests. */
+/* Sends clients->out on the stream, whose member must be serving. */
 void client_send(struct etcd_client *client);
 void client_close(struct etcd_client *client);
 
-/* Likewise for a member that takes requests: the client sends no more; it takes messages again. */
+/*
+ * The first closes the client's side of the stream, and the second resumes reading. The member must
+ * be serving.
+ */
 void client_half_close(struct etcd_client *client);
 void client_read_on(struct etcd_client *client);
 

@@ -30,7 +30,10 @@ static void members_elect(void *context, uint64_t id, void *memory)
         sim_node_campaign(members->all[id].node);
 }
 
-/* An election timeout would give the old leader as much time to notice. */
+/*
+ * The other member campaigns at once, because an election timeout would give the old leader time to
+ * notice.
+ */
 void etcd_member_depose(struct etcd_member *member)
 {
     struct etcd_members *members = member->members;
@@ -72,7 +75,10 @@ static void member_reload(struct etcd_member *member)
                          member->node->id);
 }
 
-/* A checkpoint of a peer comes rarely, and almost never while watches are behind or in a large revision. */
+/*
+ * A checkpoint of a peer comes rarely, and almost never while watches are behind or in a large
+ * revision. So this fault aims at those moments.
+ */
 void etcd_member_try_reload(struct etcd_member *member)
 {
     struct watch_stats stats;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_links.h -- the connections between simulated members, which can die in silence.
+/* etcd_links.h -- the connections between simulated members, which can die without any error.
  *
  * A member has two connections to each peer, as with the tcp transport; they are the two lanes of network.h. A dead one loses
  * all packets, like one that a firewall has forgotten. The end of the faults does not mend it. It lasts until one of the two
- * processes ends, or until the shipped judge of link_silence.h has it replaced.
+ * processes ends, or until the real code of link_silence.h decides to replace it.
  */
 #ifndef DECREE_SIM_ETCD_LINKS_H
 #define DECREE_SIM_ETCD_LINKS_H
@@ -20,10 +20,14 @@ struct etcd_links {
     struct sim_cluster *cluster;
     struct prng prng;
     bool are_spared; /* no further connection dies */
-    struct etcd_connection all[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1][2]; /* as the lanes */
+    /* This is indexed by sender, receiver and lane. */
+    struct etcd_connection all[SIM_NODES_MAX + 1][SIM_NODES_MAX + 1][2];
 };
 
-/* With the knob dead_link, connections begin to die, and the members to check them. cluster is borrowed. */
+/*
+ * If the knob dead_link is set, connections begin to die, and the members begin to check them.
+ * `cluster` is borrowed.
+ */
 void etcd_links_start(struct etcd_links *links, struct sim_cluster *cluster);
 
 /* Returns true if no connection between these nodes is dead. */

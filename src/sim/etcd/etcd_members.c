@@ -17,7 +17,7 @@
 #define WALL_START_MS UINT64_C(1700000000000)
 #define JOB_MS_MAX 60u
 #define STEPS_PER_CHECK \
-    64u /* of the whole store; rarely, because reading it may do work that was left */
+    64u /* The whole store is checked only rarely, because reading it may do work that was left. */
 #define SIZE_BYTES 8u
 
 /* ---- the ports of the services ---- */
@@ -115,7 +115,10 @@ static struct etcd_checks *member_runs(struct etcd_member *member)
     return member->members->checks;
 }
 
-/* The beginning of a leader that is deposed then reaches the log late, through its successor. */
+/*
+ * Sometimes the leader is deposed right after it proposes a command about leases. That command then
+ * reaches the log late, through its successor.
+ */
 static void member_on_proposal(struct etcd_member *member, const struct decree_value *value)
 {
     struct etcd_members *members = member->members;
@@ -222,7 +225,7 @@ static int propose_in_envelope(struct backend *backend, struct decree_value *com
 
 /* ---- the state machine: the simulator's own, and the store ---- */
 
-struct both_states { /* being saved or loaded */
+struct both_states { /* Both are being saved or loaded. */
     struct byte_buffer own;
     size_t at;
     void *store;

@@ -32,31 +32,34 @@ struct etcd_member {
     struct etcd_members *members;
     struct sim_node *node;
     struct prng prng;
-    int64_t wall_offset_ms; /* of its wall clock; it outlasts a restart */
+    int64_t wall_offset_ms; /* This is the offset of its wall clock, which outlasts a restart. */
     struct rotten_files rotten;
-    /* Of one life: */
+    /* The following fields last until the next restart. */
     bool began_rotten;
     struct etcd *etcd; /* NULL: the node is down */
     struct kv_backend backend;
     struct joint_exchange joint;
-    struct sim_slabs slabs; /* these three with the knob slab_bytes */
+    struct sim_slabs slabs; /* This field and the next two are used with the knob slab_bytes. */
     struct slab_folder folder;
     uint64_t slab_job_ms[2]; /* when the first job of each worker runs; 0: it has none */
-    struct backend_ops ops;  /* the backend's, but commands get the simulator's envelope */
+    /* These are the backend's functions, except that commands get the simulator's envelope. */
+    struct backend_ops ops;
     const struct backend_ops *own_ops;
     struct member_memory memory;
     struct decree_status status;
     uint64_t leader_changes;
-    uint64_t epoch; /* of the roster that the backend has followed */
+    uint64_t epoch; /* the epoch of the roster that the backend has followed */
     struct list_link jobs;
-    uint64_t job_ms;  /* when the first of them ends */
-    uint64_t turn_ns; /* the longest time between two slices of work, in which commands may come */
-    size_t step;      /* of the model, that its store has made */
-    size_t turn_step; /* ... and had made in its last turn */
-    decree_done *on_proof; /* of the lessor's read */
+    uint64_t job_ms; /* when the first of them ends */
+    /* This is the longest time between two slices of work. Commands may arrive in between. */
+    uint64_t turn_ns;
+    size_t step;           /* the step of the model that its store has made */
+    size_t turn_step;      /* the step that its store had made in its last turn */
+    decree_done *on_proof; /* the completion of the lessor's read */
     size_t fragment_bytes; /* 0: the default */
     bool is_busy;          /* its last turn has left work */
-    bool reloads;          /* at the next bad moment */
+    /* The member reloads its store at the next awkward moment; see etcd_member_try_reload(). */
+    bool reloads;
     char name[4];
     bool is_stopping, is_halted;
 };
@@ -69,19 +72,25 @@ struct etcd_members {
     const struct admin *admin; /* knows which losses the cluster survives; NULL before the faults */
     struct prng prng;
     struct etcd_member all[SIM_NODES_MAX + 1]; /* by node */
-    uint64_t commands;                         /* proposed so far */
+    uint64_t commands;                         /* the number of commands proposed so far */
     bool has_jwts, are_healed;
     /* A member has finished its work for all revisions up to this one. */
     void (*on_rest)(void *context, unsigned node, int64_t revision);
     /* A member has applied commands, and its services have not seen them yet. */
     void (*on_steps)(void *context, unsigned node);
-    /* Now is a bad moment for a renewal at this node: the lease's time is up at the leader, or the node proposes its end or a checkpoint;
-     * or, with lease 0, it has lost the lead and does not know it. */
+    /*
+     * This reports an awkward moment for a renewal at this node. The lease's time is up at the
+     * leader, or the node proposes its end or a checkpoint. If `lease` is 0, the node has lost the
+     * lead and does not know it.
+     */
     void (*on_chance)(void *context, unsigned node, int64_t lease);
     void *context;
 };
 
-/* Before the cluster is made, with members->guest in its options. All three are borrowed. */
+/*
+ * Call this before the cluster is made, whose options must have members->guest. All three arguments
+ * are borrowed.
+ */
 void etcd_members_init(struct etcd_members *members, struct sim_cluster *cluster,
                        const struct sim_options *options, struct etcd_checks *checks);
 
@@ -93,7 +102,7 @@ static inline bool etcd_member_serves(const struct etcd_member *member)
            member->backend.base.role != BACKEND_GONE;
 }
 
-/* A client has given it something to do. */
+/* Schedules a turn, because a client has given the member something to do. */
 static inline void etcd_member_wake(struct etcd_member *member)
 {
     sim_node_turn_soon(member->node);
@@ -112,16 +121,18 @@ struct slab_folder *etcd_slabs_open(struct etcd_member *member);
 /* Scrubs a little, and runs the jobs that are due. Returns the time of the next one. */
 uint64_t etcd_slabs_turn(struct etcd_member *member, uint64_t now_ms);
 
-/* The run fails if the store has found damage that no fault can have made. */
+/* Fails the run if the store has found damage that no fault can have made. */
 void etcd_slabs_check(struct etcd_member *member);
 
-/* The process ends, perhaps in the midst of a job. */
+/* Ends the work on slab files as a crash would, perhaps in the midst of a job. */
 void etcd_slabs_halt(struct etcd_member *member);
 
 /* ---- etcd_faults.c ---- */
 
-/* Wall clocks begin to jump, members to stop gently or to load their stores anew, and leaders to be deposed; all of
- * that ends. */
+/*
+ * The first starts these faults: wall clocks jump, members stop in order or reload their stores,
+ * and leaders are deposed. The second ends them.
+ */
 void etcd_members_disturb(struct etcd_members *members, const struct admin *admin);
 void etcd_members_heal(struct etcd_members *members);
 
@@ -129,8 +140,10 @@ void etcd_members_heal(struct etcd_members *members);
  * now. */
 void etcd_member_depose(struct etcd_member *member);
 
-/* For a member that reloads, before a turn of its services. If the moment is bad for its watches, an image of its store
- * takes the place of the store, as a checkpoint of a peer would. */
+/*
+ * Call this before a turn of the services of a member with `reloads`. If the moment is awkward for
+ * its watches, the member replaces its store by an image of it, as a checkpoint of a peer would.
+ */
 void etcd_member_try_reload(struct etcd_member *member);
 
 #endif

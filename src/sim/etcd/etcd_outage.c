@@ -10,11 +10,12 @@
 #include "judgement.h"
 
 #define SETTLE_ELECTIONS 6u
-#define REFUSAL_ELECTIONS 2u /* for so long a stopped cluster is offered writes */
+/* A stopped cluster is offered writes for this many election timeouts. */
+#define REFUSAL_ELECTIONS 2u
 
 struct outage {
     struct etcd_run *etcd;
-    unsigned running; /* the set of nodes */
+    unsigned running; /* the set of the running nodes */
     struct model_heap heap;
     Decree__V1__Diagnosis *diagnoses[SIM_NODES_MAX];
     size_t count;

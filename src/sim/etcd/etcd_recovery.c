@@ -7,9 +7,13 @@
  */
 #include "etcd_run.h"
 
-#define REFUSAL_ELECTIONS 3u /* for so long the old members are offered writes */
+/* The old members are offered writes for this many election timeouts. */
+#define REFUSAL_ELECTIONS 3u
 
-/* A damaged slab file could not be mended without peers. Returns 0 if all nodes have one. */
+/*
+ * Draws a survivor without a damaged slab file, because it could not mend that without peers.
+ * Returns 0 if all nodes have one.
+ */
 static unsigned recovery_draw_survivor(struct etcd_run *etcd)
 {
     struct sim_cluster *cluster = &etcd->run.cluster;

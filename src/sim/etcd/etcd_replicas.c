@@ -11,7 +11,11 @@
 
 #include "replica_plan.h"
 
-#define WAIT_ELECTIONS 3u /* for so long replicas without a cluster must wait */
+/*
+ * The nodes with data stay down for up to this many election timeouts, and the other replicas must
+ * wait for them.
+ */
+#define WAIT_ELECTIONS 3u
 
 struct rejoining {
     struct etcd_run *etcd;

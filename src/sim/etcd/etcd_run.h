@@ -15,13 +15,14 @@ struct etcd_run {
     struct etcd_links links;
     unsigned leader;
     bool is_probing;
-    decree_slot probed;                 /* 0: no probe has passed */
-    uint64_t adopted;                   /* changes of leader so far */
-    uint64_t answers[ETCD_CLIENTS_MAX]; /* of each client, when the cluster was healed */
+    decree_slot probed; /* the slot of the probe that has passed; 0: none yet */
+    uint64_t adopted;   /* changes of leader so far */
+    /* This counts each client's answers at the time when the cluster was healed. */
+    uint64_t answers[ETCD_CLIENTS_MAX];
     struct etcd_offer {
         struct etcd_run *run;
-        uint64_t trial;          /* in which it was made; 0: none is open */
-    } offers[SIM_NODES_MAX + 1]; /* of etcd_run_takes_writes(), by node */
+        uint64_t trial;          /* the trial in which the offer was made; 0: none is open */
+    } offers[SIM_NODES_MAX + 1]; /* etcd_run_takes_writes() uses these */
     uint64_t trial, passed_trial;
     char expected[80]; /* what a phase waits for */
 };
@@ -33,7 +34,10 @@ uint64_t etcd_run_limit_ns(const struct etcd_run *etcd);
  * false after this time. */
 bool etcd_run_takes_writes(struct etcd_run *etcd, unsigned nodes, uint64_t within_ns);
 
-/* The last phases, in etcd_outage.c, etcd_replicas.c and etcd_recovery.c. All nodes run before them, and have applied the same commands. */
+/*
+ * These are the last phases, in etcd_outage.c, etcd_replicas.c and etcd_recovery.c. Before each,
+ * all nodes must run and have applied the same commands.
+ */
 void etcd_run_outage(struct etcd_run *etcd);
 void etcd_run_lose_volumes(struct etcd_run *etcd);
 void etcd_run_recovery(struct etcd_run *etcd);

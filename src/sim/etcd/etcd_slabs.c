@@ -7,7 +7,8 @@
 #include "random_range.h"
 
 #define JOB_MS_MAX 40u
-#define JOB_CHANGES 6u /* of the disk, about */
+/* A job makes about this many changes of the disk. */
+#define JOB_CHANGES 6u
 
 static bool others_are_a_quorum(const struct roster *roster)
 {
@@ -60,7 +61,7 @@ static void slabs_rot(struct etcd_member *member)
     member->rotten.numbers[member->rotten.count++] = number;
 }
 
-/* A member that has taken damaged values from a peer is no whole one. */
+/* A member that has taken damaged values from a peer counts as damaged too. */
 static void slabs_inherit_rot(struct etcd_member *member)
 {
     struct sim_slabs *slabs = &member->slabs;

@@ -7,14 +7,15 @@
 #include "model_op.h"
 #include "rpc.pb-c.h"
 
-#define PB_PASSWORD "secret" /* of all users */
+/* All users have this password. */
+#define PB_PASSWORD "secret"
 
-/* Fields of a message. Zero and empty ones are left out. */
+/* These append fields to a message. Zero and empty ones are left out. */
 void pb_number(struct byte_buffer *out, unsigned field, int64_t number);
 void pb_string(struct byte_buffer *out, unsigned field, const char *string);
 void pb_range(struct byte_buffer *out, unsigned field, const char *key, const char *end);
 
-/* Makes the bytes from an offset on the contents of a field. */
+/* Wraps the bytes from this offset to the end in a field. */
 void pb_wrap(struct byte_buffer *out, unsigned field, size_t from);
 
 /* Writes the request for an op. Returns the path of its method. */

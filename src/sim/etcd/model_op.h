@@ -15,10 +15,14 @@
 #include "byte_buffer.h"
 #include "kv.h"
 
-#define MODEL_NO_END "~"       /* as the end of a range: all later keys */
-#define MODEL_LEASE_IDS 100000 /* clients choose lower ids; a higher one is the server's choice */
-#define MODEL_NAMES 4u         /* of users, and of roles */
-#define MODEL_ROOT 0u          /* the user and the role */
+/* As the end of a range, this includes all later keys. */
+#define MODEL_NO_END "~"
+/* Clients choose lease ids below this. A higher one is the server's choice. */
+#define MODEL_LEASE_IDS 100000
+/* The model has this many users, and as many roles. */
+#define MODEL_NAMES 4u
+/* This is the number of the user root, and of the role root. */
+#define MODEL_ROOT 0u
 #define MODEL_NOBODY MODEL_NAMES
 #define MODEL_SERVER (MODEL_NAMES + 1)
 
@@ -48,7 +52,7 @@ struct model_op {
     enum model_order order;
     bool prev_kv, ignore_value, ignore_lease, keys_only, count_only;
     struct model_compare *compares;
-    struct model_op *ops; /* those for success, then those for failure */
+    struct model_op *ops; /* The ops for success come first, and then those for failure. */
     size_t compare_count, success_count, failure_count;
     enum auth_action action;
     enum auth_access access;
@@ -56,8 +60,8 @@ struct model_op {
 };
 
 struct model_caller {
-    unsigned user;     /* also MODEL_NOBODY or MODEL_SERVER */
-    uint64_t revision; /* of the users, when it proved its name */
+    unsigned user;     /* may also be MODEL_NOBODY or MODEL_SERVER */
+    uint64_t revision; /* the auth revision at which the user logged in */
 };
 
 /* ---- memory that lasts for a run ---- */
@@ -67,7 +71,7 @@ struct model_heap { /* all zero: empty */
     size_t left;
 };
 
-/* Returns zeros. */
+/* Returns zeroed memory. */
 void *model_new(struct model_heap *heap, size_t size);
 char *model_string(struct model_heap *heap, const void *bytes, size_t size);
 void model_heap_release(struct model_heap *heap);
@@ -86,7 +90,7 @@ bool model_range_has(const char *key, const char *end, const char *other);
 /* As in etcd, a txn with another txn in it counts as a write. */
 bool model_op_writes(const struct model_op *op);
 
-/* command was decoded. The op keeps none of its bytes. */
+/* Converts a decoded command. The op keeps no pointer into it. */
 void model_op_of_command(struct model_heap *heap, const struct command *command,
                          struct model_op *ret_op);
 struct model_caller model_caller_of_command(const struct command *command);

@@ -5,7 +5,8 @@
 
 #include "model_op.h"
 
-#define MODEL_PERMISSIONS_MAX 12u /* of a role; clients grant no more different ranges */
+/* This limits the permissions of a role. Clients grant no more different ranges. */
+#define MODEL_PERMISSIONS_MAX 12u
 
 struct model_permission {
     const char *key, *end;
@@ -14,10 +15,10 @@ struct model_permission {
 
 struct model_rights {
     bool is_enabled;
-    uint64_t revision; /* from 1 */
+    uint64_t revision; /* counts from 1 */
     struct {
         bool exists;
-        unsigned roles; /* a bit for each */
+        unsigned roles; /* a bit for each role */
         uint64_t since; /* the revision that has set its password */
     } users[MODEL_NAMES];
     struct model_role {

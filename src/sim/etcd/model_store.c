@@ -4,11 +4,13 @@
 
 #define NESTED_TXNS_MAX 64u
 
-/* One evaluation of an op. Its writes have the next revision, so its reads are at that one. */
+/*
+ * This is one evaluation of an op. Its writes have the next revision, so its reads are at that one.
+ */
 struct evaluation {
     struct model *model;
-    size_t step;                 /* that it follows */
-    int64_t revision, compacted; /* of that step */
+    size_t step;                 /* the step that the op follows */
+    int64_t revision, compacted; /* the values after that step */
     int64_t visible;             /* the revision of its reads */
     bool branches[NESTED_TXNS_MAX];
     size_t branch_count, branches_taken;
@@ -52,7 +54,7 @@ static const char *key_name(const struct model *model, size_t key)
     return model->changes[model->keys[key]].pair.key;
 }
 
-/* The index of the first key that is not below this one. */
+/* Returns the index of the first key that is not below this one. */
 static size_t key_place(const struct model *model, const char *name)
 {
     size_t key = 0;
@@ -499,7 +501,7 @@ static enum kv_error perform_step(struct model *model, struct model_step *step,
         step->stamp = command->u.checkpoint.stamp;
         note_remaining(model, &command->u.checkpoint);
         break;
-    case COMMAND_LEASE_RENEW: /* only of all leases, by a leader that begins */
+    case COMMAND_LEASE_RENEW: /* The log has this only for all leases at once, from a new leader. */
         model->begun_stamp = ++model->stamp;
         model->begun_step = model->step + 1;
         break;

@@ -12,14 +12,14 @@
 
 struct model_step {
     uint64_t slot, at_ns;
-    int64_t revision, compacted; /* after it, like the rights */
+    int64_t revision, compacted; /* These are the values after the step, like `rights`. */
     const struct model_rights *rights;
     const struct model_op *op;
     struct model_caller caller;
-    const char *request, *result; /* texts */
+    const char *request, *result; /* both in the text form of model_op.h */
     enum kv_error error;
-    unsigned node;    /* that has proposed it; 0: unknown */
-    uint64_t stamp;   /* of an expiry or a checkpoint */
+    unsigned node;    /* the node that has proposed the command; 0: unknown */
+    uint64_t stamp;   /* the stamp of an expiry or a checkpoint */
     bool is_answered; /* for check_txns.c */
 };
 
@@ -29,24 +29,29 @@ struct model_change {
     size_t before; /* the index of the key's last change before it; 0: none */
 };
 
-struct model_lease { /* from a grant to its end; its id may be granted again */
+/* This describes a lease from its grant to its end. Its id may be granted again. */
+struct model_lease {
     int64_t id, granted;
-    int64_t remaining; /* by its last checkpoint; 0: none since its last renewal */
+    /*
+     * These are the seconds in its last checkpoint, or 0 if it has had none since its last renewal.
+     */
+    int64_t remaining;
     uint64_t stamp;
-    size_t first_step, end_step;          /* end_step 0: it exists */
-    size_t renewed_step, checkpoint_step; /* the last ones in the log */
-    size_t question_step;                 /* of the first question since these */
+    size_t first_step, end_step; /* end_step is 0 while the lease exists. */
+    /* The steps of its last renewal and checkpoint in the log. */
+    size_t renewed_step, checkpoint_step;
+    size_t question_step; /* the step of the first question after both of these */
     bool is_expired;
     uint64_t promised_ns, promise_made_ns, touched_ns, inherited_ns; /* for check_leases.c */
-    unsigned timing_node; /* for check_lessors.c: it has seen the time begin, */
-    uint64_t due_ms;      /* ... which is up when it has been awake for so long */
+    unsigned timing_node; /* For check_lessors.c, this node has seen the lease's time begin. */
+    uint64_t due_ms;      /* The lease's time is up when that node's awake_ms reaches this. */
 };
 
 struct model {
     struct model_heap heap;
     struct byte_buffer text;
     struct model_step *steps;
-    size_t step;                  /* the last one */
+    size_t step;                  /* the last step */
     struct model_change *changes; /* oldest first, from index 1 */
     size_t change_count;
     size_t *keys; /* the index of the last change of each key, in the order of keys */
@@ -54,7 +59,7 @@ struct model {
     struct model_lease *leases;
     size_t lease_count;
     uint64_t stamp, begun_stamp; /* as command.h defines them */
-    size_t begun_step;           /* at which the last leader began */
+    size_t begun_step;           /* the step at which the last leader began */
 };
 
 void model_init(struct model *model);
@@ -64,7 +69,7 @@ void model_release(struct model *model);
 bool model_apply(struct model *model, uint64_t slot, uint64_t now_ns, const uint8_t *data,
                  size_t size);
 
-/* The last step whose slot is not above this one. */
+/* Returns the last step whose slot is not above this one. */
 size_t model_step_at(const struct model *model, uint64_t slot);
 
 static inline const struct model_step *model_now(const struct model *model)
@@ -75,7 +80,10 @@ static inline const struct model_step *model_now(const struct model *model)
 /* Returns the result of an op that does not write, after a step. It is valid until the model makes another text. */
 const char *model_read(struct model *model, size_t step, const struct model_op *op);
 
-/* Return KV_OK if the caller has the rights after this step: for the op; for all keys of the lease. */
+/*
+ * These return KV_OK if the caller has the rights after this step. The first checks the op, and the
+ * second all keys of the lease.
+ */
 enum kv_error model_judge(const struct model *model, size_t step, struct model_caller caller,
                           const struct model_op *op);
 enum kv_error model_judge_lease(const struct model *model, size_t step, struct model_caller caller,
@@ -84,19 +92,19 @@ enum kv_error model_judge_lease(const struct model *model, size_t step, struct m
 /* Returns the pair of the key with this index in model.keys, as of a revision; NULL: there is none. */
 const struct model_pair *model_pair_at(const struct model *model, size_t key, int64_t revision);
 
-/* The same by name. */
+/* Works like model_pair_at(), but finds the key by its name. */
 const struct model_pair *model_find(const struct model *model, const char *name, int64_t revision);
 
 /* Returns the lease that has this id after a step, or NULL. */
 struct model_lease *model_lease_at(const struct model *model, int64_t id, size_t step);
 
-/* What a new leader has to give the lease. */
+/* Returns the seconds that a new leader has to give the lease. */
 static inline int64_t model_seconds_of(const struct model_lease *lease)
 {
     return lease->remaining > 0 ? lease->remaining : lease->granted;
 }
 
-/* Whether the log has had nothing about the lease since a question. */
+/* Returns true if the log has a question about the lease, and nothing about it since. */
 static inline bool model_is_questioned(const struct model *model, const struct model_lease *lease)
 {
     return lease->question_step > lease->renewed_step &&
@@ -104,7 +112,7 @@ static inline bool model_is_questioned(const struct model *model, const struct m
            lease->question_step > model->begun_step;
 }
 
-/* The index of the first change of this revision or a later one. */
+/* Returns the index of the first change of this revision or a later one. */
 size_t model_first_change(const struct model *model, int64_t revision);
 
 #endif

@@ -7,10 +7,12 @@
 #include "etcd_run.h"
 #include "kv_propose.h"
 
-#define LIMIT_ELECTIONS 80u /* in which each phase must end, beside the time of leases */
+/* Each phase must end within this many election timeouts, plus the time of leases. */
+#define LIMIT_ELECTIONS 80u
 #define LIMIT_NS (20 * SIM_SECOND)
 #define STEADY_NS SIM_SECOND
-#define SLACK_NS (300 * SIM_MILLISECOND) /* a few ticks of the lessor */
+/* This slack is a few ticks of the lessor. */
+#define SLACK_NS (300 * SIM_MILLISECOND)
 #define SLACK_HEARTBEATS 6u
 
 uint64_t etcd_run_limit_ns(const struct etcd_run *etcd)
@@ -218,7 +220,10 @@ static bool run_has_old_lease(struct etcd_run *etcd)
     return run_is_quiet(etcd);
 }
 
-/* The lead changes when the next leader would show it if it gave a lease its full time again. */
+/*
+ * The lead is handed over once a lease is old. That would show if the next leader gave the lease
+ * its full time again.
+ */
 static void run_quietly(struct etcd_run *etcd)
 {
     unsigned nodes = etcd->clients.nodes;

@@ -13,7 +13,7 @@
 
 #include "sim_run.h"
 
-/* As sim_run(), for options with etcd. */
+/* Works like sim_run(), for options with `etcd`. */
 void sim_etcd_run(const struct sim_options *options, struct sim_trace *trace,
                   struct sim_result *ret_result);
 

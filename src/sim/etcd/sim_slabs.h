@@ -18,8 +18,11 @@ struct sim_slabs {
     struct slab_disk disk;
     struct fs *fs;
     const char *folder;
-    struct slab_job *queues[2]; /* by is_urgent */
-    /* The process ends in the midst of a job, after so many more changes of the disk. Then nothing works any more. */
+    struct slab_job *queues[2]; /* indexed by is_urgent */
+    /*
+     * The process crashes in the midst of a job after this many more changes of the disk. All later
+     * ones fail.
+     */
     uint64_t changes_left;
     bool lacks_holes, is_cold;
     struct sim_mapping *mappings;
@@ -27,10 +30,10 @@ struct sim_slabs {
     uint64_t opened;
     int opened_file;
     uint64_t written_bytes, punched_bytes;
-    /* The files that have got damaged values from a peer's image, until the owner resets their count. */
+    /* These files have got damaged values from a peer's image. The owner resets their count. */
     uint64_t inherited[SIM_SLABS_INHERITED_MAX];
     unsigned inherited_count;
-    unsigned events[SLAB_MENDED + 1]; /* so far, by kind */
+    unsigned events[SLAB_MENDED + 1]; /* counts the events so far, by kind */
 };
 
 /* fs and folder are borrowed. slabs must not move. */

@@ -32,7 +32,9 @@ static void admin_on_answer(void *argument, int error, const struct roster_outco
         sim_trace_put(cluster->trace, cluster->world->now_ns, 0, "refused: %s", outcome->text);
 }
 
-/* Returns a free place, or else that of a lost request whose risk the new one has too; or NULL. */
+/*
+ * Returns a free entry, or else that of a lost request with the same risk as the new one, or NULL.
+ */
 static struct admin_request *admin_find_place(struct admin *admin, const struct admin_request *next)
 {
     struct admin_request *found = NULL;
@@ -94,7 +96,7 @@ void admin_draft_set(unsigned set, struct roster_quorums quorums, struct roster_
 
 /* ---- nodes ---- */
 
-/* Returns true once in so many heartbeats. */
+/* Returns true about once in this many heartbeats. */
 static bool admin_acts(struct admin *admin, uint64_t heartbeats)
 {
     return admin->hurries || prng_below(&admin->prng, heartbeats) == 0;

@@ -15,25 +15,32 @@
 struct admin_request {
     struct admin *admin;
     bool is_open;
-    uint64_t void_epoch; /* after LOST: the change may still happen until this roster is decided */
-    bool removes;        /* a member */
-    bool stops;          /* a healthy member, whose successor gets its address */
-    int tolerance;       /* of the voters that it sets; else the number of nodes */
+    /*
+     * After the error LOST, the change may still happen until the roster of this epoch is decided.
+     */
+    uint64_t void_epoch;
+    bool removes; /* The request removes a member. */
+    bool stops;   /* The request stops a healthy member, whose successor gets its address. */
+    /*
+     * This is how many losses the new voters tolerate. If the request sets none, it is the number
+     * of nodes.
+     */
+    int tolerance;
 };
 
 struct admin {
     struct sim_cluster *cluster;
     struct prng prng;
-    bool tends;                  /* the nodes, once in a heartbeat */
-    bool hurries;                /* it takes each step at once */
-    enum roster_refusal refusal; /* of the last answer */
+    bool tends;                  /* The operator looks after the nodes, once in a heartbeat. */
+    bool hurries;                /* The operator takes each step at once. */
+    enum roster_refusal refusal; /* the refusal in the last answer */
     struct admin_request requests[ADMIN_REQUESTS_MAX];
 };
 
-/* cluster is borrowed, and released first. */
+/* `cluster` is borrowed, and must be released before the admin. */
 void admin_init(struct admin *admin, struct sim_cluster *cluster);
 
-/* Begins to tend the nodes; until tends is set to false. */
+/* Begins to look after the nodes, until `tends` is set to false. */
 void admin_start(struct admin *admin);
 
 /* Starts the members that the latest roster has for unused nodes. */
@@ -59,8 +66,10 @@ struct admin_request admin_describe(struct admin *admin, const struct roster_cha
 /* Returns true if the request may still take effect. */
 bool admin_is_pending(const struct admin *admin, const struct admin_request *request);
 
-/* They return true if every present and planned configuration keeps its quorums and a copy of each record:
- * after this change; or if this node loses its records. */
+/*
+ * These return true if every present and planned configuration keeps its quorums and a copy of each
+ * record. The first assumes this change, and the second that this node loses its records.
+ */
 bool admin_survives_change(struct admin *admin, const struct roster_change *change);
 bool admin_survives_loss(const struct admin *admin, const struct sim_node *node);
 

@@ -83,7 +83,10 @@ static bool risk_is_bearable(const struct risk *risk)
     return risk->losses == 0 || risk->losses + risk->removals <= risk->tolerance;
 }
 
-/* An old copy needs its witnesses, and a new member is none; see fault_copies.c. */
+/*
+ * An old copy is only detected by members that have seen a later state, and a new member has not;
+ * see fault_old_copy().
+ */
 static bool risk_has_old_copy(const struct sim_cluster *cluster)
 {
     for (unsigned id = 1; id <= cluster->node_count; id++)

@@ -53,7 +53,7 @@ static void on_space(void *context, uint64_t number, void *memory)
     disk_faults(node->disk)->full = false;
 }
 
-/* The disk of this node is full for a random time. */
+/* Makes the disk of this node full for a random time. */
 static void faults_fill_disk(struct faults *faults, struct sim_node *node)
 {
     uint64_t full_ns = faults_time(faults, faults->cluster->options->disk_full_time);
@@ -97,7 +97,10 @@ static void on_partition_over(void *context, uint64_t number, void *memory)
     sim_trace_put(faults->cluster->trace, faults_now(faults), 0, "partition over");
 }
 
-/* side: the nodes of one side. one_way: only messages from that side to the other are lost. */
+/*
+ * `side` is the set of nodes on one side. With one_way, only messages from that side to the other
+ * are lost.
+ */
 static void partition_sides(struct faults *faults, unsigned side, bool one_way)
 {
     struct network *network = &faults->cluster->network;
@@ -147,7 +150,7 @@ static void end_partition_later(struct faults *faults)
              on_partition_over, faults, 0, NULL);
 }
 
-/* As faults_isolate(), for this node together with another one, and for a random time. */
+/* Works like faults_isolate(), for this node together with another one, and for a random time. */
 static void faults_isolate_pair(struct faults *faults, const struct sim_node *node)
 {
     unsigned other = (unsigned)random_between(&faults->prng, 1, faults->cluster->node_count);
@@ -203,13 +206,16 @@ static void fault_clog(struct faults *faults)
 
 /* ---- nodes that crash, freeze, or are asked to hand over the lead ---- */
 
-/* Names a node and its present life, for events that are void in its next one. */
+/*
+ * Encodes a node and its present life in one number, for events that must be ignored after a
+ * restart.
+ */
 static uint64_t life_of(const struct sim_node *node)
 {
     return node->life * 16 + node->id;
 }
 
-/* Returns the node; NULL if that life is over, or if all faults are. */
+/* Returns the node, or NULL if that life is over or the faults have ended. */
 static struct sim_node *node_in_life(struct faults *faults, uint64_t life)
 {
     struct sim_node *node = sim_cluster_node(faults->cluster, (unsigned)(life % 16));
@@ -277,7 +283,7 @@ static void blink(struct faults *faults, struct sim_node *node)
                  life_of(node) + 16, NULL);
 }
 
-/* A very short crash, sometimes two in a row. */
+/* Crashes a node very briefly, sometimes twice in a row. */
 static void fault_blink(struct faults *faults)
 {
     struct sim_node *node = faults_pick_node(faults);
@@ -328,8 +334,10 @@ static void on_promised(struct faults *faults, struct sim_node *node, unsigned t
              faults, life_of(node), NULL);
 }
 
-/* The same for a register, while messages in lower ballots are still on their way. A node sends many
- * such promises, so only a part of the crashes follows. */
+/*
+ * Crashes a node after its promise for a register, while messages in lower ballots are still on
+ * their way. A node sends many such promises, so the chance is lower.
+ */
 static void on_register_promise(void *context, struct sim_node *node)
 {
     struct faults *faults = context;
@@ -357,7 +365,9 @@ static void on_checkpoint(void *context, struct sim_node *node)
                  life_of(node), NULL);
 }
 
-/* Another node then has only this one to ask for what it lacks. */
+/*
+ * Cuts the node off together with another, which then has only this one to ask for what it lacks.
+ */
 static void on_transfer(void *context, struct sim_node *node)
 {
     struct faults *faults = context;
@@ -498,7 +508,7 @@ static void faults_watch_nodes(struct faults *faults)
  *
  * All nodes stay members, so the others are learners. */
 
-/* Any set but the empty one, in any order, with any quorums that fit. */
+/* Draws any set of voters but the empty one, in any order, with any quorums that fit. */
 static void draw_members(struct faults *faults, struct decree_members *members)
 {
     uint32_t count = faults->cluster->node_count, voters = 0;
@@ -549,7 +559,10 @@ static unsigned changes_draw_unused(struct faults *faults)
     return id;
 }
 
-/* Any set but the empty one, with any quorums that fit. Large sets are more likely: they bear faults. */
+/*
+ * Draws any set but the empty one, with any quorums that fit. Large sets are more likely, because
+ * they tolerate faults.
+ */
 static void changes_draw_set(struct faults *faults, struct roster_change *change)
 {
     struct roster_quorums quorums = {0, 0};
@@ -609,7 +622,8 @@ static void fault_change(struct faults *faults)
 
 /* ---- data folders that are wiped or damaged, as far as the cluster can survive it ---- */
 
-#define AWAY_ELECTIONS 4u /* long enough for a renewal */
+/* This many election timeouts are long enough for a renewal. */
+#define AWAY_ELECTIONS 4u
 
 static void fault_wipe(struct faults *faults)
 {
@@ -654,7 +668,8 @@ static void fault_damage(struct faults *faults)
  * may be a quorum that no protocol can stop (member/peers/marks.h). Then the others may lose power or
  * freeze, and the copy may start many times before it meets one of them. */
 
-#define LONELY_STARTS_MAX 40u /* more than a lineage lists */
+/* This is more starts than a member's record of its earlier ones (its lineage) can list. */
+#define LONELY_STARTS_MAX 40u
 
 /* A copy of a node that is a quorum by itself would ask no witness. */
 static bool copy_needs_peers(const struct sim_node *node)
@@ -757,7 +772,7 @@ typedef void fault_action(struct faults *faults);
 
 struct fault_kind {
     fault_action *action;
-    size_t every; /* offset of the mean time in the options */
+    size_t every; /* the offset of the mean time in struct sim_options */
 };
 
 static const struct fault_kind kinds[] = {

@@ -18,7 +18,7 @@ static bool damage_has_suffix(const struct disk_name *name, const char *suffix)
     return dot != NULL && strcmp(dot, suffix) == 0;
 }
 
-/* The size of the file without the zeros at its end. */
+/* Returns the size of the file without the zeros at its end. */
 static uint64_t damage_used_bytes(const struct disk_file *file)
 {
     uint64_t end = file->size;
@@ -28,8 +28,10 @@ static uint64_t damage_used_bytes(const struct disk_file *file)
     return end;
 }
 
-/* Returns a random file with the suffix that has more than used_bytes, or without prng the newest; NULL: there is
- * no such file. */
+/*
+ * Returns a random file with the suffix that has more than used_bytes, or the newest one if prng is
+ * NULL. Returns NULL if there is no such file.
+ */
 static const struct disk_name *damage_pick(const struct disk_names *names, const char *suffix,
                                            uint64_t used_bytes, struct prng *prng)
 {
@@ -54,7 +56,7 @@ static void damage_put(struct disk_file *file, uint64_t offset, uint64_t byte)
     disk_file_put(file, &(uint8_t){(uint8_t)byte}, 1, offset);
 }
 
-/* Flips a few bits, at first or after it if the file has contents there. */
+/* Flips a few bits, at or after the offset `first` if the file has contents there. */
 static void damage_rot(struct disk_file *file, uint64_t first, struct prng *prng)
 {
     uint64_t end = damage_used_bytes(file);
@@ -75,7 +77,7 @@ static void damage_overwrite_end(struct disk_file *file, struct prng *prng)
         damage_put(file, offset, zeros ? 0 : prng_next(prng));
 }
 
-/* The two may be the same. */
+/* Deletes two files, which may be the same. */
 static void damage_delete(struct fs *fs, const struct disk_name *one, const struct disk_name *other)
 {
     struct disk_name names[] = {*one, *other}; /* an unlink moves the originals */
@@ -88,7 +90,8 @@ void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *pr
 {
     const struct disk_names *names = disk_flush(disk);
     const struct disk_name *checkpoint = damage_pick(names, ".checkpoint", 0, NULL);
-    const struct disk_name *last = damage_pick(names, ".journal", 0, NULL); /* may be made ahead */
+    /* This segment may be one that was made in advance. */
+    const struct disk_name *last = damage_pick(names, ".journal", 0, NULL);
     const struct disk_name *used = damage_pick(names, ".journal", SEGMENT_FRAMES_AT, NULL);
     const struct disk_name *newest = used != NULL ? used : last;
     const struct disk_name *any = damage_pick(names, ".journal", 0, prng);

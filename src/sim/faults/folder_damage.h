@@ -7,9 +7,10 @@
 
 enum folder_damage {
     FOLDER_SEGMENT_ROTS = 1,
-    FOLDER_CHECKPOINT_ROTS, /* or a segment, if there is no checkpoint */
-    FOLDER_SEGMENT_DELETED, /* the newest one in use, and perhaps the one that is made ahead */
-    FOLDER_END_OVERWRITTEN  /* with zeros or with noise */
+    FOLDER_CHECKPOINT_ROTS, /* If there is no checkpoint, a segment rots instead. */
+    /* The newest segment in use is deleted, and perhaps the one that was made in advance. */
+    FOLDER_SEGMENT_DELETED,
+    FOLDER_END_OVERWRITTEN /* The end is overwritten with zeros or with noise. */
 };
 
 void folder_damage(struct disk *disk, enum folder_damage damage, struct prng *prng);

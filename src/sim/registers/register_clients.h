@@ -21,33 +21,39 @@ struct register_call {
     struct register_clients *clients;
     struct decree_register_request request; /* key and value are not kept */
     uint64_t key, token;
-    uint64_t called, returned; /* in the order of all calls and returns; 0: not returned */
+    /*
+     * These are positions in the order of all calls and returns. `returned` is 0 until the call
+     * returns.
+     */
+    uint64_t called, returned;
     uint64_t called_ns;
-    uint64_t highest;      /* version of the key that anybody had seen at the call */
-    uint64_t gone;         /* forget: what is surely gone afterwards */
-    unsigned node, client; /* client 0: part of a sweep or a burst */
+    /* This is the highest version of the key that any client had seen at the call. */
+    uint64_t highest;
+    uint64_t gone;         /* After a forget, this says which versions are surely gone. */
+    unsigned node, client; /* `client` is 0 for a call of a sweep or a burst. */
     bool answered;
     bool absent;  /* it has found the key without a version */
-    bool refused; /* certainly without effect */
-    bool done;    /* as was asked */
+    bool refused; /* The call has certainly had no effect. */
+    bool done;    /* The call has done what was asked. */
 };
 
 struct register_client {
     struct register_clients *clients;
     unsigned id, node;
-    uint64_t call; /* waits for it; 0: for none */
-    uint64_t turn; /* events of an earlier operation are void */
-    bool rests;    /* at the limit of operations */
+    uint64_t call; /* the call that the client waits for; 0: none */
+    uint64_t turn; /* Events of an earlier operation are ignored. */
+    bool rests;    /* The client has reached the limit of operations. */
     uint64_t completed;
-    uint64_t served_from; /* completed when the check of liveness began */
+    uint64_t served_from; /* the value of `completed` when the check of liveness began */
 };
 
 struct register_sweep {
     unsigned node;
-    uint64_t key;                         /* the next to be read */
-    uint64_t versions[REGISTER_KEYS_MAX]; /* by key: the next to be read */
-    uint64_t first;                       /* name of the first call */
-    uint64_t known[REGISTER_KEYS_MAX];    /* versions up to it are asked for after they were set */
+    uint64_t key;                         /* the next key to read */
+    uint64_t versions[REGISTER_KEYS_MAX]; /* the next version to read of each key */
+    uint64_t first;                       /* the name of the sweep's first call */
+    /* The versions up to these were set before the sweep asked for them. */
+    uint64_t known[REGISTER_KEYS_MAX];
 };
 
 struct register_clients {
@@ -65,23 +71,26 @@ struct register_clients {
     struct register_history histories[REGISTER_KEYS_MAX];
     uint64_t key_count;
     struct register_sweep sweep;
-    /* Until the first stop: of an operation, histories left out; between two returns to any client,
-     * not counting those before the last start. */
+    /*
+     * These are the longest time of an operation other than a history, and the longest time between
+     * two returns to any clients. Both are measured until the first stop, and the second ignores
+     * returns before the last start.
+     */
     uint64_t longest_wait_ns, longest_gap_ns;
     uint64_t last_return_ns;
 };
 
-/* cluster is borrowed, and released first. */
+/* `cluster` is borrowed, and must be released before the clients. */
 void register_clients_init(struct register_clients *clients, struct sim_cluster *cluster);
 void register_clients_release(struct register_clients *clients);
 
-/* Clients begin, on these nodes; again after a stop. */
+/* Starts the clients on this set of nodes. It may be called again after a stop. */
 void register_clients_start(struct register_clients *clients, unsigned nodes);
 
-/* Sets the limit to so many more operations for each client, and wakes clients that rest. */
+/* Allows each client this many more operations, and wakes clients that rest. */
 void register_clients_allow(struct register_clients *clients, uint64_t each);
 
-/* Clients that wait for this node give up: it hangs. */
+/* Makes the clients that wait for this node give up, because it hangs. */
 void register_clients_leave(struct register_clients *clients, unsigned node);
 
 void register_clients_stop(struct register_clients *clients);
@@ -93,10 +102,10 @@ void register_clients_sweep(struct register_clients *clients, unsigned node);
 /* Goes on with the sweep as far as the node takes requests. Returns true if all are answered. */
 bool register_clients_swept(struct register_clients *clients);
 
-/* The number of versions that clients have seen. */
+/* Returns the number of versions that clients have seen. */
 uint64_t register_clients_versions(const struct register_clients *clients);
 
-/* Judges every key. */
+/* Checks the history of every key. */
 void register_clients_check(struct register_clients *clients);
 
 #endif

@@ -9,7 +9,8 @@
 #include "engine_members.h"
 
 #define RETRIES_MAX 100u
-#define SERVED 3u /* operations of each client */
+/* Each client must complete this many operations. */
+#define SERVED 3u
 
 typedef bool condition(struct register_clients *clients);
 

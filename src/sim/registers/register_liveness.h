@@ -20,9 +20,12 @@ void register_liveness_drain(struct register_clients *clients);
 /* Reads everything once more through this node, if clients have used the registers at all. */
 void register_liveness_sweep(struct register_clients *clients, unsigned node);
 
-/* When all nodes are healed, each gets every version that a client has seen, without any request. Status must not
- * show that too early: the check is made as soon as all nodes report that no member is behind. A deleted version must
- * be gone everywhere by then. The clients are stopped. Does nothing without a roster: only greetings start a catch-up. */
+/*
+ * Checks that each node gets every version that a client has seen, without any request, once all
+ * nodes are healed. The check is made as soon as all nodes report that no member is behind, so the
+ * status must not report that too early. A deleted version must be gone everywhere by then. The
+ * clients are stopped. Without a roster this does nothing, because only greetings start a catch-up.
+ */
 void register_convergence_await(struct register_clients *clients);
 
 #endif

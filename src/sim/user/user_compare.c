@@ -5,7 +5,11 @@
 #include "array.h"
 #include "checksum.h"
 
-#define REPLAYS 4u /* a machine that uses random numbers may match by chance */
+/*
+ * The replay is repeated this often, because a machine that uses random numbers may match by
+ * chance.
+ */
+#define REPLAYS 4u
 
 static uint64_t fingerprint_unordered(const struct byte_buffer *bytes)
 {

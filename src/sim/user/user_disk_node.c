@@ -100,7 +100,10 @@ static void guest_watch(struct user_node *guest, bool tries)
     folder->prng = tries || guest->disk.is_halting ? &guest->machine.sim->prng : NULL;
 }
 
-/* Takes the files before an fsync of the call, or at its end. durable_step: as of that end. */
+/*
+ * Tries a crash with the files as they were before an fsync of the call, or at its end.
+ * durable_step is the durable step at that end.
+ */
 static void guest_try_call(struct user_node *guest, const char *call, size_t durable_step)
 {
     struct user_disk_node *disk = &guest->disk;

@@ -97,7 +97,7 @@ static void file_lose_power(struct folder_file *file, struct prng *prng)
 {
     const struct byte_buffer *now = &file->present;
     struct byte_buffer *old = &file->durable;
-    uint64_t kept = prng_below(prng, 4); /* 0: no sector; 3: all */
+    uint64_t kept = prng_below(prng, 4); /* With 0 no sector is kept, and with 3 all are. */
     size_t large = old->size > now->size ? old->size : now->size;
     size_t sizes[] = {old->size, now->size, (size_t)random_between(prng, old->size, large)};
     size_t size = sizes[kept == 0 ? 0 : prng_below(prng, 3)];

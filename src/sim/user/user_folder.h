@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* user_folder.h -- a real folder for a user's machine on disk, and a model of what a crash leaves of it.
  *
- * The machine uses the folder with any library. The model looks at it in each decree_sim_fsync(), and notes what is
- * durable from then on: the bytes of that file, or the names of the folder. After a loss of power,
+ * The machine uses the folder with any library. The model lists it in each decree_sim_fsync(),
+ * which is called a "look", and notes what is durable from then on: the bytes of that file, or the
+ * names of the folder. After a loss of power,
  *
  *     the folder has the names of any look since its last fsync, and
  *     each file has its durable or its present size, or has grown in part; each sector has either contents.
@@ -35,7 +36,7 @@ struct folder_name {
 struct folder_model {
     struct folder_file *files;
     size_t file_count, file_room;
-    struct folder_name *names; /* by look, then by text */
+    struct folder_name *names; /* sorted by look, and then by text */
     size_t name_count, name_room;
     size_t last_look;
 };
@@ -46,16 +47,17 @@ struct user_folder {
     bool is_modelled;
     const char *mistake; /* the first thing that has failed, or that the model cannot follow */
     uint64_t fsyncs;
-    struct prng *prng; /* not NULL: moment becomes a copy of the model before a random fsync */
+    /* If this is not NULL, `moment` becomes a copy of the model before a random fsync. */
+    struct prng *prng;
     struct folder_model moment;
     uint64_t moments;
 };
 
-/* Makes an empty folder in TMPDIR; and deletes it. */
+/* These make an empty folder in TMPDIR, and delete it. */
 void user_folder_open(struct user_folder *folder);
 void user_folder_close(struct user_folder *folder);
 
-/* This thread's decree_sim_fsync() is about this folder from now on; NULL: about none. */
+/* From now on, this thread's calls of decree_sim_fsync() concern this folder. NULL means none. */
 void user_folder_enter(struct user_folder *folder);
 
 /* Replaces the copy with the folder as it is now. */

@@ -12,14 +12,16 @@
 #include "bytes.h"
 
 #define HEADER_BYTES 16u
-#define IDLE_TURNS_MAX 200u /* of one save */
-#define SINGLE_CALLS 16u /* of save_next; later turns make more calls, so that a long save ends */
+/* A save lets at most this many turns pass while it waits for a command. */
+#define IDLE_TURNS_MAX 200u
+/* After this many calls of save_next, each turn makes more calls, so that a long save ends. */
+#define SINGLE_CALLS 16u
 
 struct guest_save {
-    struct byte_buffer head, user; /* head: the header and the host's part */
-    size_t given;                  /* of both, to the engine */
+    struct byte_buffer head, user; /* `head` has the header and the host's part. */
+    size_t given;                  /* the bytes of both that the engine has got */
     size_t step, awaited_step;
-    uint64_t idle_turns; /* that are left */
+    uint64_t idle_turns; /* the idle turns that are left */
     bool complete;
 };
 

@@ -142,7 +142,7 @@ static void knobs_leave_out(struct sim_options *knobs, uint32_t without)
         knobs->stall = knobs->disk_full = knobs->write_fails = knobs->write_short = 0;
     if ((without & DECREE_SIM_MEMBERS) != 0)
         knobs->change = knobs->founders = knobs->hand_over = knobs->wipe = 0;
-    /* These faults are of two kinds. */
+    /* These faults belong to two kinds at once. */
     if ((without & (DECREE_SIM_CRASHES | DECREE_SIM_NETWORK)) != 0)
         knobs->leader_loss = knobs->change_crash = 0;
     if ((without & (DECREE_SIM_CRASHES | DECREE_SIM_DISKS)) != 0)

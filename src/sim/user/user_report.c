@@ -20,7 +20,7 @@ static size_t report_printable(const uint8_t *text, size_t size)
     return bytes;
 }
 
-/* Makes one line of UTF-8. */
+/* Turns the text into one line of printable UTF-8. */
 static void report_clean(char *text)
 {
     for (size_t at = 0, size = strlen(text); at < size;) {

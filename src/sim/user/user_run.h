@@ -29,7 +29,8 @@
 #include "user_folder.h"
 #include "wipe.h"
 
-#define USER_PORTION_BYTES (128u << 10) /* the least room that node.h promises to save_next */
+/* This is the least room that node.h promises to save_next. */
+#define USER_PORTION_BYTES (128u << 10)
 #define USER_TEXT_BYTES 600u
 #define USER_COMMAND_TEXT_BYTES 120u
 #define USER_CAUSE_DECREE \
@@ -38,16 +39,20 @@
 struct user_fingerprint {
     bool known;
     uint64_t value;     /* the digest, or the checksum of the saved bytes */
-    uint64_t unordered; /* of saved bytes: the same for any order of them */
+    uint64_t unordered; /* This checksum of the saved bytes does not depend on their order. */
 };
 
-struct user_step { /* a decided command or a switch, and the state after it */
+/* A step is a decided command or a switch of the version, with the state after it. */
+struct user_step {
     decree_slot slot;
-    struct decree_value *command; /* NULL: a switch */
+    struct decree_value *command; /* NULL for a switch */
     uint32_t version;
     struct user_fingerprint fingerprint;
-    uint64_t history,
-        previous; /* on disk: of its position; the result of the simulator's machine */
+    /*
+     * These are for a machine on disk: the history in the step's position, and the result of the
+     * simulator's own machine.
+     */
+    uint64_t history, previous;
 };
 
 struct user_machine {
@@ -59,68 +64,76 @@ struct user_machine {
     void *save, *load; /* the user's pointers; as in a real node, at most one is set */
     uint32_t save_calls;
     bool is_open, has_saved, has_loaded;
-    bool is_old;      /* it is of the old program */
+    bool is_old;      /* The machine belongs to the old program. */
     uint32_t loading; /* the version of the bytes of its next load */
 
     /* The rest is for a machine on disk. */
     struct user_folder *folder;
-    bool owns_folder, has_files; /* has_files: between its open and its close */
+    bool owns_folder, has_files; /* has_files is true between the machine's open and its close. */
     uint64_t owner, save_bytes;
     size_t load_step;
     const char *when, *cause; /* for the report of an error */
 };
 
-struct user_disk_node {    /* it outlives a crash */
+struct user_disk_node {    /* This struct outlives a crash. */
     struct sim_node *node; /* NULL: it has never started */
     struct user_folder folder;
     struct folder_model backup;
     uint64_t owner;
     size_t durable_step;
-    bool is_set_back;             /* a fault has taken its state, and it has not synced since */
-    bool is_halting, ends_within; /* it crashes; within the last call, at folder.moment */
+    bool is_set_back; /* a fault has taken its state, and it has not synced since */
+    /*
+     * is_halting says that the node crashes. ends_within says that it does so within the last call,
+     * at folder.moment.
+     */
+    bool is_halting, ends_within;
     struct decree_disk_machine calls;
-    struct runner_job *job;       /* that has not run yet */
-    struct decree_entry *entries; /* of the last apply, with the user's results ... */
-    uint64_t *previous;           /* ... and those of the simulator's machine */
+    struct runner_job *job;       /* the job that has not run yet */
+    struct decree_entry *entries; /* the entries of the last apply, with the user's results */
+    uint64_t *previous;           /* the results of the simulator's machine for them */
     size_t entry_count, entry_room, previous_room;
 };
 
 struct user_node {
     struct user_machine machine;
     struct decree_machine host; /* the simulator's own machine */
-    void *result;               /* of the last apply */
+    void *result;               /* the result of the last apply */
     bool refuses;               /* its last save has failed */
     uint32_t entered;           /* the version that the engine has last named */
     struct user_disk_node disk;
 };
 
-struct user_programs { /* copies of the options; all zero for a program that names no versions */
+/* These are copies of the options. They are all zero for a program that names no versions. */
+struct user_programs {
     struct decree_machine_versions latest, old;
     uint32_t oldest, newest, old_newest;
 };
 
-struct user_host { /* the programs that a node has run; it outlives a crash */
+struct user_host { /* This records the programs that a node has run, and outlives a crash. */
     bool runs_old, has_run_new;
-    bool wants_old, wants_new;  /* at its next start */
-    bool was_set_back;          /* its data directory, which may have lost an agreement */
+    bool wants_old, wants_new; /* These choose the program of its next start. */
+    /* Its data directory was replaced, and may have lost an agreement to a switch. */
+    bool was_set_back;
     decree_node_id switched_as; /* its id in the roster of the switch; 0: none */
 };
 
 struct user_upgrade {
     struct prng prng;
     bool has_begun;
-    bool is_patient;    /* the operator asks only when all nodes have run the new program ... */
-    uint32_t new_ticks; /* ... for a while; they have done so for so many heartbeats */
-    uint64_t begins_ns, asks_ns; /* the first upgrade, and the first request to switch */
-    bool is_asked;               /* a switch may be under way from now on */
-    bool opens_old;              /* within open and make */
+    /* The operator asks for the switch only when all nodes have run the new program for a while. */
+    bool is_patient;
+    uint32_t new_ticks; /* All nodes have run the new program for this many heartbeats. */
+    /* These are the times of the first upgrade, and of the first request to switch. */
+    uint64_t begins_ns, asks_ns;
+    bool is_asked;  /* a switch may be under way from now on */
+    bool opens_old; /* The machine that is being opened or made belongs to the old program. */
     struct user_host hosts[SIM_NODES_MAX + 1];
 };
 
 struct user_request {
     struct byte_buffer bytes;
     bool is_query;
-    size_t least_step; /* a client had seen it when the request began */
+    size_t least_step; /* Some client had seen this step when the request began. */
 };
 
 struct user_place { /* for the report of a failure */
@@ -129,30 +142,30 @@ struct user_place { /* for the report of a failure */
 };
 
 struct decree_sim {
-    const struct decree_sim_options *options; /* with the defaults */
+    const struct decree_sim_options *options; /* The defaults are filled in. */
     const struct user_programs *programs;
     struct user_upgrade upgrade;
     struct decree_sim_result *result;
     struct sim_cluster *cluster; /* NULL before the first start and after the last stop */
     struct prng user_prng, prng;
-    uint64_t now_ns; /* of the last line of the trace */
+    uint64_t now_ns; /* the time of the trace's last line */
     bool failed;
     struct user_place place;
     struct user_machine reference;
-    struct user_step *steps; /* 0 has the first state, without a command */
+    struct user_step *steps; /* Step 0 has the first state, and no command. */
     size_t step_count, step_capacity;
-    uint64_t complete_saves; /* of any machine */
+    uint64_t complete_saves; /* counts the complete saves of all machines */
     struct user_node nodes[SIM_NODES_MAX + 1];
     struct user_request requests[SIM_CLIENTS_MAX];
     uint8_t *portion; /* USER_PORTION_BYTES for save_next */
-    size_t seen_step; /* the latest that a client has seen */
+    size_t seen_step; /* the latest step that a client has seen */
 
     const struct decree_disk_machine
-        *disk; /* NULL: the machine is in memory, and the rest is unused */
+        *disk; /* If this is NULL, the machine is in memory, and the following fields are unused. */
     decree_sim_make *make;
     struct sim_state log;    /* all decisions */
-    uint32_t version_in_log; /* after the last switch; 0: there was none */
-    uint64_t next_history;   /* of the step that is added next */
+    uint32_t version_in_log; /* the version after the last switch; 0: there was none */
+    uint64_t next_history;   /* the history of the step that is added next */
     bool sets_back;          /* this seed deletes the files of machines, or brings back old ones */
 };
 
@@ -198,7 +211,10 @@ struct decree_machine user_node_machine(void *context, struct sim_node *node);
 /* ---- user_machine.c; after a failure, these return CLOSED, false or NULL ---- */
 
 void user_machine_open(struct user_machine *machine, struct decree_sim *sim, uint32_t node);
-/* The same for a machine that has its sim, its node and is_old, and is zero otherwise. */
+/*
+ * Works like user_machine_open(), for a machine that has sim, node and is_old set, and is zero
+ * otherwise.
+ */
 void user_machine_make(struct user_machine *machine);
 void user_machine_close(struct user_machine *machine);
 bool user_machine_can_save(const struct user_machine *machine);
@@ -216,14 +232,14 @@ bool user_machine_save_begin(struct user_machine *machine);
 /* Appends a portion to the earlier ones; returns as save_next. */
 int user_machine_save_next(struct user_machine *machine, struct byte_buffer *bytes);
 void user_machine_save_end(struct user_machine *machine);
-/* All three. Returns false if the machine refuses. */
+/* Makes a whole save with the three functions above. Returns false if the machine refuses. */
 bool user_machine_save(struct user_machine *machine, struct byte_buffer *bytes);
 
 void user_machine_load_begin(struct user_machine *machine);
-/* split: in portions of random sizes. */
+/* With `split`, the machine gets the bytes in portions of random sizes. */
 int user_machine_load_next(struct user_machine *machine, const uint8_t *data, size_t size,
                            bool split);
-/* step: that of the loaded state. */
+/* `step` is that of the loaded state. */
 int user_machine_load_end(struct user_machine *machine, bool accept, size_t step);
 
 /* ---- user_disk.c; after a failure, these return CLOSED ---- */
@@ -245,7 +261,7 @@ static inline void user_take_back(uint8_t *copy, size_t size)
     free(copy - 1);
 }
 
-/* The machine has its sim and node. It borrows the folder, and must not be moved. */
+/* The machine must have its sim and node. It borrows the folder, and must not be moved. */
 void user_disk_make(struct user_machine *machine, struct user_folder *folder);
 
 /* Sets the machine's step from the position. */
@@ -260,11 +276,14 @@ struct decree_position user_disk_position(const struct user_machine *machine, si
 
 /* ---- user_disk_trials.c ---- */
 
-/* user_disk_open(), with a check of the state, which must be at durable_step or later. */
+/* Calls user_disk_open(), and checks the state, which must be at durable_step or later. */
 int user_disk_reopen(struct user_machine *machine, size_t durable_step, const char *when,
                      struct decree_position *ret_position);
 
-/* A spare machine opens these files of the machine, and takes them. */
+/*
+ * Lets a spare machine open the files that a crash of this machine would leave. It takes ownership
+ * of `files`.
+ */
 void user_try_crash(const struct user_machine *machine, struct folder_model *files,
                     size_t durable_step, const char *when);
 void user_try_busy_save(struct decree_sim *sim);
@@ -295,17 +314,20 @@ int user_programs_read(struct user_programs *ret_programs, const struct decree_s
 /* Returns the functions of the machine's program; they may be NULL. */
 const struct decree_machine_versions *user_machine_versions(const struct user_machine *machine);
 
-/* Names the version of the machine's step to it. */
+/* Tells the machine the version of its present step. */
 void user_machine_name_version(struct user_machine *machine);
 
-/* A node starts. Chooses its program, gives it the versions with this convert, and returns true for the old one. */
+/*
+ * Chooses the program of a node that starts, and gives the node its versions with this `convert`.
+ * Returns true for the old program.
+ */
 bool user_upgrade_start(struct decree_sim *sim, struct sim_node *node,
                         int (*convert)(void *, uint32_t, uint32_t, const struct decree_position *));
 
-/* The node's start has succeeded. */
+/* Call this when the node's start has succeeded. */
 void user_upgrade_started(struct decree_sim *sim, const struct sim_node *node);
 
-/* This node is the first that applies a switch. */
+/* Call this for the first node that applies a switch. */
 void user_upgrade_on_switch(struct decree_sim *sim, const struct sim_node *node, uint32_t version);
 
 /* Fails the run unless the engine has named the version of the machine's present step. */

@@ -16,7 +16,8 @@
 #include "sim_node_inside.h"
 #include "versions.h"
 
-#define PATIENT_TICKS 3u /* in which the greetings of the last upgrade arrive */
+/* The greetings of the last upgrade arrive within this many heartbeats. */
+#define PATIENT_TICKS 3u
 
 static bool upgrade_is_planned(const struct decree_sim *sim)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* packet_control.h -- keeps the packets that are under way, so that its owner can change the fate of each.
  *
- * A packet that the owner leaves alone causes the same event in the world as without a control.
+ * A packet that the owner leaves alone causes the same event in the world as without this module.
  */
 #ifndef DECREE_SIM_PACKET_CONTROL_H
 #define DECREE_SIM_PACKET_CONTROL_H
@@ -11,18 +11,21 @@
 enum packet_fate { PACKET_ARRIVED = 1, PACKET_LOST, PACKET_DROPPED };
 
 struct packet_flight {
-    uint64_t id;      /* from 1, in the order of sending */
-    uint64_t copy_of; /* 0: it is an original */
-    uint64_t due_ns;  /* NETWORK_NEVER: it is held */
-    uint64_t topic;   /* for the owner */
+    uint64_t id;      /* counts from 1, in the order of sending */
+    uint64_t copy_of; /* the id of the packet that this one copies; 0: none */
+    uint64_t due_ns;  /* NETWORK_NEVER while the packet is held */
+    uint64_t topic;   /* free for the owner's use */
     struct network_packet *packet;
 };
 
 struct packet_owner {
     void *context;
-    /* May change due_ns. If is_lost is set, the flight ends at once. */
+    /*
+     * This is called for each new packet, and may change due_ns. If is_lost is set, the flight ends
+     * at once.
+     */
     void (*sent)(void *context, struct packet_flight *flight, bool is_lost);
-    /* It is called before the receiver gets the packet. */
+    /* This is called when a flight ends, before the receiver gets the packet. */
     void (*ended)(void *context, const struct packet_flight *flight, enum packet_fate fate);
 };
 

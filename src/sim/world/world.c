@@ -41,7 +41,7 @@ uint64_t world_seed(const struct world *world, const char *part, uint64_t number
     return checksum(part, strlen(part), checksum(&number, sizeof(number), world->seed));
 }
 
-/* Without branches, which a processor could not predict here. */
+/* This has no branches, because a processor could not predict them here. */
 static bool event_before(const struct world_event *a, const struct world_event *b)
 {
     unsigned earlier = a->at_ns < b->at_ns, equal = a->at_ns == b->at_ns;
