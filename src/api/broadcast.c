@@ -5,12 +5,14 @@
  *     decree_broadcast_send: name it, propose -> ... decided ... -> apply: hold back, deliver,
  *         keep who waits, in that order                             complete the oldest if it is ours
  *
- * The saved state consists of the program's and of what is held back (machines.h). Without functions
- * for the program's state nothing is saved, and the journal keeps all messages.
+ * The saved state consists of the program's state and of the messages that are held back
+ * (machines.h). Without functions for the program's state nothing is saved, and the journal keeps
+ * all messages.
  *
- * One lock guards the names and who waits: it is held while a message is handed to the node, so that
- * messages are proposed in the order of their names, and never during a callback. Own messages are
- * delivered in the order of their names, so who waits is a queue.
+ * One lock guards the names of messages and the senders that wait. It is held while a message is
+ * handed to the node, so that messages are proposed in the order of their names. It is never held
+ * during a callback. A member's own messages are delivered in that order, so the waiting senders
+ * form a queue.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -24,16 +26,17 @@
 #include "node_failure.h"
 #include "sender.h"
 
-#define PROGRAM_MACHINE 0x01u /* names the program's state; no command begins with it */
+/* This byte names the program's state in a checkpoint. No command begins with it. */
+#define PROGRAM_MACHINE 0x01u
 
-struct waiting { /* for the delivery of a message of this member */
+struct waiting { /* A sender waits for the delivery of this member's message. */
     struct waiting *next;
     decree_delivered *delivered; /* may be NULL */
     void *argument;
-    uint32_t size; /* of the message */
+    uint32_t size; /* the size of the message */
 };
 
-struct reading { /* under way */
+struct reading { /* a read that is under way */
     const struct decree_broadcast *broadcast;
     decree_done *done;
     void *argument;
@@ -44,18 +47,21 @@ struct decree_broadcast {
     struct machines machines;
     decree_deliver *deliver;
     void *context;
-    struct decree_member_options members; /* the program's */
-    struct holdback holdback;             /* the loop thread's */
-    bool lacks_message;                   /* for lack of memory; likewise */
+    struct decree_member_options members; /* a copy of the program's options */
+    struct holdback holdback;             /* Only the loop thread uses this field and the next. */
+    bool lacks_message;                   /* A message was lost for lack of memory. */
     uv_mutex_t lock;
-    /* Under the lock: */
+    /* The lock guards the following fields. */
     struct sender sender;
     struct waiting *first, **last;
 };
 
 /* ---- the loop thread ---- */
 
-/* Who waits for this message, taken off the queue; NULL when it is not of this run of this member. */
+/*
+ * Takes the sender that waits for this message off the queue. Returns NULL if the message is not
+ * from this run of this member.
+ */
 static struct waiting *waiting_for(struct decree_broadcast *broadcast,
                                    const struct envelope *message)
 {
@@ -103,7 +109,7 @@ static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_
     return NULL;
 }
 
-/* The node refuses new messages already. */
+/* Fails all senders that wait. The node already refuses new messages. */
 static void lose_waiting(struct decree_broadcast *broadcast)
 {
     struct waiting *waiting;
@@ -242,7 +248,7 @@ static void add_machines(struct decree_broadcast *broadcast,
     machines_add(&broadcast->machines, ENVELOPE_MACHINE, &messages);
 }
 
-/* That a message was decided completes nothing: it may be held back. */
+/* A decision completes no message, because the message may still be held back. */
 static void decided(void *argument, int error, decree_slot slot, void *result)
 {
     assert(error != 0 || slot > 0);
@@ -263,7 +269,7 @@ static void broadcast_on_read(void *argument, int error, decree_slot slot, void 
 
 /* ---- any thread ---- */
 
-/* Under the lock. */
+/* The caller holds the lock. */
 static int propose(struct decree_broadcast *broadcast, const void *message, uint32_t size)
 {
     struct envelope envelope = {0};
@@ -344,7 +350,7 @@ void decree_broadcast_status(struct decree_broadcast *broadcast, struct decree_s
 
 /* ---- open and close ---- */
 
-/* The names of this run can be given out: the node knows its incarnation. */
+/* The sender can name the messages of this run only now, when the node knows its incarnation. */
 static void start_sender(struct decree_broadcast *broadcast)
 {
     struct decree_status status;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #define MS_NS UINT64_C(1000000)
+/* A timeout of more than a year counts as no timeout. */
 #define TIMEOUT_MS_MAX (UINT64_C(1000) * 86400 * 365)
 
 struct log_retired {

@@ -17,14 +17,14 @@ struct log_retired;
 
 struct log_reader {
     struct log_reader *next;
-    const struct ordered_log *items; /* NULL: it does not read */
-    uint64_t index;                  /* the lowest that it reads */
+    const struct ordered_log *items; /* NULL while it does not read */
+    uint64_t index;                  /* the lowest index that it reads */
 };
 
 struct log_board {
     uv_mutex_t lock;
     uv_cond_t grown;
-    /* Under the lock: */
+    /* The lock guards the following fields. */
     struct ordered_log *items;
     uint32_t sleepers;
     bool has_ended; /* no item will follow */
@@ -49,13 +49,16 @@ void log_board_end(struct log_board *board);
 /* Waits until the item exists. Errors: NOT_FOUND after the timeout, CLOSED after log_board_end(). */
 int log_board_wait(struct log_board *board, uint64_t index, uint64_t timeout_ms);
 
-/* Under the lock: waits for the next item, or for a broadcast of grown. */
+/* Waits for the next item, or for a broadcast of `grown`. The caller holds the lock. */
 void log_board_sleep(struct log_board *board);
 
-/* Under the lock: the reader reads items from this index on. May be called again to move on. */
+/*
+ * Registers that the reader reads items from this index on. It may be called again to move on. The
+ * caller holds the lock.
+ */
 void log_board_read(struct log_board *board, struct log_reader *reader, uint64_t index);
 
-/* Under the lock: the reader has finished. May be called again. */
+/* Registers that the reader has finished. It may be called again. The caller holds the lock. */
 void log_board_end_read(struct log_board *board, struct log_reader *reader);
 
 #endif

@@ -6,18 +6,18 @@
 
 #include "log_board.h"
 
-/* All subscriptions of a log. Initialise it with zeros. */
+/* This lists all subscriptions of a log. Initialise it with zeros. */
 struct log_subscriptions {
-    struct decree_log_subscription *first; /* under the board's lock */
+    struct decree_log_subscription *first; /* guarded by the board's lock */
 };
 
-/* As decree_log_subscribe() and decree_log_unsubscribe(). */
+/* These implement decree_log_subscribe() and decree_log_unsubscribe(). */
 int log_subscription_open(struct log_subscriptions *subscriptions, struct log_board *board,
                           uint64_t from, decree_log_deliver *deliver, void *argument,
                           struct decree_log_subscription **ret_subscription);
 void log_subscription_close(struct decree_log_subscription *subscription);
 
-/* Ends and frees all. */
+/* Ends and frees all subscriptions. */
 void log_subscriptions_close(struct log_subscriptions *subscriptions);
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* machines.c -- from the first byte to the machine, and one state made of several. */
+/* machines.c -- passes each command to the machine of its first byte, and joins the machines'
+ * states into one.
+ */
 #include "machines.h"
 
 #include <assert.h>
@@ -21,8 +23,8 @@ static bool has_machine(const struct machines *machines, unsigned byte)
 struct machines_save {
     void *parts[256];
     struct state_writer state;
-    unsigned byte; /* of the machine that is being saved; 256: none is left */
-    bool named;    /* its byte is written */
+    unsigned byte; /* This names the machine that is being saved. From 256 on, none is left. */
+    bool named;    /* That machine's byte has been written. */
     bool done;
     uint8_t portion[PORTION_BYTES_MAX];
 };
@@ -45,7 +47,7 @@ static void *machines_save_begin(void *context)
     struct writer head;
 
     if (machines->unknown > 0)
-        return NULL; /* what these commands do is not in any state here */
+        return NULL; /* no state here has the effects of these commands */
     save = calloc(1, sizeof(*save));
     if (save == NULL)
         return NULL;
@@ -118,7 +120,9 @@ static int save_portion(struct machines *machines, struct machines_save *save, s
     return 0;
 }
 
-/* Adds the next element. ret_asked: a machine has worked, which may have taken its time. */
+/*
+ * Adds the next element. *ret_asked is set if a machine was called, which may have taken some time.
+ */
 static int save_element(struct machines *machines, struct machines_save *save, size_t size,
                         bool *ret_asked)
 {
@@ -174,7 +178,7 @@ struct machines_load {
     struct state_reader state;
     enum load_phase phase;
     unsigned byte;
-    int error; /* after which nothing more is taken */
+    int error; /* After an error, no more bytes are taken. */
 };
 
 static void *machines_load_begin(void *context)

@@ -32,8 +32,8 @@
 #include <decree/node.h>
 
 struct machines {
-    struct decree_machine by_byte[256]; /* apply NULL: none */
-    uint64_t unknown;                   /* commands without a machine */
+    struct decree_machine by_byte[256]; /* An entry is unused if its `apply` is NULL. */
+    uint64_t unknown;                   /* counts the commands without a machine */
 };
 
 void machines_init(struct machines *machines);
@@ -49,7 +49,10 @@ void machines_add(struct machines *machines, uint8_t byte, const struct decree_m
  * node must not go on; so a machine should find errors in load_next. */
 struct decree_machine machines_all(struct machines *machines);
 
-/* A machine with only some of the functions for its state would crash at its first save or load. */
+/*
+ * Returns true if the machine has all functions for saving and loading, or none. With only some, it
+ * would crash at its first save or load.
+ */
 bool machines_is_complete(const struct decree_machine *machine);
 #define MACHINES_INCOMPLETE \
     "set all of save_begin, save_next, save_end, load_begin, load_next and load_end, or none"

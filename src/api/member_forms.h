@@ -8,12 +8,15 @@
 #include "cluster_spec.h"
 #include "host_members.h"
 
-/* The names of a library's nodes must fit into struct decree_member. Errors: INVALID, as below. */
+/*
+ * These check that the names of a library's nodes fit into struct decree_member. Errors, with a
+ * text of SENTENCE_BYTES: INVALID.
+ */
 int member_name_check(const char *name, char *error_text);
 int member_spec_parse(struct cluster_spec *ret_spec, const char *text, bool addresses_optional,
                       char *error_text);
 
-/* Fills in all but the progress, and clears the other bytes. */
+/* Fills in all fields but the members' progress, and clears the other bytes. */
 void member_list_init(struct decree_member_list *list, const struct roster *roster);
 void member_list_note_progress(struct decree_member_list *list, const struct host *host);
 

@@ -44,6 +44,7 @@
 
 #define CLUSTER_OF_ONE "n1"
 #define JOURNAL_BYTES_MIN (1u << 20)
+/* The owner of a driven node is asked to run it again after at most this time. */
 #define RUN_AGAIN_MS_MAX 1000
 
 struct decree_node {
@@ -57,20 +58,22 @@ struct decree_node {
     struct node_members members;
     struct node_watch watch;
     struct fs *files;
-    bool is_driven; /* by its owner's thread */
+    bool is_driven; /* The owner's thread runs the loop. */
     const struct node_carrier *carrier;
-    void *group; /* NULL: the node has a loop */
+    void *group; /* NULL if the node has a loop */
     const struct pages *pages;
     bool has_sockets;
-    _Atomic(const void *) loop_thread; /* the address of its node_of_thread */
-    struct host_options options;       /* pointers in it: while opening */
-    struct decree_tls_options tls;     /* likewise */
-    struct decree_node_extras extras;  /* likewise */
+    /* This identifies the loop thread, by the address of its node_of_thread. */
+    _Atomic(const void *) loop_thread;
+    /* The pointers in this struct and the next two are valid only while the node opens. */
+    struct host_options options;
+    struct decree_tls_options tls;
+    struct decree_node_extras extras;
     struct decree_disk_machine disk_machine;
     char listen_host[CLUSTER_HOST_BYTES];
-    pthread_mutex_t driving; /* a thread runs the driven node, or measures it */
+    pthread_mutex_t driving; /* This is held while a thread runs the driven node, or measures it. */
     struct peer_certificates certificates;
-    bool lacks_memory; /* its machine does */
+    bool lacks_memory; /* The node's machine has run out of memory. */
     int error;
     char sentence[SENTENCE_BYTES];
     struct logger_stderr stderr_logger;
@@ -116,7 +119,7 @@ void node_fail_for_memory(void)
 
     assert(node != NULL);
     node->lacks_memory = true;
-    if (node->host != NULL) /* else it still opens */
+    if (node->host != NULL) /* otherwise the node is still opening */
         host_fail(node->host, ENOMEM, "there is no memory to apply a command");
 }
 
@@ -234,7 +237,10 @@ static void run_once(struct decree_node *node)
     loop_part_turn_all(&node->loop);
 }
 
-/* libuv's descriptor knows the loop's events only after an iteration. The wake then asks for the owner's first run. */
+/*
+ * libuv's descriptor reflects the loop's events only after an iteration, so one runs here. The wake
+ * then asks the owner for its first run.
+ */
 static void open_driven(struct decree_node *node)
 {
     open_on_loop(node);
@@ -390,7 +396,7 @@ static int read_extras(struct decree_node *node, const struct decree_node_extras
     return 0;
 }
 
-/* After both readers. */
+/* This comes after the options and the extras have been read. */
 static int choose_disk_and_network(struct decree_node *node)
 {
     const struct decree_node_extras *extras = &node->extras;
@@ -444,7 +450,7 @@ static int init_loop(struct decree_node *node)
     return 0;
 }
 
-/* Starts the thread and waits for its word. */
+/* Starts the thread, and waits until it reports whether the node has opened. */
 static int start(struct decree_node *node)
 {
     node->options.fs = node->files;
@@ -498,7 +504,10 @@ static void node_free(struct decree_node *node)
     pages_give(node->pages, node, sizeof(*node));
 }
 
-/* A lock does not say who holds it, and a program may open one folder twice. */
+/*
+ * A lock does not say who holds it, and a program may open one folder twice. So the error text
+ * names that possibility.
+ */
 static void add_own_process(char sentence[SENTENCE_BYTES])
 {
     size_t used = strlen(sentence);

@@ -7,10 +7,13 @@
 
 #include "fs.h"
 
-#define NODE_FILES_STORAGE_NAME "(storage)" /* stands for the directory in messages */
+/* Messages show this in place of the directory. */
+#define NODE_FILES_STORAGE_NAME "(storage)"
 
-/* storage is copied. With NULL, these are the system's files, whose locks no forked child keeps. Errors, each with a
- * text of SENTENCE_BYTES: INVALID, NOMEM. */
+/*
+ * Opens the files on a copy of `storage`. With NULL, these are the system's files, whose locks no
+ * forked child keeps. Errors, each with a text of SENTENCE_BYTES: INVALID, NOMEM.
+ */
 int node_files_open(struct fs **ret_files, const struct decree_storage *storage, char *sentence);
 
 /* NULL is allowed. */

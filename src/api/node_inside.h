@@ -21,14 +21,17 @@ struct host_owner_calls;
 struct node_carrier {
     /* Completes the options, and opens the host on the caller's thread. Errors: as host_open(). */
     int (*open)(void *group, struct host_options *options, struct host **ret_host, char *sentence);
-    /* The turns begin. */
+    /* Begins to run the node's turns. */
     void (*run)(void *group, const struct host_owner_calls *calls, void *context);
     /* Waits until the host is closed, and frees the group. */
     void (*close)(void *group);
 };
 
-/* decree_node_open_with() for a group that the caller has claimed; options has all that belongs to the process. The node closes
- * the group, also after an error. known is the cluster of the process, and outlives the node. */
+/*
+ * Works like decree_node_open_with() for a group that the caller has claimed. The options include
+ * those of the process. The node closes the group, even after an error. `known` is the cluster of
+ * the process, and must outlive the node.
+ */
 int node_open_in_group(struct decree_node **ret_node, const struct node_carrier *carrier,
                        void *group, const struct cluster_spec *known,
                        const struct decree_node_options *options,

@@ -12,8 +12,11 @@
 #include "user_transport.h"
 
 #define CHANGES_MAX 32u
-#define GROUP_PROGRESS_NS \
-    UINT64_C(20000000) /* to note it takes a tenth of a turn of a busy group */
+/*
+ * Noting the members' progress takes a tenth of a turn of a busy group, so it is done only at this
+ * interval.
+ */
+#define GROUP_PROGRESS_NS UINT64_C(20000000)
 
 struct node_change {
     struct node_change *next;
@@ -21,8 +24,8 @@ struct node_change {
     decree_change_done *done;
     void *argument;
     uint64_t timeout_ns;
-    bool is_asked; /* the engine has it */
-    int error;     /* found before the engine was asked */
+    bool is_asked; /* The engine has been given the change. */
+    int error;     /* an error that was found before the engine was asked */
     char error_text[SENTENCE_BYTES];
     struct roster_change change;
 };
@@ -184,7 +187,7 @@ static struct node_change *node_members_unasked(struct node_members *members)
     return change;
 }
 
-/* Changes that completions add have woken the loop again, so the bound loses none. */
+/* A change that a completion adds wakes the loop again, so the bound of this loop loses none. */
 void node_members_on_call(struct node_members *members)
 {
     struct node_change *change;
@@ -344,7 +347,7 @@ void node_members_start(struct node_members *members, uv_loop_t *loop, struct ho
 {
     int error = loop == NULL ? 0 : uv_async_init(loop, &members->wake, node_members_on_wake);
 
-    assert(error == 0); /* only the first one of a loop needs a descriptor */
+    assert(error == 0); /* only a loop's first async handle needs a descriptor */
     members->wake.data = members;
     members->host = host;
     members->carrier = host_carrier(host);

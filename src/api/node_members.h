@@ -13,7 +13,7 @@
 
 struct node_change;
 
-/* A thread that blocks in a function of node_wait.c. */
+/* This stands for a thread that blocks in a function of node_wait.c. */
 struct node_sleeper {
     struct list_link link;
     uv_cond_t woken;
@@ -23,26 +23,30 @@ struct node_sleeper {
 struct node_waits {
     uv_mutex_t lock;
     struct list_link sleepers;
-    bool is_changing;      /* the list of members says so, or lacks this node */
-    atomic_bool are_ended; /* by decree_node_end_waits() */
+    bool is_changing;      /* The members are changing, or their list lacks this node. */
+    atomic_bool are_ended; /* decree_node_end_waits() sets this. */
 };
 
 struct node_members {
     struct decree_member_options options;
     struct decree_transport *transport; /* the program's own, or NULL */
-    const struct cluster_spec *known;   /* of a group: the cluster of its process; or NULL */
-    struct host *host;                  /* NULL while it opens or closes */
+    /* For a group, this is the cluster of its process. Otherwise it is NULL. */
+    const struct cluster_spec *known;
+    struct host *host; /* NULL while it opens or closes */
     uv_async_t wake;
-    struct host_carrier *carrier;  /* of a group, instead of wake */
-    decree_slot decided;           /* when a group finds that this has grown, ... */
-    uint64_t progress_ns;          /* ... it notes no further progress before this time */
-    atomic_bool has_ended;         /* the node takes no more changes */
-    _Atomic enum decree_fate fate; /* 0: none; set once, after the next two */
+    struct host_carrier *carrier; /* A group uses this instead of `wake`. */
+    /* This is the decided slot at which a group last noted the members' progress. */
+    decree_slot decided;
+    /* After that slot has grown, the group notes no further progress before this time. */
+    uint64_t progress_ns;
+    atomic_bool has_ended; /* the node takes no more changes */
+    /* This is 0 while the node lives. It is set once, after the next two fields. */
+    _Atomic enum decree_fate fate;
     int fate_errno;
-    const char *fate_text; /* the host's */
+    const char *fate_text; /* belongs to the host */
     struct node_waits waits;
     uv_mutex_t lock;
-    /* Under the lock; the loop thread reads the list without it: */
+    /* The lock guards the following fields. The loop thread reads the list without it. */
     struct decree_member_list list;
     struct {
         decree_node_id id;
@@ -50,26 +54,29 @@ struct node_members {
     } versions[DECREE_MEMBERS_MAX]; /* of the members in the list, as of the last turn */
     struct node_change *changes;    /* not completed yet, oldest first */
     struct engine_checks checks;
-    atomic_bool has_new_checks; /* also read without it */
+    atomic_bool has_new_checks; /* may be read without the lock */
 };
 
-/* Enters its callbacks in host_options. Errors: NOMEM. */
+/* Also sets the callbacks for members in host_options. Errors: NOMEM. */
 int node_members_init(struct node_members *members, const struct decree_node_options *options,
                       struct host_options *host_options);
 void node_members_release(struct node_members *members);
 
-/* On the loop thread: after host_open(), after each turn, and before host_close(). The loop has an async handle already. */
+/*
+ * The loop thread calls these after host_open(), after each turn, and before host_close(). The loop
+ * must already have an async handle.
+ */
 void node_members_start(struct node_members *members, uv_loop_t *loop, struct host *host);
 void node_members_turn(struct node_members *members);
 void node_members_stop(struct node_members *members);
 
-/* On the loop thread: brings the list up to date, which otherwise happens after the turn. */
+/* Brings the list up to date at once, instead of after the turn. Call it on the loop thread. */
 void node_members_publish(void *context);
 
 /* Makes all sleepers look at their conditions again. */
 void node_waits_wake(struct node_waits *waits);
 
-/* A group has no loop. This follows when its carrier was called. */
+/* A group has no loop to wake. It calls this instead, after its carrier was woken for a request. */
 void node_members_on_call(struct node_members *members);
 
 /* As decree_node_member_version(). */

@@ -14,7 +14,7 @@
 
 struct node_order {
     struct node_order *next;
-    uint32_t version; /* 0: a save */
+    uint32_t version; /* 0 for an order to save */
     uint64_t ends_ms;
     decree_machine_done *done;
     void *argument;

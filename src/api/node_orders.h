@@ -12,15 +12,15 @@
 struct node_order;
 
 struct node_orders {
-    struct node_order *taken; /* the loop's */
+    struct node_order *taken; /* Only the loop uses this list. */
     uv_mutex_t lock;
-    /* Under the lock: */
+    /* The lock guards the following fields. */
     struct node_order *queued;
     bool is_stopped;
-    atomic_uint count; /* of both lists; also read without the lock */
+    atomic_uint count; /* This counts the orders in both lists, and may be read without the lock. */
 };
 
-/* orders is all zero. Errors: NOMEM. */
+/* The struct must be all zero. Errors: NOMEM. */
 int node_orders_init(struct node_orders *orders);
 void node_orders_release(struct node_orders *orders);
 
@@ -28,7 +28,7 @@ void node_orders_release(struct node_orders *orders);
 int node_orders_add(struct node_orders *orders, uint32_t version, uint64_t timeout_ms,
                     decree_machine_done *done, void *argument);
 
-/* On the loop thread: after each turn, and before host_close(). */
+/* The loop thread calls these after each turn, and before host_close(). */
 void node_orders_turn(struct node_orders *orders, struct host *host);
 void node_orders_stop(struct node_orders *orders);
 

@@ -2,8 +2,9 @@
 /* node_wait.c -- the blocking forms of requests.
  *
  * A request cannot be taken back, so its completion may come after the caller has gone. Both share a waiter, and the
- * later one frees it. The completion calls take under the waiter's lock, so the caller does not leave meanwhile. The caller
- * sleeps under another lock, that of the node's waits, so take may call any function of the node.
+ * later one frees it. The completion calls take() under the waiter's lock, so the caller does not
+ * leave meanwhile. The caller sleeps under another lock, that of the node's waits, so take() may
+ * call any function of the node.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +18,8 @@
 #include "node_members.h"
 
 #define MS_NS UINT64_C(1000000)
-#define WAIT_NS_MAX (3600000 * MS_NS) /* libuv adds the clock to it */
+/* One wait is limited, because libuv adds the clock's time to it. */
+#define WAIT_NS_MAX (3600000 * MS_NS)
 
 struct waiter {
     uv_mutex_t lock;
@@ -26,7 +28,7 @@ struct waiter {
     uint64_t ends_ns;
     decree_take *take;
     void *argument;
-    void *state; /* of a read */
+    void *state; /* the machine's state, for a read */
     bool is_read, is_abandoned;
     bool is_done; /* it is set under both locks */
     int error;
@@ -66,7 +68,7 @@ static void waiter_free(struct waiter *waiter)
     free(waiter);
 }
 
-/* takes: the caller wants the result, also of a request that has failed. */
+/* `takes` says that the caller wants the result, even if the request has failed. */
 static void waiter_finish(struct waiter *waiter, int error, bool takes, void *result)
 {
     struct node_waits *waits = &waiter->members->waits;
@@ -118,7 +120,7 @@ static bool waiter_sleep(struct waiter *waiter, bool (*condition)(const struct w
     return holds;
 }
 
-/* error is that of the call that has sent the request. */
+/* `error` is the result of the call that has sent the request. */
 static int waiter_wait(struct waiter *waiter, int error)
 {
     bool is_abandoned = false;

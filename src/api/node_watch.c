@@ -10,9 +10,13 @@
 #include "sized.h"
 
 #define MS_NS UINT64_C(1000000)
+/* A node warns after two election timeouts without a leader, but no sooner than this. */
 #define PATIENCE_MS_MIN 2000u
+/* A node repeats that warning at this interval. */
 #define WARN_EVERY_MS 30000u
+/* A request to hand over the lead is repeated at this interval. */
 #define HAND_OVER_AGAIN_MS 250u
+/* A thread that asks for metrics waits this long for the loop to measure them. */
 #define METRICS_WAIT_NS (100 * MS_NS)
 #define NAMES_BYTES 400u
 

@@ -11,7 +11,8 @@ struct hand_over {
     uint64_t ends_ms;
     decree_change_done *done;
     void *argument;
-    uint64_t again_ms; /* of the next request to the voter; 0: none was sent */
+    /* This is the time of the next request to that voter, or 0 if none was sent yet. */
+    uint64_t again_ms;
 };
 
 struct node_watch {
@@ -21,41 +22,45 @@ struct node_watch {
     const struct logger *logger;
     struct host *host; /* NULL while it opens or closes */
     uv_async_t wake;
-    struct host_carrier *carrier; /* of a group, instead of wake */
+    struct host_carrier *carrier; /* A group uses this instead of `wake`. */
     decree_node_id leader;
-    uint64_t patience_ms, warn_at_ms; /* without a leader */
-    struct hand_over hand_over;       /* the loop's while has_hand_over is set */
+    /* These say how long the node may lack a leader before it warns, and when it warns next. */
+    uint64_t patience_ms, warn_at_ms;
+    struct hand_over hand_over; /* This belongs to the loop while has_hand_over is set. */
     atomic_bool has_hand_over;
     struct node_orders orders;
-    _Atomic uint32_t version; /* of the machine, after the last turn */
+    _Atomic uint32_t version; /* the machine's version after the last turn */
     uv_mutex_t lock;
     uv_cond_t measured;
-    /* Under the lock: */
+    /* The lock guards the following fields. */
     bool is_stopped, wants_metrics;
     uint64_t measurements;
     struct decree_metrics metrics;
 };
 
-/* watch is all zero. Errors: NOMEM. */
+/* The struct must be all zero. Errors: NOMEM. */
 int node_watch_init(struct node_watch *watch, struct decree_node *node);
 void node_watch_release(struct node_watch *watch);
 
-/* On the loop thread: after host_open(), after each turn, and before host_close(). */
+/* The loop thread calls these after host_open(), after each turn, and before host_close(). */
 void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
                       const struct host_options *options, const struct decree_node_extras *extras);
 void node_watch_turn(struct node_watch *watch);
 void node_watch_stop(struct node_watch *watch);
 
-/* A group has no loop. This follows when its carrier was called; metrics do not wake it. */
+/*
+ * A group has no loop to wake. It calls this instead, after its carrier was woken for a request. A
+ * request for metrics lets it sleep on.
+ */
 void node_watch_on_call(struct node_watch *watch, bool is_awake);
 
-/* As decree_node_hand_over() and decree_node_metrics(). */
+/* These implement decree_node_hand_over() and decree_node_metrics(). */
 int node_watch_hand_over(struct node_watch *watch, decree_node_id to, uint64_t timeout_ms,
                          decree_change_done *done, void *argument);
 int node_watch_metrics(struct node_watch *watch, bool is_on_loop,
                        struct decree_metrics *ret_metrics);
 
-/* As node_orders_add(). */
+/* Works like node_orders_add(), and wakes the loop. */
 int node_watch_order(struct node_watch *watch, uint32_t version, uint64_t timeout_ms,
                      decree_machine_done *done, void *argument);
 

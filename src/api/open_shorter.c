@@ -30,7 +30,7 @@ struct v3_node_options {
     void *changed, *ended, *context;
 };
 
-/* The bytes that count. A struct may have padding behind them. */
+/* These sizes leave out any padding at the end of a struct. */
 #define V2_BYTES sizeof(struct v2_node_options)
 #define V3_BYTES (offsetof(struct v3_node_options, context) + sizeof(void *))
 #define LOG_REST_BYTES (2 * sizeof(uint64_t))

@@ -17,9 +17,9 @@ struct disk_write { /* its bytes follow it */
 };
 
 struct disk_file {
-    uint32_t users; /* tables of names */
+    uint32_t users; /* the number of tables of names that have this file */
     struct byte_buffer now, durable;
-    struct byte_buffer writes; /* since the last sync */
+    struct byte_buffer writes; /* the writes since the last sync */
 };
 
 struct disk_entry {
@@ -113,7 +113,10 @@ static void names_free(struct disk_names *names, const struct disk_names *end)
     }
 }
 
-/* Appends a table without the name from, in which the name to has the file. Each name may be NULL. */
+/*
+ * Appends a table that lacks the name `from`, and in which the name `to` has the file. Each name
+ * may be NULL.
+ */
 static int names_change(struct power_disk *disk, const char *from, const char *to,
                         struct disk_file *file)
 {

@@ -14,23 +14,32 @@
 struct disk_names;
 
 struct power_disk { /* all zero: empty */
-    struct disk_names *durable,
-        *names;        /* the ends of a list, with a table for each change of names */
-    uint32_t fuse;     /* not 0: the power fails at this call that changes something */
+    /*
+     * Each change of names appends a table to a list. These are the durable table and the present
+     * one.
+     */
+    struct disk_names *durable, *names;
+    /*
+     * If this is not 0, it counts down with each call that changes something. The power fails at 0.
+     */
+    uint32_t fuse;
     bool is_off;       /* all calls fail until power_disk_cut() */
-    bool lacks_memory; /* a call has failed for that, so the contents are wrong */
-    uint64_t changes;  /* calls so far */
+    bool lacks_memory; /* A call has failed for lack of memory, so the contents are wrong. */
+    uint64_t changes;  /* counts the calls that change something */
 };
 
 void power_disk_release(struct power_disk *disk);
 
-/* Its functions take wrong calls too, and return their errno. */
+/* Returns the disk as a storage. Its functions accept wrong calls too, and return their errno. */
 struct decree_storage power_disk_storage(struct power_disk *disk);
 
 /* Loses a random part of what is not synced, and switches the power on. */
 void power_disk_cut(struct power_disk *disk, struct prng *prng);
 
-/* Returns true if a power cut of disk may leave the present files of found. Else text, of SENTENCE_BYTES, says why not. */
+/*
+ * Returns true if a power cut of `disk` may leave the files that `found` has now. Otherwise it
+ * writes the reason to `text`, which needs SENTENCE_BYTES.
+ */
 bool power_disk_allows(const struct power_disk *disk, const struct power_disk *found, char *text);
 
 #endif

@@ -20,9 +20,11 @@
 #include "storage_fs.h"
 
 #define ROUNDS_DEFAULT 500u
-#define CALLS_MAX 12u /* in a round */
+/* A round makes at most this many calls. */
+#define CALLS_MAX 12u
 #define SMALL_BYTES_MAX 3000u
-#define SMALL_FILE_BYTES 20000u /* a larger file does not grow */
+/* A file beyond this size does not grow. */
+#define SMALL_FILE_BYTES 20000u
 #define LARGE_WRITES 16u
 #define LARGE_OVERWRITES 8u
 #define MANY_FILES 40u
@@ -37,10 +39,11 @@ struct check {
     struct decree_storage_trial trial;
     struct prng prng;
     struct power_disk disk, model;
-    struct decree_storage beneath, expected, storage; /* of disk, of model, and under test */
+    /* These are the storages of the disk and of the model, and the one under test. */
+    struct decree_storage beneath, expected, storage;
     bool is_open;
     uint32_t round;
-    int error; /* not 0: the check is over */
+    int error; /* The check ends when this is not 0. */
     char text[SENTENCE_BYTES];
     char trace[TRACE_BYTES]; /* the calls since the last round */
     uint8_t data[STORAGE_WRITE_BYTES_MAX], wanted[STORAGE_WRITE_BYTES_MAX];
@@ -75,7 +78,10 @@ static bool check_goes_on(const struct check *check)
     return check->error == 0 && !check->disk.is_off;
 }
 
-/* Returns true if the call has succeeded. Only one during which the power has failed need not. */
+/*
+ * Returns true if the call has succeeded. A failure ends the check, unless the power has failed
+ * during the call.
+ */
 static bool check_result(struct check *check, int result, const char *function, const char *name)
 {
     if (result != 0 && !check->disk.is_off)
@@ -327,7 +333,7 @@ static void copy_file(struct check *check, const char *name, const struct decree
     }
 }
 
-/* After a restart. The files that are found become those of the model, and are synced. */
+/* Checks the files after a restart. They then become those of the model, and are synced. */
 static void judge_files(struct check *check)
 {
     struct byte_buffer names = list_names(check, &check->storage);
@@ -378,7 +384,10 @@ static void remove_all(struct check *check)
     byte_buffer_release(&names);
 }
 
-/* Writes that begin and end anywhere, so they cross the blocks of any size in which a storage may keep a file. */
+/*
+ * These writes begin and end anywhere, so they cross the blocks of any size in which a storage may
+ * keep a file.
+ */
 static void overwrite_large_file(struct check *check, const char *name)
 {
     const size_t most = sizeof(check->data);
@@ -393,7 +402,7 @@ static void overwrite_large_file(struct check *check, const char *name)
     }
 }
 
-/* A file larger than those of the journal, and many files. */
+/* Tries a file that is larger than those of the journal, and many files at once. */
 static void run_large_round(struct check *check)
 {
     char name[STORAGE_NAME_BYTES];
@@ -416,7 +425,7 @@ static void run_large_round(struct check *check)
     remove_all(check);
 }
 
-/* The test would destroy the files of a member. */
+/* The storage must be empty, because the test would destroy the files of a member. */
 static void begin(struct check *check)
 {
     struct byte_buffer names = {0};

@@ -16,19 +16,20 @@
 #include "sized.h"
 
 #define FILES_MAX 64
-#define LOCK_FILE FILES_MAX /* stands for no file */
+/* The lock gets this descriptor, which has no file. */
+#define LOCK_FILE FILES_MAX
 #define GONE "gone."
 
 struct open_file {
-    uint32_t users;                /* 0: the place is free */
-    char name[STORAGE_NAME_BYTES]; /* empty: a rename has replaced the file */
+    uint32_t users;                /* 0 if this entry is free */
+    char name[STORAGE_NAME_BYTES]; /* This is empty if a rename has replaced the file. */
     uint64_t bytes;
 };
 
 struct storage_fs {
-    struct fs fs; /* first */
+    struct fs fs; /* must be first */
     struct decree_storage storage;
-    pthread_mutex_t lock; /* of all calls, and of these fields: */
+    pthread_mutex_t lock; /* This is held during every call, and guards the following fields. */
     struct open_file files[FILES_MAX];
     uint8_t joined[STORAGE_WRITE_BYTES_MAX];
 };

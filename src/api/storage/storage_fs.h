@@ -18,7 +18,7 @@
 int storage_copy_in(struct decree_storage *ret_own, const struct decree_storage *given,
                     char *sentence);
 
-/* Errors: likewise; NOMEM. */
+/* Errors: those of storage_copy_in(), and NOMEM. */
 int storage_fs_new(struct fs **ret_fs, const struct decree_storage *storage, char *sentence);
 void storage_fs_free(struct fs *fs);
 
