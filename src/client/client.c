@@ -16,7 +16,9 @@
 
 #define TIMEOUT_MS_DEFAULT 5000u
 #define DIAL_TIMEOUT_MS_DEFAULT 2000u
-#define TIMEOUT_MS_MAX 86400000u /* a day; also what grpc-timeout holds in 8 digits */
+/* A timeout is at most a day, which also fits into the 8 digits of grpc-timeout. */
+#define TIMEOUT_MS_MAX 86400000u
+/* While it waits for its first server, the client pauses this long after each round. */
 #define AWAIT_PAUSE_MS 100u
 #define NO_LEADER "etcdserver: no leader"
 #define LEARNER "etcdserver: rpc not supported for learner"
@@ -261,8 +263,10 @@ static void on_done(struct grpc_client_call *call)
     client->call_is_done = true;
 }
 
-/* True when there is a connection to the present endpoint that takes calls; else text says why
- * not. */
+/*
+ * Returns true if there is a connection to the present endpoint that takes calls. Otherwise
+ * client->text says why not.
+ */
 static bool connect_within(struct client *client, uint64_t timeout_ms)
 {
     struct grpc_client_sink sink = {.context = client, .ready = on_ready, .closed = on_closed};
@@ -370,8 +374,11 @@ bool client_prepare(struct client *client, struct grpc_client_call *call, uint64
     return true;
 }
 
-/* The code is UNKNOWN so that other clients do not repeat the call. This one repeats only what does no harm
- * twice, and treats the answer like any time-out. */
+/*
+ * Returns true if the server does not know the outcome of a write. Its code is UNKNOWN, so that
+ * other clients do not repeat the call. This client repeats only calls that are safe to repeat, so
+ * it treats the answer like any timeout.
+ */
 static bool is_lost_change(const struct reply *reply)
 {
     return reply->code == GRPC_UNKNOWN && strstr(reply->text, GRPC_OUTCOME_UNKNOWN_TEXT) != NULL;
@@ -389,14 +396,17 @@ void client_exchange(struct client *client, struct grpc_client_call *call, uint6
         client_wait_for(client, &client->call_is_done, call->timeout_ms);
     if (!client->call_is_done) {
         grpc_client_cancel(client->connection, call, GRPC_DEADLINE_EXCEEDED, "no answer in time");
-        /* It may be stopped: the next call begins afresh. */
+        /* The server may be frozen, so the next call makes a new connection. */
         disconnect(client, "no answer in time");
     }
     if (is_lost_change(&call->reply))
         call->reply.code = GRPC_DEADLINE_EXCEEDED;
 }
 
-/* One attempt at one endpoint. A call whose token is refused has changed nothing, so writes are repeated too. */
+/*
+ * Makes one attempt at one endpoint. A call whose token is refused has changed nothing, so even a
+ * write is repeated after a new login.
+ */
 static void attempt(struct client *client, struct grpc_client_call *call, uint64_t timeout_ms)
 {
     uint64_t start_ns = uv_hrtime();
@@ -440,7 +450,10 @@ static bool may_try_next(const struct client_method *method, const struct grpc_c
     return false;
 }
 
-/* An answer, or else a failed TLS handshake, says more than that other servers cannot be reached. */
+/*
+ * This is the failure to report. An answer, or else a failed TLS handshake, says more than a server
+ * that cannot be reached.
+ */
 struct failure {
     enum grpc_status code; /* OK: there was none */
     char text[REPLY_TEXT_BYTES];

@@ -2,9 +2,9 @@
 /* client.h -- a blocking client of the etcd v3 API: one call at a time, over several servers.
  *
  * A call goes to the server that answered last. When that one cannot be reached, is a learner, or answers
- * UNAVAILABLE, the next of the list is tried, each once. What may have been done already is not
- * sent again: a read may always be; a write only when the server surely did not see it. A read
- * shares its time among the servers not yet tried, so that a stopped one does not eat it all.
+ * UNAVAILABLE, the next of the list is tried, each once. A read may always be sent again, but a
+ * write only when the server surely did not see it. A read divides its time among the servers not
+ * yet tried, so that a stopped one does not use it all up.
  *
  * If a client was once connected and all servers now refuse its certificate, calls fail as UNAUTHENTICATED.
  *
@@ -29,36 +29,53 @@ struct client;
 struct client_login;
 struct endpoint;
 
-struct client_options {                          /* 0 takes the default */
-    const char *endpoints;                       /* "host:port,..."; default 127.0.0.1:2379 */
-    uint64_t timeout_ms;                         /* of a call; default 5000 */
-    uint64_t dial_timeout_ms;                    /* of one connection; default 2000 */
-    uint64_t keepalive_ms, keepalive_timeout_ms; /* of pings while a call waits; default none */
-    uint64_t
-        await_ms; /* before its first call, it tries to connect for so long; at most timeout_ms */
-    FILE *trace;  /* gets a line for each connection and call */
-    const char *tls_host; /* borrowed; certificates must name it; default each endpoint's host */
-    /* With a context, all endpoints use TLS; with allows_plain, only those that begin with https://. */
+struct client_options {       /* A field that is 0 gets its default. */
+    const char *endpoints;    /* "host:port,..."; default 127.0.0.1:2379 */
+    uint64_t timeout_ms;      /* limits a call; default 5000 */
+    uint64_t dial_timeout_ms; /* limits one attempt to connect; default 2000 */
+    /* These time the pings while a call waits. By default there are none. */
+    uint64_t keepalive_ms, keepalive_timeout_ms;
+    /*
+     * Before its first call, the client tries to connect for this long, but at most for timeout_ms.
+     */
+    uint64_t await_ms;
+    FILE *trace; /* gets a line for each connection and call */
+    /*
+     * Certificates must name this host. It is borrowed, and the default is each endpoint's own
+     * host.
+     */
+    const char *tls_host;
+    /*
+     * If this has a context, all endpoints use TLS. With allows_plain, only those that begin with
+     * https:// do.
+     */
     struct tls_policy tls;
     bool owns_tls; /* the client reloads the context before it connects again, and frees it */
     struct client_login *login; /* borrowed; NULL: there is no user */
-    const char *token;          /* copied; without a login, calls carry this one; default none */
-    uint64_t request_bytes_max, answer_bytes_max; /* of one message; default any size */
+    /* If there is no login, calls carry a copy of this token. By default they carry none. */
+    const char *token;
+    /* These limit the size of one message. By default there is no limit. */
+    uint64_t request_bytes_max, answer_bytes_max;
 };
 
-/* Opens no connection yet. 0, or INVALID or NOMEM (also for descriptors) with a static sentence in ret_reason. The process
- * is to ignore SIGPIPE: a server may go while it is written to. */
+/*
+ * Makes a client, but opens no connection yet. The errors are INVALID, and NOMEM for a lack of
+ * memory or descriptors, with a static sentence in ret_reason. The process must ignore SIGPIPE,
+ * because a server may close a connection during a write.
+ */
 int client_new(struct client **ret_client, const struct client_options *options,
                const char **ret_reason);
 
-/* Makes a client of client_endpoint(model) alone, which borrows the model's TLS context and login. 0 or NOMEM. */
+/*
+ * Makes a client whose only server is client_endpoint(model). It borrows the model's TLS context
+ * and login. Errors: NOMEM.
+ */
 int client_new_probe(struct client **ret_client, const struct client *model, uint64_t timeout_ms);
 
 /* NULL is fine. */
 void client_free(struct client *client);
 
-/* One row per method: where it is, what it answers, and whether to do it twice is the same as
- * once. */
+/* This describes a method: its path, the type of its response, and whether it is safe to repeat. */
 struct client_method {
     const char *path;
     const ProtobufCMessageDescriptor *response;
@@ -70,7 +87,8 @@ struct client_row {
     struct client_method method;
 };
 
-#define CLIENT_REPEAT true /* twice is the same as once */
+/* Making the call twice has the same effect as making it once. */
+#define CLIENT_REPEAT true
 #define CLIENT_ONCE false
 
 /* clang-format off */
@@ -78,20 +96,28 @@ struct client_row {
     {&request##__descriptor, {path, &response##__descriptor, repeatable}}
 /* clang-format on */
 
-/* As client_request(), for a feature that has a table of its own. The table ends with a row of zeros. */
+/*
+ * Works like client_request(), for a feature that has a table of its own. The table ends with a row
+ * of zeros.
+ */
 enum grpc_status client_request_by(struct client *client, const struct client_row *rows,
                                    const ProtobufCMessage *request,
                                    ProtobufCMessage **ret_response);
 
-/* Calls the method that takes this type of request; client_calls.c has the table. Returns GRPC_OK, with a response to be
- * freed by its _free_unpacked(response, NULL); or another code, and client_error_text() says more. */
+/*
+ * Calls the method that takes this type of request; client_calls.c has the table. After GRPC_OK,
+ * the caller frees the response with its _free_unpacked(response, NULL). After any other code,
+ * client_error_text() says more.
+ */
 enum grpc_status client_request(struct client *client, const ProtobufCMessage *request,
                                 ProtobufCMessage **ret_response);
 
-/* The same for a caller that does not read the response. */
+/* Works like client_request(), and discards the response. */
 enum grpc_status client_request_only(struct client *client, const ProtobufCMessage *request);
 
-/* The same with checked types, such as client_put(client, &request, &response). */
+/*
+ * This defines a typed form of client_request(), such as client_put(client, &request, &response).
+ */
 #define CLIENT_CALL(name, request_type, response_type)                                      \
     static inline enum grpc_status name(struct client *client, const request_type *request, \
                                         response_type(**ret_response))                      \
@@ -126,7 +152,10 @@ CLIENT_CALL(client_members_replace, Decree__V1__MembersReplaceRequest, Decree__V
 CLIENT_CALL(client_members_set, Decree__V1__MembersSetRequest, Decree__V1__MembersReport)
 CLIENT_CALL(client_members_settle, Decree__V1__MembersSettleRequest, Decree__V1__MembersReport)
 
-/* UNAVAILABLE also while the node of `decree synod` knows of no chosen value; see client_was_answered(). */
+/*
+ * This also returns UNAVAILABLE while the node of `decree synod` knows of no chosen value; see
+ * client_was_answered().
+ */
 CLIENT_CALL(client_synod_value, Decree__V1__Empty, Decree__V1__ChosenValue)
 
 enum grpc_status client_status(struct client *client, Etcdserverpb__StatusResponse **ret_response);
@@ -136,10 +165,10 @@ enum grpc_status client_register_set(struct client *client,
                                      const Decree__V1__RegisterSetRequest *request,
                                      Decree__V1__RegisterSetResponse **ret_response);
 
-/* Its response has no contents. */
+/* There is no response, because it would have no contents. */
 enum grpc_status client_defragment(struct client *client);
 
-/* Takes over the report. Returns false to end the stream. */
+/* Takes ownership of the report. Returns false to end the stream. */
 typedef bool client_members_take(void *context, Decree__V1__MembersReport *report);
 
 /* Receives the reports of one server, until it fails or is silent for silence_ms. CANCELLED: take has ended
@@ -147,23 +176,29 @@ typedef bool client_members_take(void *context, Decree__V1__MembersReport *repor
 enum grpc_status client_members_observe(struct client *client, uint64_t silence_ms,
                                         client_members_take *take, void *context);
 
-/* A blob of a snapshot, borrowed, and how many bytes are to come before the sum, which is the last blob.
- * False: no more of it. */
+/*
+ * Receives one borrowed blob of a snapshot. `left` is the number of bytes still to come before the
+ * SHA-256, which is the last blob. Returns false to end the stream.
+ */
 typedef bool client_blob(void *context, uint64_t left, const uint8_t *data, size_t size);
 
-/* Takes a snapshot of the store of one server, in etcd's format or in the native one. A server that has only one format
- * sends that. timeout_ms: how long there may be silence. */
+/*
+ * These take a snapshot of one server's store, in etcd's format or in the native one. A server that
+ * has only one format sends that. timeout_ms limits each silence of the server.
+ */
 enum grpc_status client_snapshot(struct client *client, uint64_t timeout_ms, client_blob *take,
                                  void *context);
 enum grpc_status client_native_snapshot(struct client *client, uint64_t timeout_ms,
                                         client_blob *take, void *context);
 
-/* The last failed call's sentence, and the server that it is about; borrowed until the next
- * call. */
+/*
+ * These return the error text of the last failed call, and the server that it is about. Both are
+ * valid until the next call.
+ */
 const char *client_error_text(const struct client *client);
 const char *client_endpoint(const struct client *client);
 
-/* The server's hint for the error of the last call with one answer; may be empty. */
+/* Returns the server's hint for the error of the last unary call. It may be empty. */
 const char *client_error_hint(const struct client *client);
 
 /* Returns true if the last error is from this method, such as "Put". A failed login is from "Authenticate". */
@@ -172,22 +207,25 @@ bool client_failed_in(const struct client *client, const char *method);
 /* Returns the user whose token the calls carry, or NULL. */
 const char *client_user(const struct client *client);
 
-/* Of the last call: whether a server gave its outcome. False: it could not be reached, or did not speak gRPC. */
+/*
+ * Returns true if a server gave the outcome of the last call, and false if it could not be reached
+ * or did not speak gRPC.
+ */
 bool client_was_answered(const struct client *client);
 
 /* Returns true if connections to client_endpoint() use TLS. */
 bool client_uses_tls(const struct client *client);
 
-/* Bytes of the last call's request. */
+/* Returns the size of the last call's request. */
 size_t client_request_bytes(const struct client *client);
 
 /* Returns the first of the servers, with its TLS context; borrowed. */
 const struct endpoint *client_first_endpoint(const struct client *client);
 
-/* How many servers there are to try. */
+/* Returns the number of servers that the client can try. */
 size_t client_endpoint_count(const struct client *client);
 
-/* A text as the bytes of a request, which borrow it. */
+/* Wraps a string as the bytes of a request, which borrow it. */
 static inline ProtobufCBinaryData client_bytes(const char *text)
 {
     return (ProtobufCBinaryData){strlen(text), (uint8_t *)(uintptr_t)text};

@@ -104,7 +104,7 @@ enum grpc_status client_defragment(struct client *client)
     return client_request_only(client, &request.base);
 }
 
-/* One that names its version does no harm when done twice. */
+/* A set that names its version is safe to repeat. */
 enum grpc_status client_register_set(struct client *client,
                                      const Decree__V1__RegisterSetRequest *request,
                                      Decree__V1__RegisterSetResponse **ret_response)

@@ -10,14 +10,19 @@
 #include "client_inside.h"
 #include "client_watch.h"
 
-#define PAUSE_MS 100u /* between rounds through the servers */
+/* The client pauses this long after each round through all servers. */
+#define PAUSE_MS 100u
 #define MALFORMED "the server's answer is malformed"
 
 struct contention {
     struct client *client;
     ProtobufCBinaryData key, value, prefix, prefix_end;
     int64_t lease;
-    int64_t made, won; /* revisions; 0: not yet */
+    /*
+     * These are the revisions at which the key was made, and became the oldest. Each is 0 until
+     * then.
+     */
+    int64_t made, won;
 };
 
 static enum grpc_status contend_fail(struct client *client, enum grpc_status code, const char *text)
@@ -82,7 +87,10 @@ static bool contend_has_no_event(void *context, const Etcdserverpb__WatchRespons
     return response->n_events == 0;
 }
 
-/* The key exists at the revision. A compaction ends the wait too, since it may hide the deletion. */
+/*
+ * Waits until the key is deleted. It exists at this revision. A compaction ends the wait too, since
+ * it may hide the deletion.
+ */
 static enum grpc_status contend_await_deletion(struct client *client, ProtobufCBinaryData key,
                                                int64_t revision)
 {
@@ -100,7 +108,10 @@ static enum grpc_status contend_await_deletion(struct client *client, ProtobufCB
     return code == GRPC_CANCELLED || code == GRPC_OUT_OF_RANGE ? GRPC_OK : code;
 }
 
-/* One linearizable read finds the own key and the one before it. The contender wins, or waits for that one. */
+/*
+ * One linearizable read finds the contender's key and the one before it. The contender then wins,
+ * or waits for that key.
+ */
 static enum grpc_status contend_advance(struct contention *contention)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -149,7 +160,7 @@ enum grpc_status client_contend(struct client *client, const char *name, const c
 {
     struct contention contention = {.client = client, .value = client_bytes(value), .lease = lease};
     size_t size = strlen(name) + sizeof("/ffffffffffffffff");
-    char *key = calloc(2, size); /* the end of the prefix follows it */
+    char *key = calloc(2, size); /* The second half of the block holds the end of the prefix. */
     enum grpc_status code;
 
     if (key == NULL)

@@ -14,13 +14,17 @@
 struct client {
     uv_loop_t loop;
     uv_timer_t timer, keepalive;
-    uv_async_t wakeup; /* makes the open talk ask at once; its data is that stream, or NULL */
+    /*
+     * This makes the open stream of client_talk() call ask() at once. Its data is that stream, or
+     * NULL.
+     */
+    uv_async_t wakeup;
     atomic_uint progress_wanted;
     uint64_t await_ms;
     FILE *trace;
     struct endpoints endpoints;
-    size_t at;    /* which of the endpoints */
-    size_t about; /* ... text says something of */
+    size_t at;    /* the index of the present endpoint */
+    size_t about; /* the index of the endpoint that `text` is about */
     bool reached; /* the last attempt found a server there */
     uint64_t timeout_ms, dial_timeout_ms, keepalive_ms, keepalive_timeout_ms;
     uint64_t request_bytes_max, answer_bytes_max;
@@ -28,44 +32,52 @@ struct client {
     bool call_is_done;
     struct grpc_client *connection; /* NULL: none */
     bool connection_is_ready;
-    uint64_t connection_count; /* that were opened */
+    uint64_t connection_count; /* counts the connections that were opened */
     char text[REPLY_TEXT_BYTES], hint[REPLY_TEXT_BYTES];
-    bool was_answered; /* of the last call, as the next */
+    bool was_answered; /* This field and the next describe the last call. */
     size_t request_bytes;
     struct tls_context *own_tls; /* may be NULL */
-    const char *path;            /* of the last call, or of its login if that has failed */
+    const char *path; /* This is the method of the last call, or of its login if that has failed. */
     bool has_connected;
-    bool refuses_certificate[ENDPOINTS_MAX]; /* since the last connection */
-    bool handshake_failed;                   /* of the last connection */
-    struct client_login *login;              /* NULL: there is no user */
-    char token[CLIENT_TOKEN_BYTES];          /* of this client's calls; may be empty */
-    bool needs_no_token;                     /* the last login found authentication off */
+    /* These endpoints have refused the client's certificate since it was last connected. */
+    bool refuses_certificate[ENDPOINTS_MAX];
+    bool handshake_failed;          /* The TLS handshake of the last connection has failed. */
+    struct client_login *login;     /* NULL: there is no user */
+    char token[CLIENT_TOKEN_BYTES]; /* This client's calls carry this token. It may be empty. */
+    bool needs_no_token;            /* the last login found authentication off */
 };
 
-/* GRPC_OK, with a response of that descriptor, the caller's; or another code, and
- * client_error_text() says more. */
+/*
+ * Makes a unary call. After GRPC_OK, the caller owns the response. After any other code,
+ * client_error_text() says more.
+ */
 enum grpc_status client_call(struct client *client, const struct client_method *method,
                              const ProtobufCMessage *request, ProtobufCMessage **ret_response);
 
-/* A call whose answer is a stream: each message is handed on as it comes, borrowed; false from take ends
- * it, with GRPC_CANCELLED. timeout_ms is how long there may be silence. Connecting, logins and repeats
- * count as silence before the first message. One endpoint is asked. */
+/*
+ * Makes a call whose answer is a stream, at one endpoint. `take` borrows each message as it comes.
+ * If it returns false, the call ends with GRPC_CANCELLED. timeout_ms limits each silence.
+ * Connecting, logins and repeats count as silence before the first message.
+ */
 enum grpc_status client_stream(struct client *client, const char *path,
                                const ProtobufCMessage *request, uint64_t timeout_ms,
                                bool (*take)(void *context, const uint8_t *message, size_t size),
                                void *context);
 
-/* The same for one request on a stream that has two directions. The client closes its side only after the first answer, because
- * etcd's gRPC proxy ends the whole call as soon as it does. */
+/*
+ * Works like client_stream() for one request on a bidirectional stream. The client closes its side
+ * only after the first answer, because etcd's gRPC proxy ends the whole call as soon as it does.
+ */
 enum grpc_status client_stream_once(
     struct client *client, const char *path, const ProtobufCMessage *request, uint64_t timeout_ms,
     bool (*take)(void *context, const uint8_t *message, size_t size), void *context);
 
-/* A stream on which the client says more than one thing. */
+/* This describes a stream on which the client sends more than one request. */
 struct client_talk {
-    uint64_t silence_ms;                                              /* after this, ask() */
-    bool (*take)(void *context, const uint8_t *message, size_t size); /* as of client_stream() */
-    const ProtobufCMessage *(*ask)(void *context); /* what to ask now, borrowed; NULL: give up */
+    uint64_t silence_ms; /* After this much silence, the client calls ask(). */
+    bool (*take)(void *context, const uint8_t *message, size_t size); /* as for client_stream() */
+    /* This returns the next request, which is borrowed, or NULL to give up. */
+    const ProtobufCMessage *(*ask)(void *context);
 };
 
 /* Opens the stream with a request, and keeps it open if there is an ask(). A member that knows of no leader ends it. */
@@ -84,7 +96,10 @@ void client_set_error(struct client *client, const char *text);
 bool client_accepts_size(const struct client *client, size_t size,
                          char ret_text[static REPLY_TEXT_BYTES]);
 
-/* Returns the message after its 5-byte head, for free(); NULL when out of memory. */
+/*
+ * Encodes the request behind gRPC's 5-byte header. The caller frees the result, which is NULL when
+ * out of memory.
+ */
 uint8_t *client_frame(const ProtobufCMessage *request, size_t *ret_size);
 
 /* Returns the rest of a timeout, and at least 1. */

@@ -14,18 +14,19 @@
 #include <stdbool.h>
 
 #define CLIENT_TOKEN_BYTES 8192u
-#define CLIENT_LOGIN_REPEATS_MAX 5u /* of one call */
+/* One call logs in again at most this often. */
+#define CLIENT_LOGIN_REPEATS_MAX 5u
 
 struct client_login {
     const char *user, *password; /* borrowed */
-    const char *path;            /* of the method that logs in; NULL: etcd's */
+    const char *path;            /* the method that logs in; NULL: etcd's */
     pthread_mutex_t mutex;       /* guards the token */
     char token[CLIENT_TOKEN_BYTES];
 };
 
 void client_login_init(struct client_login *login, const char *user, const char *password);
 
-/* A token must fit into a header field. */
+/* Returns true if the token fits into a header field. */
 bool client_token_is_usable(const char *token);
 
 #endif

@@ -6,7 +6,8 @@
 
 #include "client_inside.h"
 
-#define PAUSE_MS 200u /* between rounds through the servers */
+/* The client pauses this long after each round through all servers. */
+#define PAUSE_MS 200u
 
 enum grpc_status client_lease_grant(struct client *client, int64_t seconds, int64_t *ret_lease)
 {
@@ -23,7 +24,7 @@ enum grpc_status client_lease_grant(struct client *client, int64_t seconds, int6
     return code;
 }
 
-/* A lease that is gone already was revoked, too: so it may be asked for twice. */
+/* A lease that is already gone counts as revoked, so the call is safe to repeat. */
 enum grpc_status client_lease_revoke(struct client *client, int64_t lease)
 {
     static const struct client_method method = {
@@ -84,7 +85,8 @@ enum grpc_status client_lease_keep_alive(struct client *client, int64_t lease, u
 struct observation {
     bool (*take)(void *context, const V3electionpb__LeaderResponse *response);
     void *context;
-    int64_t create_revision, mod_revision; /* of the last proposal that was handed on */
+    /* These identify the last proposal that was passed on. */
+    int64_t create_revision, mod_revision;
 };
 
 /* A new stream begins with the present proposal. Later leaders have younger keys. */

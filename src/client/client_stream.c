@@ -10,11 +10,12 @@ struct stream {
     struct grpc_client_call call;
     struct client *client;
     bool (*take)(void *context, const uint8_t *message, size_t size);
-    const ProtobufCMessage *(*ask)(void *context); /* NULL: silence ends it */
+    const ProtobufCMessage *(*ask)(void *context); /* If this is NULL, silence ends the stream. */
     void *context;
-    bool stirred; /* something came, or it is over */
+    bool stirred; /* A message has come, or the stream has ended. */
     bool has_delivered;
-    bool closes_after_answer; /* and not right after the request */
+    /* The client closes its side after the first answer, not right after the request. */
+    bool closes_after_answer;
 };
 
 static void on_stream_message(struct grpc_client_call *call, const uint8_t *message, size_t size)
@@ -43,7 +44,7 @@ static void on_stream_done(struct grpc_client_call *call)
     stream->client->call_is_done = true;
 }
 
-/* True when there was something to ask, and it is on its way. */
+/* Returns true if ask() has given a request, and that is on its way. */
 static bool ask_into_silence(struct client *client, struct stream *stream)
 {
     const ProtobufCMessage *question = stream->ask != NULL ? stream->ask(stream->context) : NULL;

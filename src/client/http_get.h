@@ -13,7 +13,7 @@
 struct http_answer {
     unsigned status;  /* 0: no answer came, and reason says why */
     bool was_hung_up; /* the other side accepted the connection, and ended it without an answer */
-    char *body;       /* size bytes and a zero; NULL without an answer */
+    char *body;       /* This has `size` bytes and a final zero. It is NULL if no answer came. */
     size_t size;
     char reason[256];
 };

@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TARGET_OFFSET 6 /* after priority, weight and port */
+/* In an SRV record, the target follows priority, weight and port. */
+#define TARGET_OFFSET 6
 #define HOST_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 
 struct srv_record {
@@ -20,7 +21,7 @@ struct srv_record {
 struct srv_search {
     struct srv_record records[ENDPOINTS_MAX];
     size_t count;
-    char name[NS_MAXDNAME]; /* of the last question */
+    char name[NS_MAXDNAME]; /* the name in the last query */
     bool resolver_failed;
 };
 

@@ -16,7 +16,7 @@ struct srv_query {
     const char *domain;
     const char *suffix; /* may be NULL */
     bool requires_tls;
-    bool wants_members; /* _etcd-server in place of _etcd-client */
+    bool wants_members; /* Look up _etcd-server in place of _etcd-client. */
 };
 
 /* Blocks while the resolver works. Writes a list of endpoints: those with TLS first, then by priority and weight.
