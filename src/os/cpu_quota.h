@@ -6,8 +6,11 @@
 
 #include <stdint.h>
 
-/* Returns the lowest quota of the process' group and its ancestors, in percent of one core; UINT64_MAX if
- * there is none. root is "", or a folder with a proc/ and a sys/ of its own. */
+/*
+ * Returns the lowest quota of the process's group and its ancestors, in percent of one core, or
+ * UINT64_MAX if there is none. `root` is "", or a folder that stands in for /, with a proc/ and a
+ * sys/ of its own.
+ */
 uint64_t cpu_quota_percent(const char *root);
 
 #endif

@@ -17,11 +17,15 @@
 
 #include <uv.h>
 
-#define ADDRESSES_OF_32_BITS (UINT64_C(2) << 30) /* the kernel keeps 1 GiB of the 4, or 2 */
+/*
+ * A 32-bit process can rely on only 2 GiB of addresses, because the kernel keeps 1 or 2 GiB of the
+ * 4.
+ */
+#define ADDRESSES_OF_32_BITS (UINT64_C(2) << 30)
 
 struct limit_search {
     const char *root;
-    char groups[2][PATH_MAX]; /* of version 2, and of version 1 */
+    char groups[2][PATH_MAX]; /* the process's group in cgroup version 2, and in version 1 */
     struct memory_limit limit;
 };
 
@@ -42,7 +46,10 @@ static FILE *limit_open(const char *folder, const char *name)
     return fopen(path, "re");
 }
 
-/* The number on the first line that begins with the label; 0 if there is none, also for "max". */
+/*
+ * Returns the number on the first line that begins with the label. Returns 0 if there is none, or
+ * if it is "max".
+ */
 static uint64_t limit_read(const char *folder, const char *name, const char *label)
 {
     FILE *file = limit_open(folder, name);

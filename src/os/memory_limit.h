@@ -25,10 +25,13 @@ struct memory_limit {
     uint64_t data_bytes, address_bytes;
 };
 
-/* root is "", or a folder with a proc/ and a sys/ of its own. option_bytes: the user's limit; 0: none. */
+/*
+ * `root` is "", or a folder that stands in for /, with a proc/ and a sys/ of its own. option_bytes
+ * is the user's limit, or 0.
+ */
 struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes);
 
-/* One word, for logs and labels. */
+/* Returns one word for logs and labels. */
 const char *memory_source_name(enum memory_source source);
 
 #endif

@@ -24,13 +24,13 @@
 /* Makes contents and size durable, also against a failure of power. */
 int os_sync(int file);
 
-/* The same with all attributes; of a directory, its names. */
+/* Works like os_sync(), and also syncs all attributes. For a directory, it syncs the names. */
 int os_sync_whole(int file);
 
 /* Waits until the disk has what was written. It need not be durable. */
 int os_write_back(int file);
 
-/* The disk may begin to write this part. */
+/* Lets the system begin to write this part to the disk. */
 void os_begin_write_back(int file, uint64_t offset, uint64_t size);
 
 /* Returns the bytes written, which may be fewer than asked for. */
@@ -40,7 +40,7 @@ ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t of
  * cannot. */
 int os_reserve(int file, uint64_t bytes);
 
-/* The same for an empty file on any file system, if need be by writing. */
+/* Works like os_reserve() for an empty file on any file system, and writes zeros if it must. */
 int os_reserve_surely(int file, uint64_t bytes);
 
 enum os_file_use { OS_FILE_IN_ORDER = 1, OS_FILE_SOON, OS_FILE_NOT_SOON };
@@ -48,11 +48,13 @@ enum os_file_use { OS_FILE_IN_ORDER = 1, OS_FILE_SOON, OS_FILE_NOT_SOON };
 /* Says how a part of the file will be read. Size 0: up to its end. */
 void os_file_advise(int file, uint64_t offset, uint64_t size, enum os_file_use use);
 
-/* Excludes all other descriptors, also those of this process, until the file is closed. -EWOULDBLOCK: another
- * one has the lock. */
+/*
+ * Locks the file against all other descriptors, even those of this process, until it is closed.
+ * Returns -EWOULDBLOCK if another one has the lock.
+ */
 int os_lock(int file);
 
-/* Returns a new file without a name. -EOPNOTSUPP: files need names there. */
+/* Returns a new file without a name, or -EOPNOTSUPP if that is impossible in this directory. */
 int os_open_unnamed(const char *directory);
 
 /* Like mkstemp(). */
@@ -60,17 +62,22 @@ int os_open_temporary(char *pattern);
 
 /* ---- direct writes: past the page cache, and each durable when it ends ---- */
 
-/* Returns true if direct writes in this directory are known to be durable. The rest of this section serves
- * only then. ret_kind gets the name of the file system. */
+/*
+ * Returns true if direct writes in this directory are known to be durable. Use the rest of this
+ * section only then. ret_kind gets the name of the file system.
+ */
 bool os_direct_is_durable(const char *directory, char *ret_kind, size_t kind_bytes);
 
-/* Returns the file. */
+/* Opens a file for direct writes, and returns its descriptor. */
 int os_direct_open(const char *path);
 
 /* Returns true if writes to this file may be sectors of 512 bytes, instead of blocks of 4 KiB. */
 bool os_direct_takes_sectors(int file);
 
-/* Lets the writes to an ordinary descriptor pass the cache, or no longer. They do not become durable. */
+/*
+ * Chooses whether the writes to an ordinary descriptor bypass the page cache. That does not make
+ * them durable.
+ */
 int os_direct_set(int file, bool is_direct);
 
 /* Returns the first offset from this one on that was never written, or is only reserved. */
@@ -80,34 +87,39 @@ struct os_direct_queue {
     unsigned long context; /* 0 before the first write */
 };
 
-/* Begins a write, of which a queue holds one. When it has ended, the kernel raises the event with this
- * descriptor. */
+/*
+ * Begins a write. A queue holds only one at a time. When the write has ended, the kernel raises the
+ * event whose descriptor is `event`.
+ */
 int os_direct_begin(struct os_direct_queue *queue, int file, const void *bytes, size_t size,
                     uint64_t offset, int event);
 
-/* Returns the bytes written. -EINPROGRESS, only without wait: the write has not ended. */
+/* Returns the bytes written. Without `wait`, it returns -EINPROGRESS if the write has not ended. */
 ssize_t os_direct_end(struct os_direct_queue *queue, bool wait);
 
 void os_direct_release(struct os_direct_queue *queue);
 
 /* ---- memory ---- */
 
-/* Returns pages of zeros for munmap(), or NULL. */
+/* Returns pages of zeros, which the caller frees with munmap(), or NULL. */
 void *os_map_zeros(size_t size);
 
-/* The same for pages of which most stay untouched. */
+/* Works like os_map_zeros(), for pages of which most stay untouched. */
 void *os_map_sparse(size_t size);
 
-/* Such pages are all zeros again, so they need no memory. */
+/* Hints that these pages are all zeros again, so they need no memory. */
 void os_drop_zeros(void *pages, size_t size);
 
-/* These pages are written in large pieces. */
+/* Hints that these pages are written in large pieces, so huge pages suit them. */
 void os_want_huge_pages(void *pages, size_t size);
 
-/* The usable size of a block from malloc(). */
+/* Returns the usable size of a block from malloc(). */
 size_t os_block_bytes(void *block);
 
-/* Much memory from malloc() was freed, and is not needed soon. May take some milliseconds. */
+/*
+ * Hints that much memory from malloc() was freed, and is not needed soon. It may take some
+ * milliseconds.
+ */
 void os_trim_heap(void);
 
 /* ---- sockets ---- */
@@ -121,16 +133,21 @@ ssize_t os_send(int socket, const void *bytes, size_t size);
 /* Like recv(), but never waits. */
 ssize_t os_receive_now(int socket, void *bytes, size_t size);
 
-/* Bytes that the other machine has acknowledged; 0 if unknown. */
+/* Returns the bytes that the other machine has acknowledged, or 0 if that is unknown. */
 uint64_t os_tcp_acked(int socket);
 
-/* Bytes that the kernel has taken and the other machine has not acknowledged; 0 if unknown. */
+/*
+ * Returns the bytes that the kernel has taken and the other machine has not acknowledged, or 0 if
+ * that is unknown.
+ */
 uint64_t os_tcp_waiting(int socket);
 
 /* Returns true if the connection has been reset. */
 bool os_tcp_is_reset(int socket);
 
-/* For a socket with SO_KEEPALIVE: the time between probes, and how many may go unanswered. */
+/*
+ * Sets the time between the probes of a socket with SO_KEEPALIVE, and how many may go unanswered.
+ */
 void os_tcp_probes(int socket, int interval_s, int count);
 
 /* ---- events: a descriptor that any thread can make readable ---- */
@@ -150,13 +167,13 @@ void os_event_close(struct os_event *event);
 int os_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *argument),
                     void *argument);
 
-/* A condition variable for os_condition_wait(). */
+/* Initialises a condition variable for os_condition_wait(). */
 void os_condition_init(pthread_cond_t *condition);
 
 /* The deadline is in nanoseconds of CLOCK_MONOTONIC. Returns 0 or -ETIMEDOUT. */
 int os_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns);
 
-/* False: the system gives no random number, as in some sandboxes. */
+/* Returns false if the system gives no random number, as in some sandboxes. */
 bool os_random(uint64_t *ret_number);
 
 #endif

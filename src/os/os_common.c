@@ -15,8 +15,10 @@
 #include "os.h"
 
 #define NS_PER_S UINT64_C(1000000000)
-#define STACK_BYTES_MIN ((size_t)1 << 20) /* musl gives a thread 128 KiB, and macOS 512 */
-#define WAIT_S_MAX UINT64_C(0x7fffffff)   /* time_t may have 32 bits */
+/* The default stack of a thread is only 128 KiB with musl, and 512 KiB on macOS. */
+#define STACK_BYTES_MIN ((size_t)1 << 20)
+/* A deadline is limited to this, because time_t may have 32 bits. */
+#define WAIT_S_MAX UINT64_C(0x7fffffff)
 
 /* The locks of fcntl() would not do: they belong to the process, so two nodes in one could share a folder. */
 int os_lock(int file)

@@ -105,7 +105,10 @@ bool os_direct_is_durable(const char *directory, char *ret_kind, size_t kind_byt
     return false;
 }
 
-/* The kernel begins no write without waiting while the cache has pages of its range. */
+/*
+ * The file's pages are dropped from the cache, because the kernel would not begin a write without
+ * waiting while it has pages of that range.
+ */
 int os_direct_open(const char *path)
 {
     int file = result_of(open(path, O_RDWR | O_CLOEXEC | O_DIRECT | O_DSYNC));
@@ -255,8 +258,10 @@ int os_socket(int family, int type, bool blocks)
     return socket(family, type | SOCK_CLOEXEC | (blocks ? 0 : SOCK_NONBLOCK), 0);
 }
 
-/* The beginning of what the kernel tells. glibc's struct tcp_info does not reach so far, and the kernel's own
- * header does not go with glibc's. */
+/*
+ * This is the beginning of the kernel's struct tcp_info. glibc's version does not reach this field,
+ * and the kernel's own header conflicts with glibc's.
+ */
 struct told {
     uint8_t others[120];
     uint64_t bytes_acked;

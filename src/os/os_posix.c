@@ -48,8 +48,11 @@ static int sync_with(int (*sync)(int file), int file)
 
 #ifdef __APPLE__
 
-/* fsync() leaves the data in the disk's cache. It serves only on file systems that know nothing stronger, such as
- * those of networks: after any other failure, a sync that succeeds would hide a loss. */
+/*
+ * fsync() leaves the data in the disk's cache. So it is only the fallback for file systems that
+ * know nothing stronger, such as those of networks. After any other failure, a sync that succeeds
+ * would hide a loss.
+ */
 static int sync_fully(int file)
 {
     if (fcntl(file, F_FULLFSYNC) != -1)
