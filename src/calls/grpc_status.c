@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_status.c -- names and readings of gRPC's codes. */
+/* grpc_status.c -- names gRPC's status codes, and derives them from headers and HTTP statuses. */
 #include "grpc_status.h"
 
 #include <assert.h>

@@ -32,7 +32,8 @@ struct command_hooks {
      */
     int (*inherit)(const struct serve_options *options, const struct folder_layout *layout,
                    char *sentence);
-    /* Reads that agreement for the first start. It sets the folder's heirs, the cluster's token and options->founding. */
+    /* This hook reads, for the first start, what inherit() has agreed with the other heirs. It sets
+     * folder->heirs, the cluster token in ret_token, and options->founding. */
     int (*read_heirs)(struct serve_options *options, struct owner_folder *folder, char *ret_token,
                       char *sentence);
     /*

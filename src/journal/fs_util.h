@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_util.h -- whole reads and writes over the table of fs.h, which may do less than asked for. */
+/* fs_util.h -- helpers for the file operations of fs.h. Those may read or write fewer bytes than
+ * asked for, so the helpers repeat them until all is done. */
 #ifndef DECREE_STORE_FS_UTIL_H
 #define DECREE_STORE_FS_UTIL_H
 

@@ -215,7 +215,8 @@ struct journal_schedule {
         bool is_awaited;
         bool is_missed;  /* The start has found no prepared segment. */
         uint64_t due_ns; /* when the next step is due; after a failure, the next order */
-        /* These are the bytes that the maker and the writer have written since the order. */
+        /* Since the segment was ordered, the maker of segments has written `filled` bytes into it,
+         * and the writer has written `journal_bytes` to the journal. */
         uint64_t filled, journal_bytes;
     } segment;
     struct {

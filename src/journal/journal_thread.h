@@ -23,8 +23,8 @@ struct journal_thread;
 
 struct journal_thread_options {
     struct journal_sink sink; /* called by journal_thread_poll() only; trouble may be NULL */
-    /* Asks the owner to call journal_thread_poll() soon. Called on any of these threads; must not
-     * block and must not call back (uv_async_send). */
+    /* This callback asks the owner to call journal_thread_poll() soon. Any of the journal's threads
+     * may call it. Like uv_async_send(), it must not block or call back into the journal. */
     void (*wake)(void *context);
     void *wake_context;
     /* The owner calls the port's flush() after its appends, and polls when this eventfd is readable. It then

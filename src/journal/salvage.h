@@ -28,8 +28,9 @@ struct salvage_summary {
     decree_slot last_slot; /* the highest slot known to have had a durable vote, whole or not */
 };
 
-/* Hands out the whole records that were set aside, oldest first; their lsn is 0. Call it before
- * disk_journal_recover(). Errors: IO, NOMEM, or what restore returned. */
+/* Calls restore for each intact record in the segments that salvage_set_aside() has set aside,
+ * oldest first. The lsn of each record is 0. Call it before disk_journal_recover(). Errors: IO,
+ * NOMEM, or what restore returned. */
 int salvage_read(struct disk_journal *journal, disk_journal_restore *restore, void *context,
                  struct salvage_summary *ret_summary, struct store_error *ret_error);
 

@@ -47,9 +47,10 @@ void acceptor_learn(struct acceptor *acceptor, const struct decree_pvalue *pvalu
 /* Notes that the promise under which this answer was held is now durable. */
 void acceptor_on_durable(struct acceptor *acceptor, const struct held *held);
 
-/* Writes the p1b or p2b of a released answer, from the acceptor's state as it is now. Its pvalues
- * are borrowed from the log. Returns false if a higher promise that is not durable yet has replaced
- * the one that was asked for: then there is no answer. */
+/* Builds the answer to a prepare (p1b) or to an accept (p2b), once it no longer has to wait for the
+ * journal. The answer shows the acceptor's present state, and its pvalues are borrowed from the
+ * log. Returns false, and builds no answer, if a higher promise that is not durable yet has
+ * replaced the one that was asked for. */
 bool acceptor_answer(const struct acceptor *acceptor, const struct held *held,
                      const struct outbox *outbox, struct decree_message *ret_message);
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* leadership.h -- how a node becomes leader and stops leading: what scout, leader, election and
- * reads do together.
+/* leadership.h -- how a node becomes leader and stops leading. It coordinates scout.h (phase 1),
+ * leader.h, election.h and reads.h. "The paper" below is "Paxos Made Moderately Complex".
  *
  *     follows -- timer or campaign: scout --> scouts -- prepare quorum promised: adopt --> leads
  *        ^                                        |                                          |

@@ -58,7 +58,8 @@ bool replica_forward(struct replica *replica, decree_node_id to, struct outbox *
 /* Another node leads now: it must be sent all proposals that are not performed. */
 void replica_anew(struct replica *replica, struct outbox *outbox);
 
-/* No proposal was performed for a while: sends all again, and waits longer the next time. */
+/* Call this when no proposal was performed for a while. The replica then sends all its open
+ * proposals again, and waits longer before the next retry. */
 void replica_again(struct replica *replica, struct outbox *outbox);
 
 /* A leader reports that every slot up to this one is decided. So where the log has a pvalue of the

@@ -16,8 +16,9 @@
 #define SAVE_VERSION_CONFIGURED 2u
 #define BALLOT_BYTES 12u
 #define HEADER_BYTES 24u
-#define MEMBER_BYTES 8u /* before the window */
-#define TAIL_BYTES 12u  /* the size of the configuration, and the checksum */
+/* A member's entry has this many bytes, its id and 4 zeros, before its window of requests. */
+#define MEMBER_BYTES 8u
+#define TAIL_BYTES 12u /* the size of the configuration, and the checksum */
 
 /* ---- writing ---- */
 

@@ -142,7 +142,8 @@ bool scout_on_p1b(struct scout *scout, const struct decree_message *message, str
         return false;
     scout->moved_ns = outbox->now_ns;
     if (!scout_take_page(scout, message, member)) {
-        if (!is_own) /* receive.c reads the pages of this node itself */
+        /* This node sends itself no request: receive_own_p1b() fetches its next page. */
+        if (!is_own)
             scout_send_p1a(scout, member, false, outbox);
         return false;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* host_store.h -- the backend of a real member. It fills the ports of kv_backend.h with a host, slab files and
- * the member's memory.
- */
+/* host_store.h -- the backend of a real member, as opposed to a simulated one. It implements the
+ * two interfaces that kv_backend.h needs, and uses a host, slab files and the member's memory for
+ * that. */
 #ifndef DECREE_SERVER_HOST_STORE_H
 #define DECREE_SERVER_HOST_STORE_H
 

@@ -228,7 +228,9 @@ static void script_expect_repair(struct sim_run *run, struct sim_node *node, uns
     network_mend_all(&run->cluster.network, NETWORK_CUT_SCRIPT);
     sim_node_restart(node);
     sim_run_for(run, run->options.election);
-    sim_node_restart(node); /* if it had ended before its doubt was durable */
+    /* The node may have ended again before its disk recorded that it needs a repair. If it is still
+     * up, this call does nothing. */
+    sim_node_restart(node);
     script_serve(run, set);
     sim_run_expect(run, run->cluster.counts.repairs == 1, "that the next start repairs the node");
 }

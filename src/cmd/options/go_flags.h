@@ -15,7 +15,7 @@
 enum go_dashes {
     GO_DASHES_NONE = 0,
     GO_DASHES_SIGNS, /* Words that cannot name a flag are arguments, such as -1, --- and "--a b". */
-    /* Words with one dash are arguments too, unless a second dash would make them a flag. */
+    /* A word with one dash is an argument too, such as -abc, unless --abc names a flag. */
     GO_DASHES_WORDS
 };
 

@@ -22,7 +22,8 @@ struct txn_request;
 /* The details of an op that its command does not carry. */
 struct txn_op {
     struct range_request range; /* of a range */
-    struct txn_request *txn;    /* of a txn */
+    /* This is the nested txn, if the op is one. */
+    struct txn_request *txn;
 };
 
 struct txn_request {

@@ -108,10 +108,12 @@ struct peer_links_counters {
     uint64_t messages_received;
     uint64_t
         messages_dropped; /* no room in a queue, too large, refused, or lost with a connection */
-    uint64_t writes;      /* system calls that wrote; over http and grpc: calls */
-    uint64_t connects;    /* attempts to connect */
-    uint64_t refused;     /* times that a peer was reported as unreachable */
-    uint64_t accepted;    /* accepted connections, over tcp */
+    /* This counts the system calls that wrote. Over http and grpc, it counts the requests that
+     * carried messages. */
+    uint64_t writes;
+    uint64_t connects; /* attempts to connect */
+    uint64_t refused;  /* times that a peer was reported as unreachable */
+    uint64_t accepted; /* accepted connections, over tcp */
     /* Connections or calls that were closed or refused for their content, or for silence. */
     uint64_t rejected;
 };

@@ -106,7 +106,8 @@ struct peer_link {
     bool has_proved_url; /* the peer has answered at this address since the link took it */
     bool falls_back;     /* the handshake has failed, so the next connection has no TLS */
     uint32_t tls_reason_count;
-    /* Checksums of the reasons that were logged since the last answer. */
+    /* These are checksums of the reasons for TLS failures that were logged since the peer last
+     * answered. They keep a reason from being logged twice. */
     uint64_t tls_reasons[PEER_LINK_TLS_REASONS_MAX];
     /* Its host is the numeric address of the last connection, if there was one. */
     struct endpoint endpoint;

@@ -81,7 +81,7 @@ void log_items_sweep(struct log_items *items, uint64_t below);
 uint64_t log_item_checksum(const uint8_t *data, size_t size, uint64_t index);
 uint64_t log_items_checksum(const struct log_items *items, uint64_t index);
 
-/* In log_scrub.c. */
+/* Verifies the checksums of the next items, for about `work` bytes; see scrub.h. */
 struct scrub_slice log_items_scrub(struct log_items *items, uint64_t work);
 
 #endif

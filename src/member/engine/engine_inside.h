@@ -266,7 +266,8 @@ static inline bool members_await(const struct engine *engine)
 /* Call this before the first call of the machine. */
 void engine_open_versions(struct engine *engine, const struct engine_config *config);
 
-/* Reports the machine's version in the roster that governs the next slot. */
+/* Switches the machine to this version, unless it has this one or a later one. The caller takes the
+ * version from the roster that governs the next slot. */
 void engine_on_version(struct engine *engine, uint32_t version);
 
 /* Call this when the machine or the core has received the loader's state. */

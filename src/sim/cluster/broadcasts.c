@@ -12,7 +12,8 @@
 #include "sim_cluster.h"
 
 #define BURST_MAX 6u
-#define FIRST_NUMBER (UINT64_C(1) << 40) /* past all operations of clients */
+/* The numbers of broadcast messages begin here, above the numbers of all client operations. */
+#define FIRST_NUMBER (UINT64_C(1) << 40)
 
 void broadcasts_init(struct broadcasts *broadcasts, struct sim_cluster *cluster)
 {

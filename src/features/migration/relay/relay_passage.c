@@ -315,9 +315,11 @@ static bool needs_certificate(const struct grpc_call *call)
     return kv_auth_is_enabled(call_kv(call)) && has_named_certificate(call);
 }
 
-/* A call may use the name in decree's certificate only if decree has judged its rights. Other calls are marked as a gateway's, and etcd
- * then ignores that name. But etcd logs a warning for each such call. So while there are no users, the calls carry an invalid token
- * instead, which etcd refuses as soon as authentication is on. */
+/* Chooses how a relayed call identifies itself to etcd. The call may act as the user named in
+ * decree's certificate only if decree has checked its rights. Any other call is marked as coming
+ * from a gateway, so that etcd ignores that name. But etcd logs a warning for each marked call. So
+ * while there are no users, a call without a token carries an invalid token instead of the mark.
+ * etcd refuses that token as soon as authentication is on. */
 static void pick_proof(struct passage *passage, struct relay_request *request)
 {
     struct kv_user user;

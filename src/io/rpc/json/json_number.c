@@ -200,7 +200,8 @@ static const char *read_real(const json_t *json, double *ret_number)
     number = strtod(text, &end);
     if (end == text || *end != '\0' || strlen(text) != size)
         return not_a_number;
-    /* Of what strtod takes beside digits, JSON knows these three. */
+    /* strtod() also accepts texts such as "inf" and "+1". Here a text must begin with a digit or a
+     * minus sign, or be exactly "NaN" or "Infinity". */
     if (!isdigit((unsigned char)text[0]) && text[0] != '-' && strcmp(text, "NaN") != 0 &&
         strcmp(text, "Infinity") != 0)
         return not_a_number;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* image_load.c -- the loader: from bytes in any portions to whole chunks, and what becomes of each.
+/* image_load.c -- the loader of images. It takes the bytes in pieces of any size, assembles them
+ * into chunks, and adds each chunk to the new store.
  *
  * Records are copied once, from the caller's bytes to their slab. All other contents are gathered
- * first. Nothing is looked into before its checksum is right.
+ * in a buffer first. The loader parses no contents before it has verified their checksum.
  */
 #include <assert.h>
 #include <stdlib.h>

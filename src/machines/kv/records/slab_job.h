@@ -45,8 +45,9 @@ struct slab_source {
      * memory. It is NULL if none is dead. */
     uint64_t *dead;
     size_t dead_count;
-    uint64_t sum;                  /* the sum of all records, for a slab in memory */
-    const struct lost_value *lost; /* in memory; borrowed, and sorted by name */
+    uint64_t sum; /* the sum of all records, for a slab in memory */
+    /* A slab in memory may have these damaged values. The array is borrowed, and sorted by name. */
+    const struct lost_value *lost;
     size_t lost_count;
     /* These fields are the results. */
     enum slab_damage damage;

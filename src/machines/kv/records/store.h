@@ -2,12 +2,12 @@
 /* store.h -- all changes that compaction has not removed, as records in the order of their
  * revisions, in slabs of memory.
  *
- * Records are only ever added at the end. A record that is not needed any more is first counted as
- * waste, in place; a slab with much waste is copied without it, under its old number. Only then do
- * positions and borrowed bytes change, and only those of this slab. The order of positions is the
- * order of revisions, so comparing slab numbers mostly answers whether revision R made a record,
- * without reading it. A full slab may move to a file (store_files.h): its positions stay valid,
- * bytes borrowed from it do not.
+ * Records are added at the end, or into a gap of empty slabs that store_add_gap() has reserved. A
+ * record that is not needed any more is first counted as waste, in place; a slab with much waste is
+ * copied without it, under its old number. Only then do positions and borrowed bytes change, and
+ * only those of this slab. The order of positions is the order of revisions, so comparing slab
+ * numbers mostly answers whether revision R made a record, without reading it. A full slab may move
+ * to a file (store_files.h): its positions stay valid, bytes borrowed from it do not.
  *
  *   position   bits 32..60 number of the slab, bits 0..31 offset of the record in it
  */
