@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import json
+import re
 import socket
 import subprocess
 import threading
@@ -10,6 +11,7 @@ import threading
 import pytest
 
 import test_migrate
+from etcd_files import program
 from nodes import DECREE
 from rpc import locks, messages
 from test_migrate import call, run
@@ -221,8 +223,8 @@ def test_probes_fail_while_a_pause_cannot_end(sides):
     with_users(sides).stop_etcd()
     sides.start_etcd("--bcrypt-cost", "14", is_locked=True)
     wait_until(lambda: etcd_takes(sides, "get", "x", *ROOT), 60, "etcd serves")
-    if not sides.etcd_client.status().version.startswith(("3.4", "3.5")):
-        pytest.skip("only a lock makes the pause long enough")
+    if not re.match(r"etcd Version: 3\.[45]\.", run(program("etcd"), "--version").stdout):
+        pytest.skip("only the lock of etcd 3.4 or 3.5 makes the pause long enough")
     sides.migrate("--from", sides.url, *ROOT)
     with subprocess.Popen([DECREE, "migrate", "--cut-over", "--quiet-time", "200ms", "--max-pause", "60s", "--endpoints",
                            sides.cluster.endpoints, *ROOT]) as command:
