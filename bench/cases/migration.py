@@ -11,13 +11,13 @@ from typing import Any, NamedTuple
 
 from harness.bench import Bench, Figure
 from harness.cluster import Cluster, Decree, Etcd, Place, running
-from harness.messages import field
+from harness.messages import TXN, field
 from harness.recorder import AUTH, Recorder
 from harness.workspace import Failure, finish
 
 VALUE_BYTES, LEASES, LEASE_SECONDS, USERS, WRITERS, WRITES_PER_SECOND = 10000, 10000, 60, 100, 200, 1000
 ROOT, WRITER = (field(1, name) + field(2, b"secret") for name in (b"root", b"writer"))
-TIMEOUT_S = 7200
+TXN_PUTS, TIMEOUT_S = 100, 7200
 
 
 class Outcome(NamedTuple):
@@ -41,8 +41,9 @@ def add_users(etcd: Cluster, leader: int) -> None:
 
 
 def fill(bench: Bench, etcd: Cluster, leader: int) -> None:
-    bench.workspace.output(bench.built("bench/load"), etcd.places[leader].host, etcd.ports[leader], 4, 16,
-                           max(1, bench.options.file_bytes // VALUE_BYTES), VALUE_BYTES, timeout_s=TIMEOUT_S)
+    txns = max(1, bench.options.file_bytes // VALUE_BYTES // TXN_PUTS)
+    bench.workspace.output(bench.built("bench/load"), "-t", TXN_PUTS, etcd.places[leader].host, etcd.ports[leader], 2, 2, txns,
+                           VALUE_BYTES, txns * TXN_PUTS, TXN, timeout_s=TIMEOUT_S)
     add_users(etcd, leader)
     etcd.settle()
 
