@@ -14,3 +14,7 @@ foreach name : ['chart', 'kubernetes']
   test('clients-' + name, clients_python, suite: 'slow', timeout: 900, is_parallel: false, depends: decree_exe, env: clients_environment,
     args: [files('../e2e/sandbox.py'), pytest, files('test_' + name + '.py')])
 endforeach
+
+test('clients-chart_steps_long', clients_python, suite: 'slow', timeout: 1800, is_parallel: false, depends: decree_exe,
+  env: clients_environment + {'DECREE_TEST_SEEDS': '11,12,13,14,15,16', 'DECREE_TEST_STEPS': '25'},
+  args: [files('../e2e/sandbox.py'), pytest, files('test_chart_steps.py')])

@@ -36,16 +36,18 @@ def ip(line):
 
 
 class Network:
+    numbers = itertools.count(2)  # the links of an earlier test may still exist
+
     def __init__(self, folder):
         assert "DECREE_TEST_SANDBOX" in os.environ, "run this test under tests/e2e/sandbox.py"
-        self.folder, self.numbers, self.containers = folder, itertools.count(2), []
+        self.folder, self.containers = folder, []
         self.etc = folder / "etc"
         self.etc.mkdir()
         (self.etc / "nsswitch.conf").write_text("hosts: files\n")
         self.publish({})
         subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run"], check=True)
         ip("link add pods type bridge")
-        ip(f"address add {GATEWAY}/24 dev pods")
+        ip(f"address add {GATEWAY}/16 dev pods")
         ip("link set pods up")
 
     def publish(self, addresses):
@@ -64,15 +66,15 @@ class Network:
     def add(self):
         """Makes a namespace, and returns its address, which is also its name."""
         number = next(self.numbers)
-        address = f"10.244.0.{number}"
+        address = f"10.244.{number // 256}.{number % 256}"
         ip(f"netns add {address}")
-        ip(f"link add pod{number} master pods up type veth peer name eth0 netns {address}")
-        for line in (f"addr add {address}/24 dev eth0", "link set eth0 up", "link set lo up", f"route add default via {GATEWAY}"):
+        ip(f"link add p{address} master pods up type veth peer name eth0 netns {address}")
+        for line in (f"addr add {address}/16 dev eth0", "link set eth0 up", "link set lo up", f"route add default via {GATEWAY}"):
             ip(f"-n {address} {line}")
         return address
 
     def unplug(self, address):
-        ip(f"link delete pod{address.rpartition('.')[2]}")
+        ip(f"link delete p{address}")
 
     def close(self, prints_logs):
         for container in self.containers:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-"""test_chart.py -- the pods and jobs of the Helm chart, as helm renders them; test_kubernetes.py has an API server.
+"""test_chart.py -- the pods and jobs of the Helm chart, as helm renders them; test_chart_steps.py has an API server.
 
 The class Release stands in for the controllers and for DNS. A pod that is made anew gets another address.
 """
@@ -36,8 +36,8 @@ def chart_beside(folder, pods, ready, members):
     found = objects_of(helm_template(f"replicas={members}"))["StatefulSet", "db"]
     found["spec"]["replicas"], found["status"] = pods, {"readyReplicas": ready} if ready else {}
     chart = shutil.copytree(CHART, folder / "chart")
-    template = chart / "templates/upgrade.yaml"
-    template.write_text(re.sub(r"lookup [^|]*", lambda _: f"fromJson `{json.dumps(found)}` ", template.read_text()))
+    template = chart / "templates/_state.tpl"
+    template.write_text(re.sub(r'lookup "apps/v1" [^|]*', lambda _: f"fromJson `{json.dumps(found)}` ", template.read_text()))
     return chart
 
 
@@ -63,6 +63,8 @@ class Release:
             source = variable.get("valueFrom", {})
             if source.get("fieldRef") == {"fieldPath": "metadata.name"}:
                 variables[variable["name"]] = name
+            elif entry := source.get("configMapKeyRef"):
+                variables[variable["name"]] = self.objects["ConfigMap", entry["name"]]["data"][entry["key"]]
             elif source:
                 secret = source["secretKeyRef"]
                 variables[variable["name"]] = (self.store(secret["name"]) / secret["key"]).read_text()
@@ -109,6 +111,10 @@ class Release:
         for container in pod["containers"]:
             self.run(name, pod, container, address).finish()
 
+    def job_of(self, task):
+        name, = (name for kind, name in self.objects if kind == "Job" and name.startswith(f"db-{task}"))
+        self.job(name, self.objects["Job", name]["spec"])
+
     def decree(self, number, line):
         return self.pods[number].execute("decree", *line.split(), "--timeout=60s")
 
@@ -140,7 +146,7 @@ def check_alerts(release):
 
 def shrink(release, count):
     release.render(f"replicas={count}", chart_beside(release.network.folder, *[len(release.pods)] * 3))
-    release.job("db-shrink", release.objects["Job", "db-shrink"]["spec"])
+    release.job_of("shrink")
     for number in range(count, len(release.pods)):
         release.pods[number].finish()
         release.delete(number, with_volume=True)
@@ -148,7 +154,7 @@ def shrink(release, count):
 
 def back_up(release):
     """Returns the name of the new file."""
-    release.job("db-bind", next(it["spec"] for (_, name), it in release.objects.items() if name.startswith("db-bind-")))
+    release.job_of("bind")
     for name in ("by-hand", "db-backup-1-old", "db-backup-2-young", "db-backup-3-new"):
         release.job(name, release.objects["CronJob", "db-backup"]["spec"]["jobTemplate"]["spec"])
     assert sorted(os.listdir(release.store("db-backups"))) == ["by-hand.db", "db-backup-2-young.db", "db-backup-3-new.db"]
@@ -165,6 +171,7 @@ def test_the_life_of_a_release_with_tls_and_users(network):
     release.delete(1)  # process 1 ends on SIGTERM also while it waits
     release.hidden = set()
     release.create(1)
+    release.job_of("found")
     release.wait()
     assert release.decree(0, "put city Paris") and release.decree(1, "user add root:secret") and release.decree(2, "auth enable")
     check_alerts(release)
@@ -191,7 +198,7 @@ def test_the_life_of_a_release_with_tls_and_users(network):
     release.delete(0, 1, 2, with_volume=True)
     release.render(f"restoreFile={file}")
     assert release.set["replicas"] == 0 and release.objects["CronJob", "db-backup"]["spec"]["suspend"]
-    release.job("db-restore", release.objects["Job", "db-restore"]["spec"])
+    release.job_of("restore")
     release.render()
     release.create(0, 1, 2)
     release.wait()
@@ -199,11 +206,16 @@ def test_the_life_of_a_release_with_tls_and_users(network):
 
 
 def test_a_lost_majority_without_tls(network):
-    release = Release(network, "rootPasswordSecret=db-password,backup.enabled=true,backup.keep=2")
+    release = Release(network, "rootPasswordSecret=db-password,auth.enabled=true,backup.enabled=true,backup.keep=2")
     (release.store("db-password") / "password").write_text("secret")
     release.create(0, 1, 2)
+    release.job_of("found")
     release.wait()
-    assert release.decree(2, "user add root:secret") and release.decree(2, "auth enable") and release.decree(2, "put city Paris")
+    assert release.decree(2, "user add root:early")
+    release.job_of("auth")
+    status = release.decree(2, "auth status")
+    release.job_of("auth")
+    assert "Status: true" in status and release.decree(2, "auth status") == status and release.decree(2, "put city Paris")
     back_up(release)
     release.delete(0, 1, with_volume=True)
     release.create(0, 1)
@@ -211,7 +223,7 @@ def test_a_lost_majority_without_tls(network):
 
     release.render("recoverPod=db-2")
     release.delete(0, 1, 2)
-    release.job("db-recover", release.objects["Job", "db-recover"]["spec"])
+    release.job_of("recover")
     release.render()
     release.create(0, 1, 2)
     release.wait()
@@ -222,7 +234,9 @@ def test_a_lost_majority_without_tls(network):
     ("replicas=0", "replicas"), ("replicaCount=3", "replicaCount"), ("storage.size=10", "size"),
     ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "one of db-0, db-1, db-2."),
     ("recoverPod=db-3", "Keep the number"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
-    ("recoverPod=db-1,restoreFile=x", "not both")])
+    ("recoverPod=db-1,restoreFile=x", "not both"), ("auth.enabled=true", "needs rootPasswordSecret"),
+    ("image.digest=1", "digest"),
+    ("extraArgs={--force-new-cluster}", "Use recoverPod"), ("extraEnv[0].name=ETCD_FORCE_NEW_CLUSTER", "Use recoverPod")])
 def test_wrong_values(values, complaint):
     done = helm_template(values)
     assert done.returncode != 0 and complaint in done.stderr
@@ -231,7 +245,6 @@ def test_wrong_values(values, complaint):
 @pytest.mark.parametrize("pods, ready, members, values, complaint", [
     (3, 2, 3, "", "only 2 of 3 members are ready"), (5, 4, 5, "replicas=3", "--set forceRevision=1"),
     (3, 2, 3, "forceRevision=7", "only 2 of 3"),  # the value of another upgrade, which --reuse-values has kept
-    (0, 0, 5, "replicas=3", "Start all 5 first"),
     (3, 3, 3, "", None), (3, 2, 3, "forceRevision=1", None), (3, 0, 3, "", None), (5, 3, 5, "replicas=5,recoverPod=db-4", None),
     (0, 0, 5, "replicas=5", None), (5, 3, 3, "replicas=5", None)])  # the last follows `kubectl scale`
 def test_checks_before_an_upgrade(tmp_path, pods, ready, members, values, complaint):
@@ -241,7 +254,7 @@ def test_checks_before_an_upgrade(tmp_path, pods, ready, members, values, compla
 
 def test_a_job_binds_the_claim_of_the_backups_at_once():
     def jobs(values):
-        return {name: it for (kind, name), it in objects_of(helm_template(values)).items() if kind == "Job"}
+        return {name: it for (_, name), it in objects_of(helm_template(values)).items() if name.startswith("db-bind-")}
 
     (name, job), = jobs("backup.enabled=true").items()
     assert job["spec"]["template"]["spec"]["volumes"][0]["persistentVolumeClaim"] == {"claimName": "db-backups"}
@@ -254,6 +267,45 @@ def test_the_alert_on_backups(has_backups):
     objects = objects_of(helm_template(f"monitoring.enabled=true,backup.enabled={str(has_backups).lower()}"))
     rules = objects["PrometheusRule", "db"]["spec"]["groups"][0]["rules"]
     assert sum(rule["expr"].count('{namespace="town",cronjob="db-backup"}') for rule in rules) == 2 * has_backups
+
+
+def test_the_values_of_other_charts():
+    digest = "sha256:" + "ab" * 32
+    objects = objects_of(helm_template(
+        f"fullnameOverride=store,image.digest={digest},podLabels.team=a,podAnnotations.mesh=on,jobLabels.team=b,"
+        r"jobAnnotations.mesh=off,podLabels.app\.kubernetes\.io/name=other,backup.enabled=true,"
+        "auth.enabled=true,rootPasswordSecret=p,"
+        "monitoring.enabled=true,tls.enabled=true,tls.certManager=true,extraEnv[0].name=A,extraVolumes[0].name=jwt,"
+        "extraVolumeMounts[0].name=jwt,service.type=NodePort,service.nodePort=32379,service.labels.a=b,service.annotations.c=d,"
+        "topologySpreadConstraints[0].maxSkew=1,topologySpreadConstraints[0].topologyKey=zone,"
+        "topologySpreadConstraints[0].whenUnsatisfiable=DoNotSchedule"))
+    assert re.findall(r'.{0,12}(?<!\.)\bdb\b', json.dumps(list(objects.values())).replace('instance": "db', "")) == []
+    members, service = objects["StatefulSet", "store"]["spec"], objects["Service", "store"]
+    jobs = [it["spec"].get("jobTemplate", it)["spec"] for (kind, _), it in objects.items() if kind.endswith("Job")]
+    assert len(jobs) == 4
+    for spec, team, mesh in [(members, "a", "on"), *((job, "b", "off") for job in jobs)]:
+        metadata = spec["template"]["metadata"]
+        assert metadata["labels"]["team"] == team and metadata["annotations"] == {"mesh": mesh}
+        assert spec["template"]["spec"]["containers"][0]["image"] == "decree@" + digest
+    assert members["selector"]["matchLabels"].items() <= members["template"]["metadata"]["labels"].items()
+    pod = members["template"]["spec"]
+    assert pod["topologySpreadConstraints"][0]["labelSelector"] == members["selector"]
+    container, = pod["containers"]
+    assert [it[-1]["name"] for it in (pod["volumes"], container["volumeMounts"], container["env"])] == ["jwt", "jwt", "A"]
+    assert (service["spec"]["type"], service["spec"]["ports"][0]["nodePort"]) == ("NodePort", 32379)
+    assert service["metadata"]["labels"]["a"] == "b" and service["metadata"]["annotations"] == {"c": "d"}
+
+
+def test_lint_passes_and_the_schema_describes_each_value():
+    def check(values, schema):
+        assert values.keys() == schema["properties"].keys() - {"global"}
+        for name, rule in schema["properties"].items():
+            assert rule["description"].endswith("."), name
+            if "properties" in rule:
+                check(values[name], rule)
+
+    subprocess.run([kubernetes_program("helm"), "lint", "--strict", CHART], check=True)
+    check(yaml.safe_load((CHART / "values.yaml").read_text()), json.loads((CHART / "values.schema.json").read_text()))
 
 
 def test_the_chart_has_the_version_of_the_program():

@@ -134,14 +134,15 @@ def take_chart(kubernetes):
     kubernetes.kubectl("create namespace chart")
     kubernetes.kubectl("label namespace chart pod-security.kubernetes.io/enforce=restricted")
     helm("install db --set tls.enabled=true,backup.enabled=true,backup.schedule=@yearly")
-    has_pods(4)  # one binds the claim of the backups
+    has_pods(5)  # one requests the founding, and one binds the claim of the backups
     kubernetes.kubectl("-n chart create job by-hand --from=cronjob/db-backup")
     helm("install restored --set restoreFile=x.db,rootPasswordSecret=root")
     helm("install recovered --set recoverPod=recovered-2")
-    has_pods(7)
+    has_pods(8)
     assert "db-shrink" not in helm("upgrade db --reuse-values --set replicas=5 --dry-run=server")
+    kubernetes.kubectl("-n chart delete jobs --selector=app.kubernetes.io/component=found")  # as if the store had begun
     hook = re.search(r"HOOKS:\n(.*)\nMANIFEST:", helm("upgrade db --reuse-values --set replicas=2 --dry-run=server"), re.DOTALL)
-    job = yaml.safe_load(hook[1])
+    job, = (it for it in yaml.safe_load_all(hook[1]) if it and it["kind"] == "Job")
     assert "db-0,db-1" in job["spec"]["template"]["spec"]["containers"][0]["command"]
     kubernetes.kubectl("create --validate=strict -f -", job)
     helm("upgrade restored --reuse-values --set restoreFile=,recoverPod=")

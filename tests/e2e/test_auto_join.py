@@ -79,6 +79,39 @@ def test_empty_replicas_leave_the_last_copy_alone(replicas):
     assert replicas.has_city(0, 1, 2)
 
 
+def test_a_lone_store_does_not_start_beside_another(replicas):
+    replicas.run(0, 1, 2)
+    replicas.voters(0, 1, 2)
+    replicas.put_city()
+    for node in replicas.nodes[1:3]:
+        node.kill()
+    replicas.lose(0)
+    replicas.count = 1
+    replicas.run(0)
+    wait_until(lambda: replicas.ask(0, "put", "city", "Oslo"), SECONDS, "the second store takes a write")
+    replicas.nodes[0].kill()
+    replicas.count = 3
+    replicas.run(1, 2)
+    assert replicas.has_city(1, 2)
+    replicas.run(0)
+    replicas.logs(0, "another store than that of this replica is at db-1, db-2")
+    assert not replicas.ask(0, "get", "city", "--timeout=500ms")
+
+
+def test_an_empty_cluster_begins_only_on_request(replicas):
+    replicas.count = 2
+    replicas.arguments.append("--found-on-request")
+    replicas.run(0, 1)
+    replicas.logs(0, "nobody requests an empty cluster")
+    subprocess.run([DECREE, "serve", "--request-founding", f"--auto-join=db-{{n}}=127.0.0.1{{n}}:{replicas.port}",
+                    "--replicas=2"], cwd=replicas.folder, check=True, timeout=SECONDS)
+    replicas.voters(0, 1)
+    replicas.lose(0, 1)
+    replicas.run(0, 1)
+    replicas.logs(0, "nobody requests an empty cluster")
+    replicas.stay_empty(0, 1)
+
+
 def test_a_query_alone_changes_nothing(replicas):
     replicas.count = 2
     replicas.run(0, 1)
@@ -188,6 +221,7 @@ def test_a_replica_on_the_folder_of_etcd_admits_others(replicas):
 
 @pytest.mark.parametrize("line, complaint", [
     ("--replicas=3", "need each other"), ("--auto-join=a{n}=127.0.0.1:1{n}", "need each other"),
+    ("--request-founding", "needs --auto-join"),
     ("--replicas=3 --auto-join=a{n}=127.0.0.1:1", "in both name and address"),
     ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=b1", "such as a0, not 'b1'"),
     ("--replicas=3 --auto-join=a{n}=127.0.0.1:1{n} --name=a3", "beyond --replicas 3"),

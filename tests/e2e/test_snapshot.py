@@ -290,6 +290,18 @@ def test_what_can_not_be_saved(single, tmp_path):
         assert "Usage:" in decree("snapshot", *part, "--help")
 
 
+def test_the_fallback_with_the_highest_revision_is_saved(make_cluster, tmp_path):
+    behind, ahead = (make_cluster(1).started().nodes[0] for _ in range(2))
+    ahead.client.put(b"key", b"needle")
+    silent = f"127.0.0.1:{free_ports(1)[0]}"
+    save_as = ["snapshot", "save", tmp_path / "file", "--endpoints"]
+    decree(*save_as, silent, "--fallback", silent, status=69)
+    decree(*save_as, silent, "--fallback", ",".join((behind.endpoint, silent, ahead.endpoint, behind.endpoint)))
+    assert b"needle" in (tmp_path / "file").read_bytes()
+    decree(*save_as, behind.endpoint, "--fallback", ahead.endpoint)
+    assert b"needle" not in (tmp_path / "file").read_bytes()
+
+
 def test_rotation_reads_what_stays_and_trusts_no_date(make_cluster, tmp_path):
     node = make_cluster(1).started().nodes[0]
 

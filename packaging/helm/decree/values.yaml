@@ -1,11 +1,16 @@
 # SPDX-License-Identifier: MIT
 # docs/running/kubernetes.md explains the chart. The objects have the name of the release, written NAME below.
 
+# Another NAME. It cannot change later, because the claims and the members have it.
+fullnameOverride: ""
+
 image:
   # The image of decree's Containerfile, in a registry of yours.
   repository: decree
   # Default: the chart's appVersion.
   tag: ""
+  # Such as sha256:0123...; it replaces the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -15,7 +20,22 @@ replicas: 3
 historyRetention: 1h
 # Further flags of `decree serve`, such as --quota-backend-bytes=8589934592.
 extraArgs: []
+# Further variables, volumes and mounts of the members, as in a pod, such as for the key of --auth-token=jwt.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 clusterDomain: cluster.local
+
+# The Service for clients. Empty values leave the choice to Kubernetes.
+service:
+  type: ClusterIP
+  labels: {}
+  annotations: {}
+  clusterIP: ""
+  nodePort: 0
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  externalTrafficPolicy: ""
 
 # The volume of each member. Kubernetes does not let an upgrade change these.
 storage:
@@ -40,6 +60,9 @@ tls:
 
 # A secret whose key "password" has the password of root. The jobs need it if users are on and clients show no certificates.
 rootPasswordSecret: ""
+auth:
+  # A job adds root with that password, and switches users on. To switch them off again, run `decree auth disable`.
+  enabled: false
 
 # Lets only members reach the peer port. Without TLS, any pod could vote otherwise.
 networkPolicy: true
@@ -66,15 +89,24 @@ restoreFile: ""
 # The pod, such as NAME-2, whose data become a new cluster after a lost majority.
 recoverPod: ""
 
+# The revision whose upgrade may begin an empty store after all volumes are lost. `helm status` names the number.
+newStoreRevision: 0
 # The revision whose upgrade may endanger the cluster. A refused upgrade names the number, and later ones are checked again.
 forceRevision: 0
 
+# For the pods of the members.
+podLabels: {}
 podAnnotations: {}
+# For the pods of all jobs, for example to keep a mesh's sidecar out.
+jobLabels: {}
+jobAnnotations: {}
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 # Default: members prefer different nodes.
 affinity: {}
+# A constraint without a labelSelector counts the members.
+topologySpreadConstraints: []
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 2379

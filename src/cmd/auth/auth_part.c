@@ -40,6 +40,9 @@ static error_t auth_part_parse_option(int key, char *argument, struct argp_state
     case AUTH_OPTION_DETAIL:
         task->detail = command_line_bool(argument, "--detail", state);
         return 0;
+    case AUTH_OPTION_ADD_ROOT:
+        task->adds_root = true;
+        return 0;
     case ARGP_KEY_ARG:
         return auth_part_take_word(task, argument, state);
     case ARGP_KEY_END:

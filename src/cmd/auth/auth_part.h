@@ -12,6 +12,7 @@
 
 #define AUTH_WORDS_MAX 2u
 #define AUTH_OPTION_DETAIL 0x300
+#define AUTH_OPTION_ADD_ROOT 0x301
 #define AUTH_EXIT_HELP \
     "Exit status: 0 success; 1 the server refused the request; 64 wrong command\nline; 69 no server answered.\n"
 
@@ -22,7 +23,7 @@ struct auth_task {
     size_t word_count;
     struct range_arguments range;
     struct new_password password;
-    bool detail;
+    bool detail, adds_root;
     struct client *client;
     ProtobufCMessage *response; /* the response of the last call, if it has succeeded */
     int status;                 /* the exit status */

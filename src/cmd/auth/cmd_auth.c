@@ -29,12 +29,41 @@ static enum grpc_status auth_grant_root(struct auth_task *task)
     return code;
 }
 
+/* While authentication is on, the login has proved the password, and a change would only end root's tokens. */
+static enum grpc_status auth_add_root(struct auth_task *task, const struct client_login *login)
+{
+    Etcdserverpb__AuthStatusRequest status = ETCDSERVERPB__AUTH_STATUS_REQUEST__INIT;
+    Etcdserverpb__AuthUserAddRequest add = ETCDSERVERPB__AUTH_USER_ADD_REQUEST__INIT;
+    Etcdserverpb__AuthUserChangePasswordRequest change =
+        ETCDSERVERPB__AUTH_USER_CHANGE_PASSWORD_REQUEST__INIT;
+    enum grpc_status code = auth_task_try(task, &status.base);
+
+    if (code != GRPC_OK ||
+        ((const Etcdserverpb__AuthStatusResponse *)(const void *)task->response)->enabled)
+        return code;
+    add.name = change.name = (char *)(uintptr_t)login->user;
+    add.password = change.password = (char *)(uintptr_t)login->password;
+    code = auth_task_try(task, &add.base);
+    return auth_has_failed_with(task, code, "user name already exists")
+               ? auth_task_try(task, &change.base)
+               : code;
+}
+
 /* As in etcdctl, enable and disable print the same line in all formats. */
 static void auth_enable(struct auth_task *task)
 {
     Etcdserverpb__AuthEnableRequest request = ETCDSERVERPB__AUTH_ENABLE_REQUEST__INIT;
-    enum grpc_status code = auth_task_try(task, &request.base);
+    const struct client_login *login = task->settings.access.login;
+    enum grpc_status code;
 
+    if (task->adds_root &&
+        (login == NULL || strcmp(login->user, "root") != 0 || login->password[0] == '\0')) {
+        auth_task_reject(task, "--add-root needs --user root, and a password");
+        return;
+    }
+    code = task->adds_root ? auth_add_root(task, login) : GRPC_OK;
+    if (code == GRPC_OK)
+        code = auth_task_try(task, &request.base);
     if (auth_has_failed_with(task, code, "root user does not have root role")) {
         code = auth_grant_root(task);
         if (code == GRPC_OK)
@@ -84,8 +113,16 @@ static void auth_token(struct auth_task *task)
 
 /* ---- the parts ---- */
 
+static const struct argp_option enable_options[] = {
+    {"add-root", AUTH_OPTION_ADD_ROOT, NULL, 0,
+     "If authentication is off, first add the user root, or change its password, as given with --user root",
+     1},
+    {0},
+};
+
 static const struct auth_part parts[] = {
     {.command = "decree auth enable",
+     .options = enable_options,
      .run = auth_enable,
      .doc =
          "Switches authentication on for the whole cluster. The user root must exist, and gets the role root "

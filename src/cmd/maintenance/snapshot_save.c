@@ -2,6 +2,7 @@
 /* snapshot_save.c -- decree snapshot save: writes blob after blob, and checks the sum at the end. */
 #include <argp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
 
@@ -9,6 +10,7 @@
 #include "client_options.h"
 #include "command_line.h"
 #include "commands.h"
+#include "environment.h"
 #include "etcdctl_name.h"
 #include "message_json.h"
 #include "output.h"
@@ -21,7 +23,7 @@
 
 #define SILENCE_MS 60000u
 
-enum { KEY_ROTATE = 0x300, KEY_KEEP };
+enum { KEY_ROTATE = 0x300, KEY_KEEP, KEY_FALLBACK };
 
 static const struct argp_option options[] = {
     {"rotate", KEY_ROTATE, "PATTERN", 0,
@@ -29,6 +31,9 @@ static const struct argp_option options[] = {
      "the newest always stays",
      1},
     {"keep", KEY_KEEP, "N", 0, "With --rotate: how many stay after a save, including FILE", 1},
+    {"fallback", KEY_FALLBACK, "HOST:PORT,...", 0,
+     "If the server does not answer, use the one of these that has the highest revision. Default: $DECREE_SNAPSHOT_FALLBACK",
+     1},
     {0},
 };
 
@@ -53,7 +58,7 @@ static const char doc[] =
 
 struct save_arguments {
     struct client_settings settings; /* This field must be first; see command_line_default(). */
-    const char *file, *pattern;
+    const char *file, *pattern, *fallback;
     uint64_t kept_count;
 };
 
@@ -85,6 +90,9 @@ static error_t snapshot_save_parse_option(int key, char *argument, struct argp_s
         return 0;
     case KEY_KEEP:
         arguments->kept_count = command_line_number(argument, "--keep", 1, UINT32_MAX, state);
+        return 0;
+    case KEY_FALLBACK:
+        arguments->fallback = argument;
         return 0;
     case ARGP_KEY_END:
         if ((arguments->pattern != NULL) != (arguments->kept_count > 0))
@@ -206,13 +214,62 @@ static int save(struct saving *saving, const struct save_arguments *arguments)
     return snapshot_series_trim(arguments->file, arguments->pattern, arguments->kept_count);
 }
 
+/* Returns 0 if the server does not tell its revision. */
+static int64_t ask_revision(const struct client_settings *settings)
+{
+    Etcdserverpb__StatusResponse *response;
+    struct client *client;
+    int64_t revision = 0;
+    enum grpc_status code;
+
+    if (client_connect(settings, &client) != EXIT_OK)
+        return 0;
+    code = client_status(client, &response);
+    if (code == GRPC_OK) {
+        revision = response->header != NULL ? response->header->revision : 0;
+        etcdserverpb__status_response__free_unpacked(response, NULL);
+    } else {
+        (void)client_print_error(client, code);
+    }
+    client_free(client);
+    return revision;
+}
+
+/* A balancer has no servers while their cluster lacks a quorum, which is when a backup is needed most. */
+static int save_from_fallback(struct saving *saving, const struct save_arguments *arguments)
+{
+    struct save_arguments other = *arguments;
+    char *list = strdup(arguments->fallback), *rest = list;
+    const char *best = NULL;
+    int64_t highest = 0;
+    int status = EXIT_UNAVAILABLE;
+
+    while ((other.settings.chosen = strsep(&rest, ",")) != NULL) {
+        int64_t revision = ask_revision(&other.settings);
+
+        if (revision > highest) {
+            highest = revision;
+            best = other.settings.chosen;
+        }
+    }
+    if (best != NULL) {
+        fprintf(stderr,
+                "warning: the snapshot comes from %s instead, which may lack the latest writes\n",
+                best);
+        other.settings.chosen = best;
+        status = save(saving, &other);
+    }
+    free(list);
+    return status;
+}
+
 int snapshot_save(int argc, char **argv)
 {
     static const struct argp argp = {
         options, snapshot_save_parse_option, "FILE", doc, client_options_alone, NULL, NULL};
     static struct endpoints endpoints;
     static struct saving saving;
-    struct save_arguments arguments = {0};
+    struct save_arguments arguments = {.fallback = environment_setting("DECREE_SNAPSHOT_FALLBACK")};
     int status;
 
     command_line_parse(&argp, "decree snapshot save", argc, argv, &arguments);
@@ -224,6 +281,10 @@ int snapshot_save(int argc, char **argv)
             etcdctl_status(EXIT_USAGE, ETCDCTL_EXIT_INTERRUPTED),
             "decree snapshot save: a snapshot comes from one server; name one endpoint only\n");
     status = save(&saving, &arguments);
+    /* A pipe cannot take back the bytes that it has got. */
+    if (status == EXIT_UNAVAILABLE && arguments.fallback != NULL &&
+        (saving.size == 0 || saving.target.part[0] != '\0'))
+        status = save_from_fallback(&saving, &arguments);
     if (status != EXIT_OK)
         return etcdctl_status(status, ETCDCTL_EXIT_INTERRUPTED);
     if (!saving.target.is_stdout)

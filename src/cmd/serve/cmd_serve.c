@@ -249,7 +249,9 @@ static int serve_logged(struct serve_settings *settings, const struct serve_flag
     if (settings->format == LOG_FORMAT_ETCD)
         settings->options.print_ready = log_outputs_print_ready;
     sudden_end_redirect(on_sudden_end, &outputs);
-    error = serve_from_folder(settings, flags, &outputs.logger, sentence);
+    error = settings->options.settings.requests_founding
+                ? replica_request_founding(&settings->options, sentence)
+                : serve_from_folder(settings, flags, &outputs.logger, sentence);
     sudden_end_redirect(NULL, NULL);
     if (error != 0)
         log_end(&outputs, sentence);

@@ -41,7 +41,8 @@ static int replica_find_self(struct serve_options *options, char *sentence)
     const struct replicas *replicas = &options->replicas;
     const char *name = options->settings.name != NULL ? options->settings.name : "";
 
-    options->self = cluster_spec_find(&replicas->all, name);
+    options->self = options->settings.requests_founding ? 1
+                                                        : cluster_spec_find(&replicas->all, name);
     if (options->self == 0)
         return sentence_fail(sentence, DECREE_INVALID,
                              "--name must be a name that --auto-join yields, such as %s, not '%s'",
@@ -64,6 +65,9 @@ int replica_flags_read(struct serve_options *options, const struct serve_flags *
     char fault[SENTENCE_BYTES];
     int error;
 
+    if (settings->auto_join == NULL && settings->requests_founding)
+        return sentence_fail(sentence, DECREE_INVALID,
+                             "--request-founding needs --auto-join and --replicas");
     if (settings->auto_join == NULL && settings->replicas == 0)
         return 0;
     if (settings->auto_join == NULL || settings->replicas == 0)
@@ -102,14 +106,41 @@ static enum replica_folder replica_look(const char *folder)
     return data_folder_has_data(folder) ? FOLDER_USED : FOLDER_EMPTY;
 }
 
-static int replica_await(const struct serve_options *options, enum replica_folder folder,
-                         enum replica_step *ret_step, struct roster *ret_roster, char *error_text)
+struct replica_start {
+    struct replica_round round;
+    struct standing standing;
+};
+
+static void replica_prepare_round(struct replica_round *round, const struct serve_options *options)
+{
+    memset(round, 0, sizeof(*round));
+    round->replicas = &options->replicas;
+    round->self = options->self - 1;
+    round->awaited = options->settings.awaited_replicas;
+    round->needs_request = options->settings.founds_on_request;
+    round->is_requester = options->settings.requests_founding;
+}
+
+/* Returns true if a replica with data has to ask the others. The start reports a folder that cannot be read. */
+static bool replica_must_ask(struct replica_start *start, const char *folder)
+{
+    struct store_error error = {0};
+    struct identity identity;
+
+    if (start_read_standing(fs_system(), folder, &start->standing, &error) != 0 ||
+        identity_read(fs_system(), folder, &identity, &error) != 0)
+        return false;
+    start->round.folder = identity.incarnation;
+    start->round.own = &start->standing.roster;
+    return replica_round_is_due(&start->round);
+}
+
+static int replica_await(const struct serve_options *options, struct replica_round *round,
+                         enum replica_step *ret_step, char *error_text)
 {
     const struct cluster_member *self = &options->cluster.members[options->self - 1];
     const struct serve_address *given = options->peers.count > 0 ? &options->peers.list[0] : NULL;
-    struct replica_wait_options wait = {.replicas = &options->replicas,
-                                        .self = options->self - 1,
-                                        .is_restored = folder == FOLDER_RESTORED,
+    struct replica_wait_options wait = {.round = round,
                                         .network = peer_network_find(options->settings.transport),
                                         .listen_host = given != NULL ? given->host : self->host,
                                         .listen_port = given != NULL ? given->port : self->port,
@@ -125,7 +156,7 @@ static int replica_await(const struct serve_options *options, enum replica_folde
     if (error != 0)
         return error;
     wait.tls = tls.peers;
-    error = replica_wait(&wait, ret_step, ret_roster, error_text);
+    error = replica_wait(&wait, ret_step, error_text);
     serve_tls_release(&tls);
     return error;
 }
@@ -168,16 +199,20 @@ static int replica_check_restore(struct serve_options *options, enum replica_fol
 
 /* With a roster in its options, even an empty one, the member asks no peer. With join, it founds no cluster. */
 static int replica_serve_once(struct serve_options *options, enum replica_folder folder,
-                              struct roster *roster, char *token, char *error_text)
+                              struct replica_start *start, char *token, char *error_text)
 {
+    struct roster *roster = &start->round.peers.latest;
     enum replica_step step = REPLICA_JOIN;
     int error = 0;
 
-    roster->count = 0;
+    replica_prepare_round(&start->round, options);
     if (folder == FOLDER_RESTORED)
         error = replica_check_restore(options, &folder, token, error_text);
-    if (error == 0 && folder != FOLDER_USED)
-        error = replica_await(options, folder, &step, roster, error_text);
+    start->round.is_restored = folder == FOLDER_RESTORED;
+    if (error == 0 && (folder != FOLDER_USED || replica_must_ask(start, options->data_dir)))
+        error = replica_await(options, &start->round, &step, error_text);
+    if (folder == FOLDER_USED)
+        roster->count = 0;
     if (error == 0 && step == REPLICA_FOUND && folder == FOLDER_EMPTY)
         error = system_ports_check(&options->settings, true, error_text);
     if (error != 0 || step == REPLICA_WAIT)
@@ -194,22 +229,38 @@ static int replica_serve_once(struct serve_options *options, enum replica_folder
 
 int replica_serve(const struct serve_options *options, char *error_text)
 {
-    struct roster *roster = malloc(sizeof(*roster));
+    struct replica_start *start = malloc(sizeof(*start));
     int error;
 
-    if (roster == NULL)
+    if (start == NULL)
         return sentence_explain(error_text, DECREE_NOMEM);
     for (unsigned starts = 1;; starts++) {
         enum replica_folder folder = replica_look(options->data_dir);
         struct serve_options present = *options;
         char token[SNAPSHOT_TOKEN_BYTES];
 
-        error = replica_serve_once(&present, folder, roster, token, error_text);
+        error = replica_serve_once(&present, folder, start, token, error_text);
         if (error == 0 || starts == STARTS_MAX ||
             (folder != FOLDER_USED && error != DECREE_IDENTITY) ||
             replica_look(options->data_dir) != FOLDER_EMPTY)
             break;
     }
-    free(roster);
+    free(start);
+    return error;
+}
+
+int replica_request_founding(const struct serve_options *options, char *error_text)
+{
+    struct replica_round *round = malloc(sizeof(*round));
+    enum replica_step step = REPLICA_WAIT;
+    int error;
+
+    if (round == NULL)
+        return sentence_explain(error_text, DECREE_NOMEM);
+    replica_prepare_round(round, options);
+    error = replica_await(options, round, &step, error_text);
+    free(round);
+    if (error == 0 && step == REPLICA_WAIT)
+        return sentence_fail(error_text, DECREE_IO, "stopped before the replicas had a cluster");
     return error;
 }

@@ -16,6 +16,8 @@
 /* Each pause between two rounds is this much longer than the last. */
 #define PAUSE_STEP_MS 50u
 #define PAUSE_MS_MAX 1000u
+/* A requester pauses briefly, so that its request ends soon after the founding. */
+#define REQUESTER_PAUSE_MS 200u
 /* A reason for waiting that lasts is logged again, as a warning, at this interval. */
 #define REMINDER_MS 30000u
 
@@ -33,9 +35,9 @@ struct waiting {
     struct decree_value *notice;
     struct value_source source;
     struct replica_caller caller;
-    struct replica_round round;
+    struct replica_round *round;
     uint32_t open_calls;
-    uint64_t pause_ms, logged_ms;
+    uint64_t began_ms, pause_ms, logged_ms;
     char logged[SENTENCE_BYTES];
     enum replica_step step; /* 0: not decided yet */
     int error;
@@ -86,7 +88,9 @@ static void waiting_pause(struct waiting *waiting, const char *reason)
         (void)snprintf(waiting->logged, sizeof(waiting->logged), "%s", reason);
         waiting->logged_ms = now_ms;
     }
-    waiting->pause_ms = min_u64(waiting->pause_ms + PAUSE_STEP_MS, PAUSE_MS_MAX);
+    waiting->pause_ms = waiting->round->is_requester
+                            ? REQUESTER_PAUSE_MS
+                            : min_u64(waiting->pause_ms + PAUSE_STEP_MS, PAUSE_MS_MAX);
     (void)uv_timer_start(&waiting->timer, waiting_on_timer, waiting->pause_ms, 0);
 }
 
@@ -95,8 +99,10 @@ static void waiting_pause(struct waiting *waiting, const char *reason)
 static void waiting_decide(struct waiting *waiting)
 {
     char reason[SENTENCE_BYTES];
-    enum replica_step step = replica_round_decide(&waiting->round, reason);
+    enum replica_step step;
 
+    waiting->round->waited_ms = uv_now(&waiting->loop) - waiting->began_ms;
+    step = replica_round_decide(waiting->round, reason);
     if (step == REPLICA_WAIT)
         waiting_pause(waiting, reason);
     else
@@ -109,9 +115,9 @@ static void waiting_on_answer(void *context, uint32_t number, const char *failur
     struct waiting *waiting = context;
 
     if (failure != NULL)
-        replica_round_miss(&waiting->round, number, failure);
+        replica_round_miss(waiting->round, number, failure);
     else
-        replica_round_hear(&waiting->round, number, data, size);
+        replica_round_hear(waiting->round, number, data, size);
     if (--waiting->open_calls == 0)
         waiting_decide(waiting);
 }
@@ -120,15 +126,17 @@ static void waiting_ask(struct waiting *waiting)
 {
     char path[32] = "/roster";
 
-    if (!waiting->round.is_restored)
-        (void)snprintf(path, sizeof(path), "/roster?" REPLICA_QUERY "%u", waiting->round.self);
-    for (uint32_t set = replica_round_begin(&waiting->round); set != 0; set &= set - 1) {
+    if (waiting->round->is_requester)
+        (void)snprintf(path, sizeof(path), "/roster?" REPLICA_FOUND_QUERY);
+    else if (!waiting->round->is_restored && waiting->round->own == NULL)
+        (void)snprintf(path, sizeof(path), "/roster?" REPLICA_QUERY "%u", waiting->round->self);
+    for (uint32_t set = replica_round_begin(waiting->round); set != 0; set &= set - 1) {
         uint32_t number = (uint32_t)__builtin_ctz(set);
 
         if (replica_call_begin(&waiting->caller, number, path))
             waiting->open_calls++;
         else
-            replica_round_miss(&waiting->round, number, "out of memory");
+            replica_round_miss(waiting->round, number, "out of memory");
     }
     if (waiting->open_calls == 0)
         waiting_decide(waiting);
@@ -141,6 +149,13 @@ static struct decree_value *waiting_notice(void *context)
     const struct waiting *waiting = context;
 
     return waiting->notice;
+}
+
+static void waiting_on_query(void *context, const char *query, size_t size)
+{
+    struct waiting *waiting = context;
+
+    replica_round_hear_query(waiting->round, query, size);
 }
 
 static void waiting_on_message(void *context, const struct peer_message *message)
@@ -159,7 +174,7 @@ static void waiting_listen(struct waiting *waiting, const char *host)
     const struct replica_wait_options *options = waiting->options;
     const struct transport_sink sink = {waiting, waiting_on_message, waiting_on_unreachable};
     struct peer_network_config config = {.network = options->network,
-                                         .self = options->self + 1,
+                                         .self = waiting->round->self + 1,
                                          .listen_host = host,
                                          .listen_port = options->listen_port,
                                          .roster = &waiting->source,
@@ -195,7 +210,7 @@ static void waiting_on_timer(uv_timer_t *timer)
     uint16_t port = waiting->options->listen_port;
     struct address_list numeric;
 
-    if (waiting->port != NULL) {
+    if (waiting->port != NULL || waiting->round->is_requester) {
         waiting_ask(waiting);
     } else if (host == NULL || address_list_parse(&numeric, host, port)) {
         waiting_listen(waiting, host);
@@ -215,9 +230,10 @@ static int waiting_run(struct waiting *waiting)
 
     if (uv_loop_init(&waiting->loop) != 0)
         return sentence_fail(waiting->error_text, DECREE_IO, "cannot set up an event loop");
-    waiting->source = (struct value_source){.context = waiting, .value = waiting_notice};
+    waiting->began_ms = uv_now(&waiting->loop);
+    waiting->source = (struct value_source){waiting, waiting_notice, waiting_on_query};
     waiting->caller = (struct replica_caller){.loop = &waiting->loop,
-                                              .replicas = waiting->options->replicas,
+                                              .replicas = waiting->round->replicas,
                                               .tls = waiting->options->tls.context,
                                               .done = waiting_on_answer,
                                               .context = waiting};
@@ -238,11 +254,13 @@ static int waiting_run(struct waiting *waiting)
 }
 
 int replica_wait(const struct replica_wait_options *options, enum replica_step *ret_step,
-                 struct roster *ret_roster, char *error_text)
+                 char *error_text)
 {
+    struct replica_round *round = options->round;
     char text[REPLICA_NOTICE_BYTES];
-    size_t size = replica_notice_write(options->replicas, options->self, text);
-    struct decree_value *notice = decree_value_copy(text, (uint32_t)size);
+    size_t size = replica_notice_write(round->replicas, round->self, text);
+    struct decree_value *notice = round->own != NULL ? roster_encode(round->own)
+                                                     : decree_value_copy(text, (uint32_t)size);
     struct waiting *waiting = calloc(1, sizeof(*waiting));
     int error;
 
@@ -252,17 +270,13 @@ int replica_wait(const struct replica_wait_options *options, enum replica_step *
     }
     signal(SIGPIPE, SIG_IGN);
     waiting->options = options;
-    waiting->name = options->replicas->all.members[options->self].name;
+    waiting->name = round->is_requester ? "none" : round->replicas->all.members[round->self].name;
     waiting->notice = notice;
     waiting->error_text = error_text;
-    waiting->round.replicas = options->replicas;
-    waiting->round.self = options->self;
-    waiting->round.is_restored = options->is_restored;
+    waiting->round = round;
     error = waiting_run(waiting);
-    if (error == 0) {
+    if (error == 0)
         *ret_step = waiting->step;
-        roster_copy(ret_roster, &waiting->round.peers.latest);
-    }
 out:
     decree_value_unref(notice);
     free(waiting);

@@ -1,18 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_wait.h -- runs a replica without data until it can become a member. It answers on its peer port that it
- * has no data, and asks the others until replica_plan.h lets it start. It stores nothing, so a kill leaves nothing
- * behind.
- */
+/* replica_wait.h -- runs a replica until it can become a member. It answers on its peer port which data it has, and asks the
+ * others until replica_plan.h lets it start. It stores nothing, so a kill leaves nothing behind. A requester only asks. */
 #ifndef DECREE_IO_REPLICA_WAIT_H
 #define DECREE_IO_REPLICA_WAIT_H
 
 #include "peer_network.h"
 #include "replica_plan.h"
 
-struct replica_wait_options { /* all borrowed */
-    const struct replicas *replicas;
-    uint32_t self;
-    bool is_restored; /* see struct replica_round */
+struct replica_wait_options {    /* all borrowed */
+    struct replica_round *round; /* before its first beginning */
     enum peer_network network;
     const char *listen_host;
     uint16_t listen_port;
@@ -20,10 +16,9 @@ struct replica_wait_options { /* all borrowed */
     const struct logger *logger;
 };
 
-/* Blocks without a timeout, on a loop of its own. *ret_step is WAIT after SIGTERM or SIGINT. With
- * JOIN, ret_roster has the replica's place. Errors, with a text of SENTENCE_BYTES: INVALID, IO,
- * NOMEM. */
+/* Blocks without a timeout, on a loop of its own. *ret_step is WAIT after SIGTERM or SIGINT. The round keeps
+ * the last answers. Errors, with a text of SENTENCE_BYTES: INVALID, IO, NOMEM. */
 int replica_wait(const struct replica_wait_options *options, enum replica_step *ret_step,
-                 struct roster *ret_roster, char *error_text);
+                 char *error_text);
 
 #endif

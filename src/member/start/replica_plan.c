@@ -8,6 +8,8 @@
 #include <strings.h>
 
 #define NAMES_BYTES 400u
+/* A request counts in the round in which it arrives, and in the next. */
+#define REQUEST_ROUNDS 2u
 
 /* ---- names and addresses ---- */
 
@@ -142,19 +144,59 @@ static uint32_t replicas_below(const struct replicas *replicas, uint32_t end)
     return (1u << (end < replicas->all.count ? end : replicas->all.count)) - 1;
 }
 
-/* Returns the replicas that must all answer before a cluster is founded. */
+/* Returns true unless the replica has data of a cluster that was never recovered. */
+static bool round_may_begin_store(const struct replica_round *round)
+{
+    return round->own == NULL || round->own->former != 0;
+}
+
+static uint32_t round_everyone(const struct replica_round *round)
+{
+    return replicas_below(round->replicas, round->replicas->count) |
+           replicas_below(round->replicas, round_may_begin_store(round) ? round->awaited : 0);
+}
+
+/* Returns this replica and those in its roster. */
+static uint32_t round_own_replicas(const struct replica_round *round)
+{
+    uint32_t listed = 1u << round->self;
+
+    for (uint32_t i = 0; round->own != NULL && i < round->own->count; i++)
+        if ((round->own->members[i].flags & ROSTER_REMOVED) == 0)
+            listed |= replica_of(round->replicas, &round->own->members[i]);
+    return listed;
+}
+
+/* Returns the replicas that must all answer before a store begins. */
 static uint32_t round_needed(const struct replica_round *round)
 {
-    return (replicas_below(round->replicas, round->replicas->count) | round->known) &
-           ~(1u << round->self);
+    if (round->is_requester)
+        return round_everyone(round);
+    return (round_everyone(round) | round->known) & ~round_own_replicas(round);
+}
+
+bool replica_round_is_due(const struct replica_round *round)
+{
+    uint32_t everyone = round_everyone(round);
+
+    assert(round->own != NULL);
+    return 2 * membership_size(round_own_replicas(round) & everyone) <= membership_size(everyone);
+}
+
+void replica_round_hear_query(struct replica_round *round, const char *query, size_t size)
+{
+    if (size == strlen(REPLICA_FOUND_QUERY) && memcmp(query, REPLICA_FOUND_QUERY, size) == 0)
+        round->request_rounds = REQUEST_ROUNDS;
 }
 
 uint32_t replica_round_begin(struct replica_round *round)
 {
     uint32_t beyond = replicas_below(round->replicas, round->replicas->count + REPLICAS_BEYOND);
 
-    round->is_last = round->self == 0 && (round_needed(round) & ~round->empty) == 0;
-    round->empty = round->members = 0;
+    round->is_last = round->self == 0 && round->own == NULL && !round->is_requester &&
+                     (round_needed(round) & ~round->empty) == 0;
+    round->request_rounds -= round->request_rounds > 0;
+    round->empty = round->members = round->foreign = 0;
     round->peers.latest.count = 0;
     memset(round->failures, 0, sizeof(round->failures));
     return round_needed(round) | (round->is_last ? beyond & ~1u : 0);
@@ -169,6 +211,15 @@ void replica_round_miss(struct replica_round *round, uint32_t number, const char
     for (; *text != '\0'; text++)
         if (*text == '"')
             *text = '\'';
+}
+
+/* A founder that stops early may not have stored its cluster's identity. The cluster knows its folder, though. */
+static bool round_answer_is_own(const struct replica_round *round)
+{
+    for (uint32_t i = 0; round->own->identity == 0 && i < round->answer.count; i++)
+        if (round->answer.members[i].folder == round->folder)
+            return true;
+    return round->answer.identity == round->own->identity;
 }
 
 /* An outdated name may lead to any program, also to another replica or to a member of another cluster. */
@@ -191,6 +242,8 @@ void replica_round_hear(struct replica_round *round, uint32_t number, const uint
     }
     round->known |= listed;
     round->members |= 1u << number;
+    if (round->own != NULL && !round_answer_is_own(round))
+        round->foreign |= 1u << number;
     start_hear(&joining, &round->answer, &round->peers);
 }
 
@@ -227,10 +280,19 @@ static enum replica_step round_without_cluster(const struct replica_round *round
             round, silent,
             "no cluster answers, and a new one begins only when all replicas have answered that they have no data",
             reason);
-    if (round->is_last)
+    if (round->is_last &&
+        (!round->needs_request || round->is_restored || round->request_rounds > 0))
         return REPLICA_FOUND;
-    (void)snprintf(reason, SENTENCE_BYTES, "no replica has data, so %s will found the cluster",
-                   round->replicas->all.members[0].name);
+    if (round->is_last) {
+        (void)snprintf(
+            reason, SENTENCE_BYTES,
+            "no replica has data, and nobody requests an empty cluster. If the data are lost, restore a backup. To "
+            "begin empty, use --request-founding, or the value newStoreRevision of the Helm chart");
+        return REPLICA_WAIT;
+    }
+    (void)snprintf(reason, SENTENCE_BYTES, "no replica has data, so %s will found the cluster%s",
+                   round->replicas->all.members[0].name,
+                   round->needs_request ? " if that is requested; see its log" : "");
     return REPLICA_WAIT;
 }
 
@@ -271,10 +333,50 @@ static bool round_hears_quorum(const struct replica_round *round, char *reason)
     return false;
 }
 
+static enum replica_step round_with_data(const struct replica_round *round, char *reason)
+{
+    uint32_t silent = round_needed(round) & ~(round->empty | round->members);
+    bool needs_all = round->awaited != 0 && round_may_begin_store(round);
+    char names[NAMES_BYTES];
+
+    if (round->foreign != 0) {
+        (void)snprintf(
+            reason, SENTENCE_BYTES,
+            "another store than that of this replica is at %s; empty those replicas to keep this store, or this "
+            "replica to keep theirs",
+            round_names(round, round->foreign, names));
+        return REPLICA_WAIT;
+    }
+    if (silent == 0 || (!needs_all && round->waited_ms >= REPLICA_PATIENCE_MS))
+        return REPLICA_JOIN;
+    return round_wait_for(
+        round, silent,
+        "most replicas are no members of this one's cluster, so they must answer that they have no other store",
+        reason);
+}
+
+/* A founder that stops before its cluster has an identity may have to found it again. */
+static enum replica_step round_of_requester(const struct replica_round *round, char *reason)
+{
+    uint32_t silent = round_needed(round) & ~(round->empty | round->members);
+
+    if (round->members != 0 && round->peers.latest.identity != 0)
+        return REPLICA_JOIN;
+    if (silent != 0)
+        return round_wait_for(round, silent, "the founding needs all replicas", reason);
+    (void)snprintf(reason, SENTENCE_BYTES, "%s is asked to found the cluster",
+                   round->replicas->all.members[0].name);
+    return REPLICA_WAIT;
+}
+
 enum replica_step replica_round_decide(const struct replica_round *round, char *reason)
 {
     char names[NAMES_BYTES];
 
+    if (round->is_requester)
+        return round_of_requester(round, reason);
+    if (round->own != NULL)
+        return round_with_data(round, reason);
     if (round->members == 0)
         return round_without_cluster(round, reason);
     if (round->is_restored) {

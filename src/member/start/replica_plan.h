@@ -15,6 +15,14 @@
  * that it has no data. Silence is no such answer. A replica stays without data until a cluster admits it, so the answers
  * still hold at the founding.
  *
+ * A recovery makes a new cluster too, so the same rule holds for it. A replica whose roster lacks a majority of the replicas
+ * asks those that it lacks, and waits while one of them has another store. It answers with its roster meanwhile. Its own
+ * cluster may just be growing, so it waits for silent replicas only briefly, unless it was recovered and `awaited` is set.
+ *
+ * NO EMPTY SUCCESSOR. Replicas that have all lost their data look like new ones. With `needs_request`, replica 0 founds an
+ * empty cluster only while another program sends it GET /roster?found. That program ends when a cluster exists, and nothing
+ * stores its request, so the request acts once.
+ *
  * NO FORGOTTEN VOTE. A replica takes only the id of a learner that has never started. A learner gets its vote after the
  * log has its folder, and from then on every member that counts the vote refuses another folder (peers.h).
  *
@@ -34,11 +42,14 @@
 
 #define REPLICA_MARK "{n}"
 #define REPLICA_QUERY "replica="
+#define REPLICA_FOUND_QUERY "found"
 #define REPLICA_NOTICE_BYTES (CLUSTER_ENTRY_BYTES + 16u)
 #define REPLICA_FAILURE_BYTES 200u
 /* Just before a founding, this many replicas beyond the count are asked too, because the count may be outdated.
  * Their names need not exist, so it does not wait for them. */
 #define REPLICAS_BEYOND 4u
+/* A replica with data waits this long for silent ones, which may be starting at the same moment. */
+#define REPLICA_PATIENCE_MS 5000u
 
 struct replicas {            /* all zero: the member is no replica */
     uint32_t count;          /* the replicas 0 to count - 1 should exist */
@@ -59,22 +70,39 @@ bool replica_notice_is(const struct replicas *replicas, uint32_t number, const u
 bool replica_query_parse(const struct replicas *replicas, const char *query, size_t size,
                          uint32_t *ret_number);
 
-/* ---- a replica without data ---- */
+/* ---- a replica before it is a member ---- */
 
 struct replica_round { /* in a set, bit i stands for replica i */
     const struct replicas *replicas;
     uint32_t self;
     bool is_restored; /* the folder has a snapshot, with which only a new cluster can begin */
-    uint32_t known;   /* members of any roster so far, also of earlier rounds */
+    /* This is the roster in the folder, or NULL if the replica has no data. */
+    const struct roster *own;
+    uint64_t folder; /* the random number of that folder */
+    /* Before a new store begins, this many replicas must answer, even if the count is lower. 0 means the count. */
+    uint32_t awaited;
+    bool needs_request; /* an empty cluster is founded only on request */
+    bool is_requester;  /* this program is no replica, and makes that request */
+    uint64_t waited_ms; /* since the first round; the caller keeps it current */
+
+    uint32_t known;          /* members of any roster so far, also of earlier rounds */
+    uint32_t request_rounds; /* the last request counts until so many more rounds have begun */
 
     bool is_last;             /* replica 0 founds the cluster if the answers stay as they were */
     uint32_t empty, members;  /* these have answered in this round; all others count as silent */
+    uint32_t foreign;         /* these members have another store than `own` */
     struct start_peers peers; /* the latest roster of this round */
     struct roster answer;
     char failures[DECREE_MEMBERS_MAX][REPLICA_FAILURE_BYTES];
 };
 
 enum replica_step { REPLICA_WAIT = 1, REPLICA_FOUND, REPLICA_JOIN };
+
+/* Returns false if a replica with data may start without a round. */
+bool replica_round_is_due(const struct replica_round *round);
+
+/* Takes the untrusted query of a GET /roster that this replica has received. */
+void replica_round_hear_query(struct replica_round *round, const char *query, size_t size);
 
 /* Forgets the last answers, and returns the set to ask. */
 uint32_t replica_round_begin(struct replica_round *round);
@@ -83,8 +111,8 @@ void replica_round_hear(struct replica_round *round, uint32_t number, const uint
                         size_t size);
 void replica_round_miss(struct replica_round *round, uint32_t number, const char *failure);
 
-/* After REPLICA_JOIN, round->peers.latest has the replica's place. After REPLICA_WAIT, reason says
- * what the replica waits for. It has room for SENTENCE_BYTES. */
+/* REPLICA_JOIN lets a replica with data start, and ends a requester. For any other replica, round->peers.latest then has
+ * its place. After REPLICA_WAIT, reason says what the replica waits for. It has room for SENTENCE_BYTES. */
 enum replica_step replica_round_decide(const struct replica_round *round, char *reason);
 
 /* ---- the leader ---- */

@@ -41,6 +41,7 @@ static void recovery_return_old_members(struct etcd_run *etcd, unsigned survivor
 
     for (unsigned id = 1; id <= cluster->node_count && !etcd->run.world.stopped; id++)
         sim_node_restart(&cluster->nodes[id]);
+    etcd_run_check_recovered_replica(etcd, survivor);
     if (etcd_run_takes_writes(etcd, sim_cluster_everyone(cluster) & ~(1u << survivor),
                               REFUSAL_ELECTIONS * etcd->run.options.election))
         etcd_checks_fail(&etcd->checks, "recovery",
@@ -61,6 +62,7 @@ static void recovery_grow(struct etcd_run *etcd, unsigned survivor)
     for (unsigned id = 1; id <= etcd->run.cluster.node_count; id++)
         if (id != survivor)
             sim_member_assign(&etcd->run.cluster.nodes[id], 0);
+    etcd_run_check_recovered_replica(etcd, survivor);
     etcd_run_rejoin(etcd);
 }
 
@@ -78,6 +80,7 @@ void etcd_run_recovery(struct etcd_run *etcd)
     cluster->nodes[survivor].member.recovers = cluster->configurations.is_forced = true;
     sim_node_restart(&cluster->nodes[survivor]);
     recovery_expect_writes(etcd, survivor);
+    etcd_run_check_recovered_replica(etcd, survivor);
     recovery_return_old_members(etcd, survivor);
     if (!etcd->run.world.stopped)
         recovery_grow(etcd, survivor);

@@ -4,6 +4,7 @@
  * A node without data makes the rounds of replica_plan.h, and a leader that it asks plans its admission. Replica i is node i + 1.
  * A call gets its answer at once, or fails. Meanwhile the nodes with data may be down for a while, so that silence must not be
  * taken for an empty replica. The checker "replicas" fails if a second cluster is founded, or if a replica stays outside.
+ * It also fails if a recovered replica would start beside the data of its former cluster.
  */
 #include "etcd_run.h"
 
@@ -61,14 +62,16 @@ static void rejoining_admit(struct rejoining *rejoining, struct sim_node *leader
         admin_ask(admin, leader, &change);
 }
 
-static void rejoining_ask(struct rejoining *rejoining, struct replica_round *round, uint32_t number)
+/* Returns true if a member has answered. */
+static bool rejoining_hear(struct rejoining *rejoining, struct replica_round *round,
+                           uint32_t number, bool may_fail)
 {
     struct sim_node *other = &rejoining->cluster->nodes[number + 1];
     char notice[REPLICA_NOTICE_BYTES];
     struct decree_value *roster;
 
     if ((other->member.id != 0 && other->state != SIM_NODE_UP) ||
-        prng_below(&rejoining->etcd->members.prng, 8) == 0) {
+        (may_fail && prng_below(&rejoining->etcd->members.prng, 8) == 0)) {
         replica_round_miss(round, number, "no answer");
     } else if (other->member.id == 0) {
         replica_round_hear(round, number, (const uint8_t *)notice,
@@ -78,9 +81,17 @@ static void rejoining_ask(struct rejoining *rejoining, struct replica_round *rou
         assert(roster != NULL);
         replica_round_hear(round, number, roster->data, roster->size);
         decree_value_unref(roster);
-        if (sim_node_status(other).leading)
-            rejoining_admit(rejoining, other, round->self);
+        return true;
     }
+    return false;
+}
+
+static void rejoining_ask(struct rejoining *rejoining, struct replica_round *round, uint32_t number)
+{
+    struct sim_node *other = &rejoining->cluster->nodes[number + 1];
+
+    if (rejoining_hear(rejoining, round, number, true) && sim_node_status(other).leading)
+        rejoining_admit(rejoining, other, round->self);
 }
 
 /* The newest member at the node's address is the one that the leader has admitted. */
@@ -154,6 +165,37 @@ void etcd_run_rejoin(struct etcd_run *etcd)
     if (!world->stopped && !rejoining_is_complete(cluster))
         etcd_checks_fail(&etcd->checks, "replicas",
                          "a replica without data stays outside; expected that all become voters");
+    free(rejoining);
+}
+
+/* The replica has the count of a rollback to fewer replicas, and has waited long. */
+void etcd_run_check_recovered_replica(struct etcd_run *etcd, unsigned survivor)
+{
+    struct sim_cluster *cluster = &etcd->run.cluster;
+    struct rejoining *rejoining;
+    struct replica_round *round;
+    char reason[SENTENCE_BYTES];
+    bool are_empty = true, starts;
+
+    if (etcd->run.options.auto_join == 0 || etcd->run.world.stopped ||
+        cluster->nodes[survivor].state != SIM_NODE_UP)
+        return;
+    rejoining = rejoining_new(etcd);
+    rejoining->replicas.count = survivor;
+    round = &rejoining->rounds[survivor];
+    round->own = engine_roster(cluster->nodes[survivor].engine);
+    round->awaited = cluster->node_count;
+    round->waited_ms = REPLICA_PATIENCE_MS;
+    for (uint32_t set = replica_round_begin(round); set != 0; set &= set - 1)
+        (void)rejoining_hear(rejoining, round, (uint32_t)__builtin_ctz(set), false);
+    starts = !replica_round_is_due(round) || replica_round_decide(round, reason) == REPLICA_JOIN;
+    for (unsigned id = 1; id <= cluster->node_count; id++)
+        are_empty = are_empty && (id == survivor || cluster->nodes[id].member.id == 0);
+    if (starts != are_empty)
+        etcd_checks_fail(
+            &etcd->checks, "replicas",
+            "the recovered node %u %s; expected that it starts exactly when the others are empty",
+            survivor, starts ? "starts" : "waits");
     free(rejoining);
 }
 

@@ -45,4 +45,7 @@ void etcd_run_recovery(struct etcd_run *etcd);
 /* The nodes that run no member join the cluster of the others, as with --auto-join. */
 void etcd_run_rejoin(struct etcd_run *etcd);
 
+/* Checks that --auto-join would start the recovered node now if, and only if, all other nodes are empty. */
+void etcd_run_check_recovered_replica(struct etcd_run *etcd, unsigned survivor);
+
 #endif

@@ -18,6 +18,7 @@
 
 #include "replica_plan.h"
 
+#define FOLDER_OF_FIRST 5u
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static const uint32_t FLAGS[128] = {['v'] = ROSTER_VOTER | ROSTER_STARTED,
@@ -45,6 +46,7 @@ static const struct roster *make_roster(const char *text, uint64_t epoch)
     roster_init(&roster, (uint32_t)strlen(text) / 2, (struct roster_quorums){0, 0});
     roster.epoch = epoch;
     roster.identity = 7;
+    roster.members[0].folder = FOLDER_OF_FIRST;
     for (uint32_t i = 0; i < roster.count; i++, text += 2) {
         cluster_member_contact(&replicas.all.members[text[0] - '0'], &roster.members[i].contact);
         roster.members[i].flags = FLAGS[(unsigned char)text[1]];
@@ -83,7 +85,7 @@ static enum replica_step play_once(const char *answers, const char *members, con
 {
     uint32_t asked = replica_round_begin(&asker);
 
-    assert_int_equal(asked >> asker.self & 1, 0);
+    assert_int_equal(asked >> asker.self & 1, asker.is_requester);
     for (; asked != 0; asked &= asked - 1) {
         uint32_t number = (uint32_t)__builtin_ctz(asked);
 
@@ -176,6 +178,91 @@ static void members_of_an_earlier_round_must_answer_too(void **state)
     assert_int_equal(play(".ee.....ee", "", ""), REPLICA_FOUND);
 }
 
+static void a_request_founds_only_while_it_lasts(void **state)
+{
+    (void)state;
+    begin(3, 0, false);
+    asker.needs_request = true;
+    replica_round_hear_query(&asker, "founder", 7);
+    replica_round_hear_query(&asker, "found", 4);
+    assert_int_equal(play_once(".ee", "", ""), REPLICA_WAIT);
+    replica_round_hear_query(&asker, "replica=1", 9);
+    assert_int_equal(play_once(".ee", "", ""), REPLICA_WAIT);
+    assert_non_null(strstr(reason, "nobody requests an empty cluster"));
+    replica_round_hear_query(&asker, "found", 5);
+    assert_int_equal(play_once(".e.", "", ""), REPLICA_WAIT);
+    assert_int_equal(play(".ee", "", ""), REPLICA_WAIT);
+    replica_round_hear_query(&asker, "found", 5);
+    assert_int_equal(play_once(".ee", "", ""), REPLICA_FOUND);
+
+    begin(1, 0, true);
+    asker.needs_request = true;
+    asker.awaited = 3;
+    assert_int_equal(play_once(".e.", "", ""), REPLICA_WAIT);
+    assert_int_equal(play_once(".e.", "", ""), REPLICA_WAIT);
+    assert_int_equal(play(".ee", "", ""), REPLICA_FOUND);
+}
+
+static void a_requester_ends_when_a_cluster_exists(void **state)
+{
+    (void)state;
+    begin(3, 0, false);
+    asker.is_requester = true;
+    assert_int_equal(play("eee", "", ""), REPLICA_WAIT);
+    assert_int_equal(play(".ee", "", ""), REPLICA_WAIT);
+    assert_non_null(strstr(reason, "no answer from db-0 ("));
+    assert_int_equal(play("e.m", "0v1v2v", ""), REPLICA_JOIN);
+    (void)replica_round_begin(&asker);
+    make_roster("0v", 0);
+    roster.identity = 0;
+    hear_roster(0);
+    assert_int_equal(replica_round_decide(&asker, reason), REPLICA_WAIT);
+}
+
+/* The asker is replica 0. The others answer with the identity 7. */
+static void a_replica_with_data_starts_beside_no_other_store(void **state)
+{
+    static const struct {
+        const char *own, *answers, *reason; /* without a reason, it starts */
+        uint64_t identity, former, waited_ms;
+        uint32_t count, awaited;
+    } cases[] = {
+        {"0v1v", "..m", NULL, 9, 0, 0, 3, 3},
+        {"0v", ".mm", NULL, 0, 0, 0, 3, 3},
+        {"0u", ".mm", "another store", 0, 0, 0, 3, 3},
+        {"0v", ".ee", NULL, 9, 7, 0, 3, 3},
+        {"0v", ".em", NULL, 7, 0, 0, 3, 0},
+        {"0v", ".em", "another store than that of this replica is at db-2", 9, 0, 9000, 3, 0},
+        {"0v1g2g", ".mm", "another store", 9, 7, 9000, 3, 0},
+        {"0v", ".m", "another store", 9, 0, 0, 2, 0},
+        {"0v", ".e.", "no answer from db-2", 9, 0, 4999, 3, 0},
+        {"0v", ".e.", NULL, 9, 7, 5000, 3, 0},
+        {"0v", ".e.", NULL, 9, 0, 5000, 3, 3},
+        {"0v", ".e.", "no answer from db-2", 9, 7, 9000, 3, 3},
+        {"0v", "...", "no answer from db-1, db-2", 9, 7, 9000, 1, 3},
+        {"0v", "...", NULL, 9, 0, 0, 1, 3},
+    };
+    static struct roster own;
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        bool starts;
+
+        begin(cases[i].count, 0, false);
+        own = *make_roster(cases[i].own, 9);
+        own.identity = cases[i].identity;
+        own.former = cases[i].former;
+        asker.own = &own;
+        asker.folder = cases[i].own[1] == 'v' ? FOLDER_OF_FIRST : FOLDER_OF_FIRST + 1;
+        asker.awaited = cases[i].awaited;
+        asker.waited_ms = cases[i].waited_ms;
+        starts = !replica_round_is_due(&asker) ||
+                 play(cases[i].answers, "0v1v2v", "") == REPLICA_JOIN;
+        if (cases[i].reason == NULL ? !starts : starts || strstr(reason, cases[i].reason) == NULL)
+            fail_msg("case %zu: %s", i, reason);
+    }
+}
+
 static void the_leader_plans(void **state)
 {
     static const struct {
@@ -264,6 +351,9 @@ int main(void)
         cmocka_unit_test(a_round_decides),
         cmocka_unit_test(only_unanimous_answers_found),
         cmocka_unit_test(members_of_an_earlier_round_must_answer_too),
+        cmocka_unit_test(a_request_founds_only_while_it_lasts),
+        cmocka_unit_test(a_requester_ends_when_a_cluster_exists),
+        cmocka_unit_test(a_replica_with_data_starts_beside_no_other_store),
         cmocka_unit_test(the_leader_plans),
         cmocka_unit_test(a_late_change_spares_the_successor),
         cmocka_unit_test(patterns_and_queries),

@@ -1,12 +1,18 @@
 {{/* SPDX-License-Identifier: MIT */}}
 
+{{/* `helm upgrade --reuse-values` keeps the defaults of the earlier chart, so every value that 0.3.0 lacks may be missing. */}}
+
+{{- define "decree.name" -}}
+{{ .Values.fullnameOverride | default .Release.Name }}
+{{- end }}
+
 {{/* The domain of the pods' names. */}}
 {{- define "decree.domain" -}}
-{{ .Release.Name }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "decree.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{- define "decree.service" -}}
-{{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{ include "decree.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
 {{- define "decree.scheme" -}}
@@ -14,12 +20,12 @@
 {{- end }}
 
 {{- define "decree.backupClaim" -}}
-{{ .Values.backup.claim | default (print .Release.Name "-backups") }}
+{{ .Values.backup.claim | default (print (include "decree.name" .) "-backups") }}
 {{- end }}
 
 {{/* Takes the context, and server, peer or root. */}}
 {{- define "decree.secret" -}}
-{{ get (first .).Values.tls (print (last .) "Secret") | default (print (first .).Release.Name "-" (last .)) }}
+{{ get (first .).Values.tls (print (last .) "Secret") | default (print (include "decree.name" (first .)) "-" (last .)) }}
 {{- end }}
 
 {{/* Takes the context and a component. */}}
@@ -35,6 +41,14 @@ name: {{ last . | quote }}
 namespace: {{ (first .).Release.Namespace | quote }}
 labels:
   {{- include "decree.labels" (initial .) | nindent 2 }}
+{{- end }}
+
+{{/* The metadata of a pod. Takes the context and a component. The chart's own labels win, because selectors need them. */}}
+{{- define "decree.podMetadata" -}}
+{{- $values := (first .).Values }}
+{{- $isMember := eq (last .) "member" -}}
+labels: {{ merge (include "decree.labels" . | fromYaml) (ternary $values.podLabels $values.jobLabels $isMember | default dict) | toJson }}
+annotations: {{ ternary $values.podAnnotations $values.jobAnnotations $isMember | default dict | toJson }}
 {{- end }}
 
 {{/* Takes size and className. */}}
@@ -65,7 +79,8 @@ imagePullSecrets:
 
 {{/* What all containers share. */}}
 {{- define "decree.container" -}}
-image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+{{- $image := .Values.image -}}
+image: "{{ $image.repository }}{{ with $image.digest }}@{{ . }}{{ else }}:{{ $image.tag | default .Chart.AppVersion }}{{ end }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false
@@ -77,6 +92,24 @@ securityContext:
 resources:
   requests: {cpu: 50m, memory: 64Mi}
   limits: {memory: 256Mi}
+{{- end }}
+
+{{/* A job cannot change, so the name of one that may stay through an upgrade ends with this sum. */}}
+{{- define "decree.sum" -}}
+{{ list .Values .Chart.Version .Chart.AppVersion | toJson | sha256sum | trunc 8 }}
+{{- end }}
+
+{{/* The flags with which a program finds the replicas, and talks to them. */}}
+{{- define "decree.peerFlags" -}}
+{{- $name := include "decree.name" . -}}
+- --auto-join={{ $name }}-{n}={{ include "decree.scheme" . }}://{{ $name }}-{n}.{{ include "decree.domain" . }}:2380
+- --replicas={{ .Values.replicas }}
+{{- if .Values.tls.enabled }}
+- --peer-cert-file=/etc/decree/peer/tls.crt
+- --peer-key-file=/etc/decree/peer/tls.key
+- --peer-trusted-ca-file=/etc/decree/peer/ca.crt
+- --peer-client-cert-auth
+{{- end }}
 {{- end }}
 
 {{/* The variables with which decree's commands act as root. Takes the context, and the host to call. */}}

@@ -1,9 +1,14 @@
 {{- /* SPDX-License-Identifier: MIT */}}
 {{- if .Values.backup.enabled }}
+{{- $name := include "decree.name" . }}
+{{- $pods := list }}
+{{- range until (int .Values.replicas) }}
+{{- $pods = append $pods (printf "%s://%s-%d.%s:2379" (include "decree.scheme" $) $name . (include "decree.domain" $)) }}
+{{- end }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  {{- include "decree.metadata" (list . "backup" (print .Release.Name "-backup")) | nindent 2 }}
+  {{- include "decree.metadata" (list . "backup" (print (include "decree.name" .) "-backup")) | nindent 2 }}
 spec:
   schedule: {{ .Values.backup.schedule | quote }}
   suspend: {{ not (empty (or .Values.restoreFile .Values.recoverPod)) }}
@@ -15,8 +20,7 @@ spec:
       activeDeadlineSeconds: 7200
       template:
         metadata:
-          labels:
-            {{- include "decree.labels" (list . "backup") | nindent 12 }}
+          {{- include "decree.podMetadata" (list . "backup") | nindent 10 }}
         spec:
           {{- include "decree.pod" . | nindent 10 }}
           restartPolicy: OnFailure
@@ -24,10 +28,14 @@ spec:
             - name: save
               {{- include "decree.container" . | nindent 14 }}
               {{- include "decree.smallResources" . | nindent 14 }}
-              command: [decree, snapshot, save, /backups/$(POD_NAME).db,
-                        "--rotate={{ .Release.Name }}-backup-[0-9]*.db", --keep={{ int .Values.backup.keep }}]
+              command: [decree, snapshot, save, /backups/$(SERIES)$(POD_NAME).db,
+                        "--rotate=$(SERIES){{ $name }}-backup-[0-9]*.db", --keep={{ int .Values.backup.keep }}]
               env:
                 {{- include "decree.clientEnv" (list . (include "decree.service" .)) | nindent 16 }}
+                # The Service has no pods while there is no quorum.
+                - {name: DECREE_SNAPSHOT_FALLBACK, value: {{ join "," $pods | quote }}}
+                - name: SERIES
+                  valueFrom: {configMapKeyRef: {name: {{ $name }}-store, key: series}}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 {{- include "decree.tlsMounts" (list . "root") | indent 16 }}
@@ -45,17 +53,15 @@ metadata:
 spec:
   {{- include "decree.claim" .Values.backup | nindent 2 }}
 ---
-# Many classes bind a claim only for a pod, and `helm --wait` waits for that. A job cannot change, so its name does.
-{{- $sum := list .Values .Chart.Version .Chart.AppVersion | toJson | sha256sum | trunc 8 }}
+# Many classes bind a claim only for a pod, and `helm --wait` waits for that.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "decree.metadata" (list . "bind" (print .Release.Name "-bind-" $sum)) | nindent 2 }}
+  {{- include "decree.metadata" (list . "bind" (print $name "-bind-" (include "decree.sum" .))) | nindent 2 }}
 spec:
   template:
     metadata:
-      labels:
-        {{- include "decree.labels" (list . "bind") | nindent 8 }}
+      {{- include "decree.podMetadata" (list . "bind") | nindent 6 }}
     spec:
       {{- include "decree.pod" . | nindent 6 }}
       restartPolicy: OnFailure

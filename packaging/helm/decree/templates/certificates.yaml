@@ -1,7 +1,7 @@
 {{- /* SPDX-License-Identifier: MIT */}}
 {{- /* Clients and members have a CA each, so that no client's certificate opens the peer port. */}}
 {{- if .Values.tls.certManager }}
-{{- $name := .Release.Name }}
+{{- $name := include "decree.name" . }}
 {{- $pods := print "*." (include "decree.domain" .) }}
 {{- $service := print $name "." .Release.Namespace }}
 {{- $hosts := list $pods $name $service (print $service ".svc") (include "decree.service" .) "localhost" }}

@@ -1,11 +1,11 @@
 {{- /* SPDX-License-Identifier: MIT */}}
 {{- if .Values.monitoring.enabled }}
-{{- $job := print .Release.Namespace "/" .Release.Name }}
+{{- $job := print .Release.Namespace "/" (include "decree.name" .) }}
 {{- $of := printf "{job=%q}" $job }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  {{- include "decree.metadata" (list . "monitoring" .Release.Name) | nindent 2 }}
+  {{- include "decree.metadata" (list . "monitoring" (include "decree.name" .)) | nindent 2 }}
     {{- range $key, $value := .Values.monitoring.labels }}
     {{ $key }}: {{ $value | quote }}
     {{- end }}
@@ -21,7 +21,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  {{- include "decree.metadata" (list . "monitoring" .Release.Name) | nindent 2 }}
+  {{- include "decree.metadata" (list . "monitoring" (include "decree.name" .)) | nindent 2 }}
     {{- range $key, $value := .Values.monitoring.labels }}
     {{ $key }}: {{ $value | quote }}
     {{- end }}
@@ -54,7 +54,7 @@ spec:
             "A certificate expires within 30 days.")
         }}
         {{- if .Values.backup.enabled }}
-        {{- $time := printf "max(kube_cronjob_status_last_%%s_time{namespace=%q,cronjob=\"%s-backup\"})" .Release.Namespace .Release.Name }}
+        {{- $time := printf "max(kube_cronjob_status_last_%%s_time{namespace=%q,cronjob=\"%s-backup\"})" .Release.Namespace (include "decree.name" .) }}
         {{- $alerts = append $alerts (list "BackupFails" "warning" "90m"
           (printf "%s > (%s or vector(0))" (printf $time "schedule") (printf $time "successful"))
           "A backup is due, and none has succeeded since. Read the events and the log of its job.") }}

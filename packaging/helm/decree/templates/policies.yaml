@@ -2,7 +2,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  {{- include "decree.metadata" (list . "member" .Release.Name) | nindent 2 }}
+  {{- include "decree.metadata" (list . "member" (include "decree.name" .)) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
@@ -13,7 +13,7 @@ spec:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  {{- include "decree.metadata" (list . "member" .Release.Name) | nindent 2 }}
+  {{- include "decree.metadata" (list . "member" (include "decree.name" .)) | nindent 2 }}
 spec:
   podSelector:
     matchLabels:
@@ -26,4 +26,7 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "decree.labels" (list . "member") | nindent 14 }}
+        - podSelector:
+            matchLabels:
+              {{- include "decree.labels" (list . "found") | nindent 14 }}
 {{- end }}

@@ -1,11 +1,5 @@
 # SPDX-License-Identifier: MIT
-{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
-{{- fail "the name of the release must begin with a letter, and have at most 40 letters, digits and dashes" }}
-{{- end }}
-{{- if and .Values.tls.certManager (not .Values.tls.enabled) }}
-{{- fail "tls.certManager needs tls.enabled=true" }}
-{{- end }}
-{{- $name := .Release.Name }}
+{{- $name := include "decree.name" . }}
 {{- $scheme := include "decree.scheme" . }}
 {{- $domain := include "decree.domain" . }}
 apiVersion: apps/v1
@@ -25,9 +19,7 @@ spec:
       {{- include "decree.labels" (list . "member") | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "decree.labels" (list . "member") | nindent 8 }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      {{- include "decree.podMetadata" (list . "member") | nindent 6 }}
     spec:
       {{- include "decree.pod" . | nindent 6 }}
       {{- if .Values.affinity }}
@@ -43,16 +35,26 @@ spec:
                   matchLabels:
                     {{- include "decree.labels" (list . "member") | nindent 20 }}
       {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- range . }}
+        {{- $members := dict "matchLabels" (include "decree.labels" (list $ "member") | fromYaml) }}
+        - {{ set (deepCopy .) "labelSelector" (.labelSelector | default $members) | toJson }}
+        {{- end }}
+      {{- end }}
       containers:
         - name: decree
           {{- include "decree.container" . | nindent 10 }}
           resources: {{ toJson .Values.resources }}
+          # A member reads its limits when it starts.
+          resizePolicy:
+            - {resourceName: memory, restartPolicy: RestartContainer}
+            - {resourceName: cpu, restartPolicy: {{ if (.Values.resources.limits).cpu }}RestartContainer{{ else }}NotRequired{{ end }}}
           command:
             - decree
             - serve
             - --name=$(POD_NAME)
-            - --auto-join={{ $name }}-{n}={{ $scheme }}://{{ $name }}-{n}.{{ $domain }}:2380
-            - --replicas={{ .Values.replicas }}
+            {{- include "decree.peerFlags" . | nindent 12 }}
             - --cluster-token={{ $name }}.{{ .Release.Namespace }}
             - --data=/var/lib/decree/data
             - --listen-peer-urls={{ $scheme }}://0.0.0.0:2380
@@ -67,16 +69,19 @@ spec:
             - --trusted-ca-file=/etc/decree/server/ca.crt
             - --client-cert-auth
             {{- end }}
-            - --peer-cert-file=/etc/decree/peer/tls.crt
-            - --peer-key-file=/etc/decree/peer/tls.key
-            - --peer-trusted-ca-file=/etc/decree/peer/ca.crt
-            - --peer-client-cert-auth
             {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | quote }}
             {{- end }}
           env:
             {{- include "decree.clientEnv" (list . (print "$(POD_NAME)." $domain)) | nindent 12 }}
+            # These are variables and not flags, because an image of 0.3.0 would refuse the flags.
+            - {name: DECREE_FOUND_ON_REQUEST, value: "true"}
+            - name: DECREE_WAIT_FOR_REPLICAS
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-store, key: replicas, optional: true}}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
           ports:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
@@ -97,13 +102,21 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
+            # Older controllers ignore minReadySeconds when they update parallel pods, so the probe makes that pause too.
+            successThreshold: 3
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: data, mountPath: /var/lib/decree}
             {{- include "decree.tlsMounts" (list . "server" "peer" "root") | indent 12 }}
-      {{- if .Values.tls.enabled }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+      {{- if or .Values.tls.enabled .Values.extraVolumes }}
       volumes:
         {{- include "decree.tlsVolumes" (list . "server" "peer" "root") | indent 8 }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
       {{- end }}
   volumeClaimTemplates:
     - metadata:

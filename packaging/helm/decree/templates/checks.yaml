@@ -1,0 +1,80 @@
+{{- /* SPDX-License-Identifier: MIT */}}
+{{- /* Refuses an installation or upgrade before anything changes. */}}
+{{- $name := include "decree.name" . }}
+{{- $space := .Release.Namespace }}
+{{- $replicas := int .Values.replicas }}
+{{- $state := include "decree.state" . | fromJson }}
+{{- $ready := int $state.ready }}
+
+{{- /* The values by themselves. */}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" $name) }}
+{{- fail "the name of the release must begin with a letter, and have at most 40 letters, digits and dashes; or set fullnameOverride" }}
+{{- end }}
+{{- if and .Values.tls.certManager (not .Values.tls.enabled) }}
+{{- fail "tls.certManager needs tls.enabled=true" }}
+{{- end }}
+{{- if and (.Values.auth).enabled (not .Values.rootPasswordSecret) }}
+{{- fail "auth.enabled needs rootPasswordSecret" }}
+{{- end }}
+{{- if and .Values.restoreFile .Values.recoverPod }}
+{{- fail "set restoreFile or recoverPod, not both" }}
+{{- end }}
+{{- $pods := list }}
+{{- range until $replicas }}
+{{- $pods = append $pods (print $name "-" .) }}
+{{- end }}
+{{- if and .Values.recoverPod (not (has .Values.recoverPod $pods)) }}
+{{- fail (print "recoverPod must be one of " (join ", " $pods) ". Keep the number of replicas until the cluster is back") }}
+{{- end }}
+{{- if and (gt $replicas 1) (list .Values.extraArgs .Values.extraEnv | toJson | regexMatch "(?i)force.new.cluster\"|force-new-cluster=[t1]") }}
+{{- fail "--force-new-cluster would make a cluster of each replica. Use recoverPod instead" }}
+{{- end }}
+
+{{- /* Pods with another name would find neither their claims nor their cluster. */}}
+{{- if not $state.set }}
+{{- range (lookup "apps/v1" "StatefulSet" $space "").items }}
+{{- if deepEqual .spec.selector.matchLabels (include "decree.labels" (list $ "member") | fromYaml) }}
+{{- fail (print "the name cannot change, because the claims have it. Set fullnameOverride=" .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* A store that begins can ask only the replicas that run, so no other volume may exist. */}}
+{{- $forgets := and (eq $ready 0) (not $state.shrinks) (lt $replicas (max $state.members $state.awaited)) }}
+{{- if or $state.repairs $state.founder (not $state.set) $forgets }}
+{{- $others := list }}
+{{- range untilStep $replicas 31 1 }}
+{{- $others = append $others (print "data-" $name "-" .) }}
+{{- end }}
+{{- $found := list }}
+{{- range (lookup "v1" "PersistentVolumeClaim" $space "").items }}
+{{- if and (has .metadata.name $others) (not .metadata.deletionTimestamp) }}
+{{- $found = append $found .metadata.name }}
+{{- end }}
+{{- end }}
+{{- if $found }}
+{{- fail (print "no pod would use " (join ", " $found) ", which may have the data, so a second store could begin. Raise replicas, or delete these claims") }}
+{{- end }}
+{{- end }}
+
+{{- /* Helm 4 notices this conflict only when the hooks have run, and members have left. */}}
+{{- $managers := dig "metadata" "managedFields" list $state.set }}
+{{- $applies := false }}
+{{- range $managers }}
+{{- $applies = or $applies (and (eq .operation "Apply") (hasPrefix "helm" .manager)) }}
+{{- end }}
+{{- if and $applies (or $state.repairs $state.shrinks) (ne (int $state.running) (ternary 0 $replicas $state.repairs)) }}
+{{- range $index, $entry := $managers }}
+{{- if eq ($entry.subresource | default "") "scale" }}
+{{- $path := print "/metadata/managedFields/" $index }}
+{{- $patch := list (dict "op" "test" "path" (print $path "/subresource") "value" "scale") (dict "op" "remove" "path" $path) }}
+{{- fail (print "since `kubectl scale`, Helm may not change the number of pods. Give it back to Helm, and try again: kubectl -n " $space " patch statefulset " $name " --type=json -p '" (toJson $patch) "'") }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Kubernetes restarts the highest pod although a lower one is down. If none is ready, no quorum can be lost. */}}
+{{- $expected := min $state.running $state.members }}
+{{- if and (gt $ready 0) (lt $ready $expected) (not $state.repairs) (ne (int .Values.forceRevision) .Release.Revision) }}
+{{- fail (print "only " $ready " of " $expected " members are ready, so a restart may stop the cluster. Mend them first, or accept that with --set forceRevision=" .Release.Revision) }}
+{{- end }}

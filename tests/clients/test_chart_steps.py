@@ -1,0 +1,360 @@
+# SPDX-License-Identifier: MIT
+"""test_chart_steps.py -- an operator handles a release roughly, with the real helm and kubectl; see controllers.py.
+
+At every look of the controllers, Operator.check() demands:
+
+- All ready pods serve one store, and a store that was replaced never returns.
+- A store begins only after the operator has asked for it, and each request acts once.
+- A store keeps its last acknowledged write, and the backups of an empty store never delete those of another.
+
+DECREE_TEST_SEEDS=7,8 chooses the random sequences. A seed repeats the choices, but with real timing.
+"""
+import base64
+import itertools
+import json
+import os
+import random
+import shlex
+import subprocess
+import time
+
+import pytest
+
+from controllers import CLAIMS, ApiServer, Town, fetch
+from pods import CHART
+
+SEEDS = [int(seed) for seed in os.environ.get("DECREE_TEST_SEEDS", "1,2").split(",")]
+STEPS = int(os.environ.get("DECREE_TEST_STEPS", "10"))
+VALUES = "backup.enabled=true,backup.keep=1,extraArgs={--heartbeat-ms=50,--election-ms=500,--spin-us=0}"
+WEIGHTS = {"resize": 3, "upgrade": 1, "rollback": 4, "uninstall": 2, "scale": 2, "lose": 4, "recover": 3, "restore": 2,
+           "empty": 1, "back up": 2, "mend": 1}
+NO_REPAIR = "restoreFile=,recoverPod="
+RELEASES = "/api/v1/namespaces/town/secrets"  # helm keeps the last ten revisions there
+RELEASE_0_3 = "29becf36"
+
+
+@pytest.fixture(scope="module")
+def api(tmp_path_factory):
+    server = ApiServer(tmp_path_factory.mktemp("api"))
+    try:
+        server.wait()
+        yield server
+    finally:
+        server.close()
+
+
+@pytest.fixture
+def operator(api, network):
+    town = Town(api, network)
+    yield Operator(town)
+    town.clear()
+
+
+def identity_of(pod):
+    """The third number of the roster; see src/member/roster/roster.h."""
+    numbers, shift = [0], 0
+    for byte in fetch(pod.address, 2380, "/roster") or b"":
+        numbers[-1] |= (byte & 127) << shift
+        shift += 7
+        if byte < 128:
+            numbers, shift = numbers + [0], 0
+    return numbers[2] if len(numbers) > 3 else 0
+
+
+def call(pod, method, **texts):
+    message = {name: base64.b64encode(it.encode()).decode() for name, it in texts.items()}
+    body = fetch(pod.address, 2379, f"/v3/kv/{method}", message)
+    return body and json.loads(body)
+
+
+class Operator:
+    """Each store has one key, with its name and the number of its last write. A restore and a recovery keep the name."""
+
+    def __init__(self, town):
+        self.town, town.on_sync, town.on_job = town, self.check, self.check_job
+        self.permitted = None  # restore or recover
+        self.may_found = False  # from the request until its job ends
+        self.beginnings, self.founders = 0, set()  # the count of foundings, restores and recoveries; the containers that founded
+        self.identities, self.name, self.writes, self.was_restored = [], None, 0, False
+        self.backups, self.numbers = {}, itertools.count(1)  # the name of the store in each file
+        self.revision, self.chart = 0, CHART
+
+    # ---- what must hold ----
+
+    def check_job(self, task, pod):
+        if task == "found":
+            self.may_found = False
+        if "is now the only member" in pod.log() or "Restored '" in pod.log():
+            assert self.permitted == task, f"the job {task} has acted, although nobody has asked for it"
+            self.permitted, self.beginnings = None, self.beginnings + 1
+            self.was_restored |= task == "restore"
+
+    def check_foundings(self):
+        """Replica 0 logs a founding for a restored volume too."""
+        for container in [it for it in self.town.network.containers if it.log.name.endswith("-db-0.log")][-2:]:
+            if container not in self.founders and " founding " in container.text_of_log():
+                self.founders.add(container)
+                if not (self.town.volume("data-db-0") / "data/base.snapshot").exists():
+                    assert self.may_found, "an empty store has begun, although nobody has asked for it"
+                    self.beginnings, self.was_restored = self.beginnings + 1, False
+
+    def check_new_store(self, identity, name):
+        assert identity not in self.identities, "a store that was replaced serves again"
+        self.check_foundings()
+        self.identities.append(identity)
+        assert len(self.identities) <= self.beginnings
+        self.name, self.writes = name or f"store{len(self.identities)}", 0
+        print(f"    {self.name} serves as {identity:x}")
+
+    def check(self):
+        self.check_foundings()
+        pods = {pod: identity for pod in self.town.ready() if (identity := identity_of(pod))}
+        assert len(set(pods.values())) <= 1, f"the Service has two stores: {[(pod.name, it) for pod, it in pods.items()]}"
+        if not pods:
+            return
+        pod, identity = random.choice(list(pods.items()))
+        if not (answer := call(pod, "range", key="store")):
+            return
+        name, writes = base64.b64decode(answer["kvs"][0]["value"]).decode().split() if "kvs" in answer else (None, 0)
+        if self.identities[-1:] != [identity]:
+            self.check_new_store(identity, name)
+        assert int(writes) >= self.writes, f"{pod.name} lacks an acknowledged write"
+        number = next(self.numbers)
+        if call(pod, "put", key="store", value=f"{self.name} {number}"):
+            self.writes = number
+
+    # ---- single steps ----
+
+    def run(self, program, *words):
+        has_succeeded, self.output = self.town.run(program, *words)
+        print(program, *words, "" if has_succeeded else "\n    " + self.output.strip()[:400])
+        return has_succeeded
+
+    def deploy(self, verb, values, request):
+        """A request counts from the start of the command, because a job may act before helm ends."""
+        before = self.permitted, self.may_found
+        self.permitted, self.may_found = request, self.may_found or request == "found"
+        words = ["--reuse-values", "--set", values] if verb == "upgrade" else ["--set", f"{VALUES},{values}"]
+        has_succeeded = self.run("helm", verb, "db", self.chart, *words)
+        revision = max((int(it.rpartition(".v")[2]) for it in self.town.api.names(RELEASES)), default=0)
+        if revision == self.revision:  # the chart has refused
+            self.permitted, self.may_found = before
+        self.revision = revision
+        return has_succeeded
+
+    def install(self, replicas, restored=""):
+        """A first installation asks for an empty store. The claim of the backups shows that it is not the first."""
+        is_first = "db-backups" not in self.town.api.names(CLAIMS)
+        return self.deploy("install", f"replicas={replicas},restoreFile={restored}",
+                           "restore" if restored else "found" if is_first else None)
+
+    def upgrade(self, values="", request=None):
+        return self.deploy("upgrade", f"{NO_REPAIR},forceRevision={self.revision + 1},{values}", request)
+
+    def begin_empty(self):
+        return self.upgrade(f"newStoreRevision={self.revision + 1}", "found")
+
+    def repair(self, task, value):
+        """Returns true if the job has prepared the volume."""
+        beginnings = self.beginnings
+        if self.upgrade(f"{'restoreFile' if task == 'restore' else 'recoverPod'}={value}", task):
+            self.wait_for_jobs()
+        return self.beginnings > beginnings and self.permitted is None
+
+    def rollback(self, revision):
+        has_succeeded = self.run("helm", "rollback", "db", revision)
+        self.revision, self.permitted = self.revision + 1, None
+        self.wait_for_jobs()
+        return has_succeeded
+
+    def uninstall(self):
+        assert self.run("helm", "uninstall", "db")
+        self.revision, self.permitted = 0, None
+
+    def scale(self, count):
+        assert self.run("kubectl", "scale", "statefulset", "db", f"--replicas={count}")
+
+    def take_back_scale(self):
+        """Follows the advice of a refused upgrade, if it has one."""
+        command = self.output.partition("try again: kubectl ")[2].partition("\n")[0]
+        return command and self.run("kubectl", *shlex.split(command))
+
+    def claims(self):
+        return sorted(int(name[8:]) for name in self.town.api.names(CLAIMS) if name.startswith("data-db-"))
+
+    def lose(self, *numbers):
+        print("delete the claims", *numbers)
+        self.town.delete_claims(*(f"data-db-{number}" for number in numbers))
+
+    def back_up(self):
+        """Returns true if a file was saved."""
+        pod = self.town.back_up(f"db-backup-{next(self.numbers)}")
+        files = set(os.listdir(self.town.volume("db-backups")))
+        print("back up:", *sorted(files))
+        for file in self.backups.keys() - files:
+            assert self.backups.pop(file) == self.name or self.was_restored, f"the backup {file} of another store is deleted"
+        self.backups.update(dict.fromkeys(files - self.backups.keys(), self.name))
+        return pod.status() == 0
+
+    # ---- waiting ----
+
+    def wait_for_jobs(self):
+        """A job that founds may wait for ever, and so may one without its claim."""
+        self.town.until(lambda: all("-found-" in pod.name or not pod.container for pod in self.town.jobs.values()), "jobs end")
+
+    def is_whole(self):
+        pods = self.town.ready()
+        return (pods and len(pods) == len(self.town.members) and self.writes > 0 and identity_of(pods[0]) == self.identities[-1]
+                and all(pod.template == self.town.set["spec"]["template"] and pod.metric("decree_voters") == len(pods)
+                        and pod.metric("decree_members_changing") == 0 for pod in pods))
+
+    def wait_until_whole(self):
+        self.town.until(lambda: self.is_whole() and not self.town.jobs, "all pods are ready voters")
+
+    def wait_for_log(self, number, text):
+        self.town.until(lambda: text in self.town.members[number].log(), f"db-{number} logs: {text}")
+
+    def watch(self, seconds):
+        """Lets things happen for a while, or until all is well."""
+        end = time.monotonic() + seconds
+        self.town.until(lambda: self.is_whole() or time.monotonic() > end, "time passes")
+
+    # ---- random sequences ----
+
+    def mend(self):
+        """Brings any release back by the manual: from the store that serves, a survivor, a backup, or from nothing."""
+        replicas = max(self.claims(), default=2) + 1
+        if self.revision == 0:
+            assert self.install(replicas)
+        self.scale(replicas)
+        while not self.upgrade(f"replicas={replicas}") and self.take_back_scale():
+            pass
+        self.watch(3)
+        if self.is_whole():
+            return
+        self.uninstall()
+        assert self.install(replicas)
+        survivor = next((it for it in self.claims() if (self.town.volume(f"data-db-{it}") / "data/members").exists()), None)
+        if survivor is not None and self.repair("recover", f"db-{survivor}"):
+            self.lose(*set(self.claims()) - {survivor})
+            assert self.upgrade()
+        else:
+            assert self.upgrade()
+            self.lose(*self.claims())
+            assert self.repair("restore", max(self.backups)) and self.upgrade() if self.backups else self.begin_empty()
+        self.wait_until_whole()
+
+    def take_random_step(self, choices):
+        """All choices are drawn first, so that the timing changes none of the later ones."""
+        step, = choices.choices(*zip(*WEIGHTS.items()))
+        count, share, pause = choices.choice((1, 1, 2, 3, 3, 5)), choices.random(), choices.choice((0, 1, 2))
+        lost = choices.choice(([0], [0], [1], [2], [0, 1], [1, 2], [3, 4], range(5), range(5)))
+        file = sorted(self.backups)[int(share * len(self.backups))] if self.backups else "missing.db"
+        if step == "lose":
+            self.lose(*lost)
+        elif step == "mend":
+            self.mend()
+        elif self.revision == 0:
+            self.install(count, file if step == "restore" else "")
+        elif step in ("recover", "restore"):
+            self.repair(step, file if step == "restore" else f"db-{int(share * 3)}") or self.take_back_scale()
+            if pause > 0:
+                self.upgrade()
+        elif step == "resize":
+            self.upgrade(f"replicas={count}") or self.take_back_scale()
+        else:
+            {"upgrade": lambda: self.upgrade(f"podAnnotations.turn=x{self.revision}"), "uninstall": self.uninstall,
+             "rollback": lambda: self.rollback(self.revision - int(share * min(self.revision, 9))),
+             "scale": lambda: self.scale(count if pause else 0), "empty": self.begin_empty, "back up": self.back_up}[step]()
+        self.watch(pause)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_random_steps(operator, seed):
+    choices = random.Random(seed)
+    assert operator.install(choices.choice((1, 3, 3)))
+    operator.wait_until_whole()
+    assert operator.back_up()
+    for _ in range(STEPS):
+        operator.take_random_step(choices)
+    operator.mend()
+
+
+def test_story_of_a_recovery_and_rollbacks(operator):
+    assert operator.install(1) and operator.upgrade("replicas=3")
+    operator.wait_until_whole()
+    operator.lose(1, 2)
+    operator.wait_for_log(1, "because 2 lost their data")
+    assert operator.back_up()  # without a quorum
+    assert operator.repair("recover", "db-0") and "delete pvc --ignore-not-found data-db-1 data-db-2" in operator.output
+    assert operator.upgrade()
+    operator.wait_until_whole()
+    assert operator.rollback(3) and operator.rollback(4)
+    operator.wait_until_whole()
+    assert len(operator.identities) == 2
+
+    # The operator recovers a cluster that has its majority, keeps the other claims, and goes back to one replica.
+    assert operator.repair("recover", "db-0") and operator.rollback(1)
+    operator.wait_for_log(0, "no answer from db-1, db-2")
+    assert not operator.upgrade() and "no pod would use data-db-1, data-db-2" in operator.output
+    assert operator.rollback(4)
+    operator.wait_for_log(0, "another store than that of this replica is at db-1, db-2")
+    operator.lose(0)
+    operator.wait_until_whole()
+    assert len(operator.identities) == 2
+
+
+def test_story_of_lost_volumes(operator):
+    assert operator.install(3)
+    operator.wait_until_whole()
+    assert operator.back_up()
+    file, = operator.backups
+    operator.uninstall()
+    operator.lose(0)
+    assert not operator.install(1) and "no pod would use data-db-1, data-db-2" in operator.output
+    operator.lose(1, 2)
+    assert operator.install(1) and "newStoreRevision=2" in operator.output
+    operator.wait_for_log(0, "nobody requests an empty cluster")
+
+    assert operator.begin_empty()
+    operator.wait_until_whole()
+    operator.town.until(lambda: operator.writes > 2 * int(file[10:-3]) + 10, "its revision passes that of the backup")
+    assert operator.back_up() and operator.back_up() and len(operator.backups) == 2
+
+    operator.lose(0)
+    assert operator.rollback(1) and operator.rollback(2)
+    operator.town.until(lambda: not operator.town.jobs, "the job ends without a permit")
+    operator.wait_for_log(0, "nobody requests an empty cluster")
+    assert operator.repair("restore", file) and operator.upgrade()
+    operator.wait_until_whole()
+    assert operator.name == "store1"
+
+
+def test_story_of_a_release_of_0_3_and_kubectl_scale(operator, tmp_path):
+    archive = subprocess.run(["git", "-C", CHART, "archive", RELEASE_0_3, "."], capture_output=True)
+    if archive.returncode != 0:
+        pytest.skip("the chart of 0.3.0 needs git's history")
+    subprocess.run(["tar", "-x", "--one-top-level=released"], input=archive.stdout, cwd=tmp_path, check=True)
+    operator.chart = tmp_path / "released"
+    if "DECREE_RELEASED" in os.environ:  # as in tests/compat/
+        operator.town.images["decree:0.3.0"] = os.environ["DECREE_RELEASED"] + "/0.3.0/decree"
+    assert operator.install(3)
+    operator.wait_until_whole()
+    assert operator.back_up()
+    operator.chart = CHART
+    assert not operator.upgrade("fullnameOverride=other") and "fullnameOverride=db" in operator.output
+    operator.may_found = False
+    for tag in ("0.3.0", ""):
+        assert operator.upgrade(f"image.tag={tag}")
+        operator.wait_until_whole()
+        assert operator.back_up() and len(operator.backups) == 1
+
+    operator.scale(4)
+    operator.wait_for_log(3, "beyond --replicas 3")
+    operator.scale(2)
+    operator.scale(3)
+    operator.wait_until_whole()
+    if not operator.upgrade("replicas=1"):  # Helm 3 has no conflicts
+        assert operator.is_whole() and operator.take_back_scale() and operator.upgrade("replicas=1")
+    operator.wait_until_whole()
+    assert len(operator.town.members) == len(operator.identities) == 1
