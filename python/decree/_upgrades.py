@@ -28,7 +28,7 @@ them is the byte 0xff, the JSON of a Step, a line feed, and data:
 Until the first announcement, a saved state is that of Objects, with the code in a first dict of its own, so release 0.3.0 can
 load it. That dict also has the key "upgraded" if its writer knows of no member of that release. Later the state is ["tuple",2],
 the JSON of a Progress, and the state of Objects, with line feeds between them. Commit ccb9aa75 is the first that writes these
-forms.
+forms, and commit a048c341 the first that writes that key.
 """
 import contextlib
 import dataclasses
