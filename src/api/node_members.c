@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine_machine.h"
 #include "host_carrier.h"
 #include "member_forms.h"
 #include "user_transport.h"
@@ -76,13 +75,12 @@ void node_members_publish(void *context)
         members->options.changed(members->options.context, &list);
 }
 
-static void node_members_note_versions(struct node_members *members, const struct engine *engine)
+static void node_members_note_versions(struct node_members *members)
 {
     memset(members->versions, 0, sizeof(members->versions));
-    for (uint32_t i = 0; i < members->list.count && engine != NULL; i++) {
+    for (uint32_t i = 0; i < members->list.count; i++) {
         members->versions[i].id = members->list.members[i].id;
-        members->versions[i].newest =
-            engine_member_versions(engine, members->versions[i].id).newest;
+        members->versions[i].newest = host_member_version(members->host, members->versions[i].id);
     }
 }
 
@@ -111,7 +109,7 @@ void node_members_turn(struct node_members *members)
     }
     uv_mutex_lock(&members->lock);
     member_list_note_progress(&members->list, members->host);
-    node_members_note_versions(members, host_engine(members->host));
+    node_members_note_versions(members);
     if (members->has_new_checks && host_engine(members->host) != NULL)
         engine_set_checks(host_engine(members->host), &members->checks);
     members->has_new_checks = false;

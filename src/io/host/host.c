@@ -223,6 +223,11 @@ uint32_t host_machine_version(const struct host *host)
     return engine_version(host->engine);
 }
 
+uint32_t host_member_version(const struct host *host, decree_node_id member)
+{
+    return host->engine == NULL ? 0 : engine_member_versions(host->engine, member).newest;
+}
+
 uint64_t host_kept_register_bytes(const struct host *host)
 {
     return host->engine == NULL ? 0 : engine_registers_kept_bytes(host->engine);

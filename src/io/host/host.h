@@ -138,6 +138,9 @@ struct engine *host_engine(struct host *host);
 /* Works like engine_version(). */
 uint32_t host_machine_version(const struct host *host);
 
+/* Returns the newest version of engine_member_versions(). Unlike host_engine(), this asks for no turn. */
+uint32_t host_member_version(const struct host *host, decree_node_id member);
+
 /* Returns the approximate size of all registers. Unlike host_engine(), it causes no further
  * iteration of the loop. */
 uint64_t host_kept_register_bytes(const struct host *host);
