@@ -114,6 +114,26 @@ def test_a_certificate_has_the_rights_that_etcd_gives_it_now(guarded, phase):
     assert guarded.state()["phase"] == phase
 
 
+def test_an_etcd_whose_users_cannot_be_read_is_not_lost(tmp_path):
+    sides = Sides(tmp_path).start(tls=True)
+    try:
+        sides.start_etcd()
+        for line in ("user add root:secret", "user grant-role root root", "user add mover:first", "user grant-role mover root",
+                     "role add staff", "role grant-permission staff read staff/ --prefix", "auth enable"):
+            sides.etcd(*line.split())
+        alice = add_staff(sides, "alice")
+        sides.migrate("--from", sides.url, "--etcd-user", "mover:first")
+        sides.etcd("user", "passwd", "mover", "--new-user-password", "other")
+        with pytest.raises(rpc.Failure):
+            alice.range(b"staff/a")
+        wait_until(lambda: "its users cannot be read" in sides.migrate("--status"), 60, "the relay has a trouble")
+        assert "--without etcd" not in sides.migrate("--status")
+        assert "still reaches etcd" in sides.migrate("--without", "etcd", status=1)
+    finally:
+        sides.stop_etcd()
+        sides.cluster.close()
+
+
 def test_nobody_is_root_once_etcd_has_authentication(tmp_path):
     sides = Sides(tmp_path).start(tls=True)
     try:

@@ -24,6 +24,7 @@
 #define POLL_MS 50u
 #define LINE_MS 1000u
 #define TROUBLE_MS 8000u /* Within this time, a member has found out that etcd does not answer. */
+#define AWAY_MS 3000u    /* An etcd that only elects a leader is back within this time. */
 #define REPLAYED_REVISIONS_MAX 1000000 /* etcd takes about a quarter of an hour for so many. */
 /* The command ends after so long without an answer of decree. */
 #define LOST_MS 120000u
@@ -496,26 +497,32 @@ static int finish(struct run *run)
 
 /* ---- the loss of a side ---- */
 
-/* The mover has many kinds of trouble while etcd serves its clients. Only the relay's probes show that etcd is away. */
-static bool etcd_is_away(const struct run *run)
+/* Returns EXIT_OK once etcd has been away for AWAY_MS without a break. */
+static int check_etcd_is_lost(struct run *run)
 {
-    return run->report->relay_trouble[0] != '\0';
-}
-
-static int serve_without_etcd(struct run *run)
-{
-    uint64_t until_ms = now_ms() + TROUBLE_MS;
-    bool had_all = is_in(run, "none serving returning closed recalling");
+    uint64_t until_ms = now_ms() + TROUBLE_MS, reached_ms = now_ms();
     int status = EXIT_OK;
 
-    while (status == EXIT_OK && !had_all && !run->arguments.is_forced && !etcd_is_away(run)) {
-        if (now_ms() > until_ms)
+    while (status == EXIT_OK) {
+        if (!migrate_etcd_is_away(run->report))
+            reached_ms = now_ms();
+        else if (now_ms() - reached_ms >= AWAY_MS)
+            break;
+        if (reached_ms > until_ms)
             return refuse(
                 run,
                 "decree still reaches etcd; see --cut-over and --cancel, or insist with --force");
         uv_sleep(POLL_MS);
         status = ask_patiently(run, NULL);
     }
+    return status;
+}
+
+static int serve_without_etcd(struct run *run)
+{
+    bool had_all = is_in(run, "none serving returning closed recalling");
+    int status = had_all || run->arguments.is_forced ? EXIT_OK : check_etcd_is_lost(run);
+
     if (status == EXIT_OK)
         status = give_order(run, DECREE__V1__MIGRATION_ORDER__KIND__ABANDON);
     if (status != EXIT_OK)

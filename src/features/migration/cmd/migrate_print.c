@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "message_json.h"
+#include "relay_port.h"
 #include "short_text.h"
 
 static const struct {
@@ -142,6 +143,12 @@ static void print_fence(const Decree__V1__MigrationProgress *progress)
         printf("warning: a new etcd has these addresses, and decree does not fence it\n");
 }
 
+bool migrate_etcd_is_away(const Decree__V1__MigrationReport *report)
+{
+    return report->relay_trouble[0] != '\0' &&
+           strcmp(report->relay_trouble, RELAY_USERS_TROUBLE) != 0;
+}
+
 void migrate_print_status(const Decree__V1__MigrationReport *report)
 {
     const Decree__V1__MigrationProgress *progress = progress_of(report);
@@ -150,7 +157,7 @@ void migrate_print_status(const Decree__V1__MigrationReport *report)
 
     while (at < sizeof(PHASES) / sizeof(PHASES[0]) && strcmp(PHASES[at].phase, report->phase) != 0)
         at++;
-    if (report->relay_trouble[0] != '\0' && strcmp(report->phase, "closed") != 0)
+    if (migrate_etcd_is_away(report) && strcmp(report->phase, "closed") != 0)
         printf("etcd is to serve, but this member of decree reaches no etcd that does.\n");
     else
         migrate_print_line(stdout, "",
@@ -179,7 +186,7 @@ void migrate_print_status(const Decree__V1__MigrationReport *report)
     if (strcmp(report->phase, "serving") == 0 && !report->keeps_history)
         printf(
             "warning: decree has freed the history that etcd lacks, so the way back needs --to\n");
-    if (report->relay_trouble[0] != '\0')
+    if (migrate_etcd_is_away(report))
         printf(
             "Start or mend etcd. If it is lost for good, run `decree migrate --without etcd`.\n");
     else if (at < sizeof(PHASES) / sizeof(PHASES[0]) && PHASES[at].next != NULL &&

@@ -3,6 +3,7 @@
 #ifndef DECREE_CMD_MIGRATE_PRINT_H
 #define DECREE_CMD_MIGRATE_PRINT_H
 
+#include <stdbool.h>
 #include <stdio.h>
 
 #include "migration.pb-c.h"
@@ -15,7 +16,11 @@ void migrate_print_line(FILE *stream, const char *prefix, const char *text);
 /* Describes the leader's work, with its lag or its trouble. line holds MIGRATE_LINE_BYTES. */
 void migrate_describe_progress(const Decree__V1__MigrationReport *report, char *line);
 
-/* Which side serves, and what the operator does next. */
+/* Returns true if the answering member reaches no etcd that serves. The mover has many kinds of trouble while etcd serves its
+ * clients, so only the relay's probes count. */
+bool migrate_etcd_is_away(const Decree__V1__MigrationReport *report);
+
+/* Prints which side serves, and what the operator does next. */
 void migrate_print_status(const Decree__V1__MigrationReport *report);
 void migrate_print_json(const Decree__V1__MigrationReport *report);
 

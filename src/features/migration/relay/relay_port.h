@@ -7,6 +7,10 @@
 #include "grpc_status.h"
 #include "service_feature.h"
 
+/* The only trouble of the relay during which etcd serves. Each other one means that no member of etcd answers its probes. */
+#define RELAY_USERS_TROUBLE \
+    "etcd: its users cannot be read, so the calls of clients with certificates fail"
+
 /* etcd counts calls by the version that their client names. decree names this one for keys, leases and locks, so etcd's metrics
  * show whether it has other clients. */
 #define RELAY_API_VERSION "decree"

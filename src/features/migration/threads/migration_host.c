@@ -110,7 +110,7 @@ static const char *host_trouble(void *context)
 
     if (trouble[0] == '\0' && host->users_failing_since_ms != 0 &&
         uv_now(host->options.loop) - host->users_failing_since_ms >= USERS_FAILING_MS)
-        return "etcd: its users cannot be read, so the calls of clients with certificates fail";
+        return RELAY_USERS_TROUBLE;
     return trouble;
 }
 
