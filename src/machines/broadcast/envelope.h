@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* envelope.h -- a broadcast message as a command of the log: its bytes behind its name.
+/* envelope.h -- encodes a broadcast message as a command of the log. A header before the message
+ * identifies it.
  *
  *    1       0x42: a command for the broadcast machine
  *    varint  origin: the seat of the member that broadcast it, 1 to DECREE_MEMBERS_MAX
@@ -10,8 +11,9 @@
  * A member's id is 32 * epoch + seat (roster.h). A later holder of a seat has a higher epoch, so it
  * follows the earlier one as a restart would.
  *
- * The core has a similar name for every command, but a machine sees only the bytes. The numbers also
- * differ, because the core numbers all proposals of a node, while this sequence counts only broadcasts.
+ * The Paxos core has a similar id for every command, but a machine sees only the bytes. The numbers
+ * also differ, because the core numbers all proposals of a node, while this sequence counts only
+ * broadcasts.
  */
 #ifndef DECREE_BROADCAST_ENVELOPE_H
 #define DECREE_BROADCAST_ENVELOPE_H
@@ -33,10 +35,12 @@ struct envelope {
 /* Returns the id of the member that broadcast the message. */
 decree_node_id envelope_member(const struct envelope *envelope);
 
-/* Writes what goes in front of the message; returns its size. data holds ENVELOPE_BYTES_MAX. */
+/* Writes the header that precedes the message, and returns its size. `data` must have room for
+ * ENVELOPE_BYTES_MAX bytes. */
 uint32_t envelope_write(const struct envelope *envelope, uint8_t *data);
 
-/* Returns false if these bytes are no broadcast. The message is borrowed from them. */
+/* Decodes a command. Returns false if it is not a broadcast. The message points into the
+ * command. */
 bool envelope_read(struct envelope *ret_envelope, const uint8_t *command, uint32_t size);
 
 #endif

@@ -16,7 +16,7 @@
 /* ---- saving ---- */
 
 struct saved {             /* one element of the saved state */
-    decree_node_id origin; /* 0: a message, or the end of a list */
+    decree_node_id origin; /* 0 if the element is a held message, or the end of a list */
     uint64_t incarnation, next;
     uint64_t distance; /* a message's sequence minus `next` */
     struct early_message *held;
@@ -68,7 +68,8 @@ struct holdback_save *holdback_save_new(const struct holdback *holdback)
     for (decree_node_id id = 1; id <= DECREE_MEMBERS_MAX; id++)
         if (holdback->origins[id].incarnation != 0)
             element = list_origin(element, &holdback->origins[id], id);
-    save->count = count; /* the last one is zero: no more origins */
+    /* The last element stays zero, which marks the end of the origins. */
+    save->count = count;
     assert(element == save->elements + count - 1);
     return save;
 }

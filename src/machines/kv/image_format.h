@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* image_format.h -- what writer and loader of images share: sizes, kinds and numbers, as image.h
- * defines them. */
+/* image_format.h -- the constants and helpers that the writer and the loader of images share.
+ * image.h defines the format. */
 #ifndef DECREE_KV_IMAGE_FORMAT_H
 #define DECREE_KV_IMAGE_FORMAT_H
 
@@ -39,7 +39,7 @@ enum image_kind {
 
 enum image_entry { IMAGE_ENTRY_FILE = 1, IMAGE_ENTRY_SLAB };
 
-/* Compilers make one instruction of each. */
+/* These read and write little-endian numbers. Compilers turn each into one instruction. */
 
 static inline uint32_t image_get_u32(const uint8_t *at)
 {
@@ -65,7 +65,7 @@ static inline void image_put_u64(uint8_t *at, uint64_t number)
     image_put_u32(at + 4, (uint32_t)(number >> 32));
 }
 
-/* head and contents may be at different places. */
+/* Returns the checksum of a chunk. Its head and its contents need not be adjacent in memory. */
 static inline uint64_t image_chunk_checksum(const uint8_t *head, const uint8_t *contents,
                                             size_t size, uint64_t seed)
 {

@@ -207,7 +207,8 @@ static enum kv_error perform(struct kv *kv, const struct command *command,
     return KV_MALFORMED;
 }
 
-/* A store that is not its own master still keeps its members, its alarms and the tokens of logins. */
+/* Returns true if only a store that is its own master may apply the command. Any other store still
+ * updates its members, its alarms and the tokens of logins. */
 static bool needs_custody(const struct command *command)
 {
     return command->op != COMMAND_EXTENSION && command->op != COMMAND_MEMBER &&
@@ -266,7 +267,7 @@ void kv_query(struct kv *kv, const uint8_t *data, size_t size, struct kv_result 
     end_command(kv, ret_result);
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 int64_t kv_revision(const struct kv *kv)
 {

@@ -125,8 +125,9 @@ struct kv_op_result {
     /* The op's pairs in kv_result.pairs. These are the previous pairs for a put or a delete_range,
      * and the pairs found for a range. */
     size_t first_pair, pair_count;
-    /* If this is not 0, the pairs are too many for the result. For a range, `more` and `count` are
-     * then unknown too. A kv_reader reads the pairs, with this number as the request's moment. */
+    /* If this is not 0, the pairs were too many to include in the result. For a range, `more` and
+     * `count` are then unknown too. To get the pairs, use a kv_reader, and pass this number as
+     * kv_range_request.moment. */
     uint64_t unread;
 };
 
@@ -138,7 +139,8 @@ struct kv_result {
     uint64_t deleted;            /* the keys that a delete_range or a lease_revoke has deleted */
     const struct kv_pair *pairs; /* previous pairs, if requested; all pairs of a txn's ops */
     size_t pair_count;
-    uint64_t unread; /* of a delete_range, as in kv_op_result */
+    /* For a delete_range: not 0 if the previous pairs are too many; see kv_op_result.unread. */
+    uint64_t unread;
     /* For a txn, this says that all compares hold. For an alarm, it is false if the alarm to disarm
      * is not raised. */
     bool succeeded;
@@ -161,7 +163,7 @@ struct kv_range_result {
     bool more;      /* there are more keys than the limit */
 };
 
-/* Reads a range in slices. All members are for range.c alone. */
+/* The state of a range read that works in slices. Its fields are private to range.c. */
 struct kv_reader {
     const struct kv *kv;
     struct kv_range_request request; /* its bytes are borrowed until the last step */
@@ -170,7 +172,8 @@ struct kv_reader {
     bool is_counted;                 /* `count` covers the whole range. */
     bool has_place;
     uint64_t place; /* the position of a record of the next key */
-    /* The place of the pair that is being visited. The visitor may read this field. */
+    /* The position of the pair that is being visited, for kv_pair_at(). The visitor may read this
+     * field. */
     uint64_t shown;
     uint32_t keys_per_step;
     size_t bytes_per_step;
@@ -187,7 +190,8 @@ struct kv_change {
     bool deleted;
 };
 
-/* Called for each change, oldest first. Returns false to stop. The bytes are valid as above. */
+/* Called for each change, oldest first. Returns false to stop. The bytes are valid until the next
+ * kv_apply() or kv_tidy(). */
 typedef bool kv_visit_change(void *context, const struct kv_change *change);
 
 struct kv_lease {
@@ -195,7 +199,7 @@ struct kv_lease {
     int64_t granted; /* in seconds */
     /* The seconds left at the last checkpoint, or 0 before the first one. */
     int64_t remaining;
-    uint64_t stamp; /* the stamp of its grant, or of its last renewal in the log */
+    uint64_t stamp; /* kv_lease_stamp() at its grant, or at its last renewal in the log */
 };
 
 struct kv_alarm {
@@ -263,7 +267,7 @@ enum kv_error kv_range(const struct kv *kv, const struct kv_range_request *reque
 enum kv_error kv_reader_init(struct kv_reader *reader, const struct kv *kv,
                              const struct kv_range_request *request);
 
-/* Returns true if there is more to do. */
+/* Visits the next slice of pairs. Returns true if there is more to do. */
 bool kv_reader_step(struct kv_reader *reader, kv_visit *visit, void *context);
 
 /* Makes the next steps show the same pairs again, from the first one. The first step must have left
@@ -278,14 +282,15 @@ void kv_reader_know_count(struct kv_reader *reader, uint64_t count);
 void kv_reader_narrow(struct kv_reader *reader, uint32_t keys, size_t bytes);
 
 /* Returns the key at which another reader can continue. Call it right after a step that has left
- * more to do. The bytes are valid as long as a visitor's are. */
+ * more to do. The bytes are valid until the next kv_apply() or kv_tidy(). */
 struct kv_bytes kv_reader_next_key(const struct kv_reader *reader);
 
-/* Call this after the last step. */
+/* Returns the count of keys, and whether the limit cut the range short. Call this after the last
+ * step. */
 struct kv_range_result kv_reader_result(const struct kv_reader *reader);
 
-/* Returns the pair that a reader has shown at this place. The store must be pinned. The bytes are
- * valid as long as a visitor's are. */
+/* Returns the pair at a position that kv_reader.shown has given. The store must be pinned. The
+ * bytes are valid until the next kv_apply() or kv_tidy(). */
 struct kv_pair kv_pair_at(const struct kv *kv, uint64_t place);
 
 /* While the store is pinned, compaction frees no memory, and all records keep their places. That is for
@@ -318,7 +323,8 @@ void kv_tend_files(struct kv *kv);
  * kv_tidy() is done, which waits for all pins. */
 bool kv_is_tidy(const struct kv *kv);
 
-/* After a file could not be written, only a checkpoint tries again until this is called. */
+/* Lets the store write slab files again. After a write has failed, only a checkpoint retries it
+ * until this is called. */
 void kv_retry_files(struct kv *kv);
 
 /* Announces that a watch will read the values that the next puts replace. These puts then ask the
@@ -335,9 +341,9 @@ void kv_changes(const struct kv *kv, int64_t first_revision, int64_t last_revisi
  * thousands or more. Returns 0 if there is no such revision. */
 int64_t kv_next_large(const struct kv *kv, int64_t first_revision, int64_t last_revision);
 
-/* Visits some of the changes of a revision, and sets *place to the next one. It begins at 0, and is valid
- * while the store is pinned. Returns false after the last one. If visit returns false, no other change
- * is visited in this call. */
+/* Visits some of the changes of a revision, and sets *place to the next one. *place begins at 0,
+ * and is valid while the store is pinned. Returns false after the last one. If visit returns false,
+ * no other change is visited in this call. */
 bool kv_changes_some(const struct kv *kv, int64_t revision, uint64_t *place, kv_visit_change *visit,
                      void *context);
 
@@ -356,12 +362,14 @@ enum kv_error kv_hash(const struct kv *kv, int64_t revision, uint64_t *ret_hash)
 struct kv_hasher;
 enum kv_error kv_hasher_new(const struct kv *kv, int64_t revision, struct kv_hasher **ret_hasher);
 
-/* Works for less than a millisecond if values are small. Returns true if there is more to do. */
+/* Hashes the next slice. Works for less than a millisecond if values are small. Returns true if
+ * there is more to do. */
 bool kv_hasher_step(struct kv_hasher *hasher);
-uint64_t kv_hasher_sum(const struct kv_hasher *hasher); /* after the last step */
-void kv_hasher_free(struct kv_hasher *hasher);          /* NULL is fine */
+/* Returns the hash. Call this after the last step. */
+uint64_t kv_hasher_sum(const struct kv_hasher *hasher);
+void kv_hasher_free(struct kv_hasher *hasher); /* NULL is fine */
 
-/* Returns false if the lease does not exist. */
+/* Looks up a lease. Returns false if the lease does not exist. */
 bool kv_lease(const struct kv *kv, int64_t id, struct kv_lease *ret_lease);
 
 /* Returns the number of grants and renewals of leases so far. A lease_expire command carries this
@@ -406,18 +414,19 @@ const char *kv_error_text(enum kv_error error);
 
 /* ---- custody ---- */
 
-/* A store is usually the master of its data, and all of this is zero. An extension (kv_extension.h) can make it the copy of a
- * store elsewhere for a while. */
+/* Says who is the master of a store's data. Usually the store itself is, and all fields are zero.
+ * An extension (kv_extension.h) can make it the copy of another store for a while. */
 struct kv_custody {
     /* The store is not its own master. It refuses the commands of clients, and nothing may end its leases or compact it. */
     bool has_other_master;
     /* The other master answers the calls of clients now, so their tokens may be of any form. */
     bool master_answers;
-    /* Data are on their way between the two, so a delta cannot bring a member up to date. */
+    /* Data are being copied between this store and the other one, so a delta cannot bring a member
+     * up to date. */
     bool is_in_transit;
     /* The owner must replace the store with a new one, before the next command: see kv_extension_pass_on(). */
     bool needs_store;
-    /* Compactions free nothing above the floor, which is a revision. */
+    /* If holds_history is set, compactions free nothing after the revision `floor`. */
     bool holds_history;
     int64_t floor;
     /* The era grows whenever the custody enters another stage. It is 0 if the store has always been its own master. */

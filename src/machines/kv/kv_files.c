@@ -70,7 +70,8 @@ uint64_t kv_files_sample_tombstone_bytes(const struct kv *kv)
     return bytes / count + FILED_TOMBSTONE_BYTES;
 }
 
-/* Each list seals a slab, and has the registers appended to the journal again. So retries would fill memory and disk. */
+/* The check prevents futile checkpoints. Each one seals a slab, and appends the registers to the
+ * journal again, so retries would fill memory and disk. */
 bool kv_files_lag(struct kv *kv)
 {
     struct store *store = &kv->store;

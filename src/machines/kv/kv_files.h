@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_files.h -- what the owner of a store asks about its slab files. A store may have none. Only between commands. */
+/* kv_files.h -- queries about a store's slab files: their size, their damage, and how fast they can
+ * be written.
+ *
+ * They also work for a store without files. Call them only between commands.
+ */
 #ifndef DECREE_KV_KV_FILES_H
 #define DECREE_KV_KV_FILES_H
 
@@ -10,7 +14,7 @@
  * in the folder. */
 uint64_t kv_files_disk_bytes(const struct kv *kv);
 
-/* Estimates how many bytes a checkpoint of a store with these figures writes: the files for its
+/* Estimates how many bytes a checkpoint of a store with these statistics writes: the files for its
  * slabs in memory, and its list. */
 uint64_t kv_files_checkpoint_bytes(const struct kv_stats *stats);
 
@@ -21,17 +25,21 @@ uint64_t kv_files_tombstone_bytes_max(const struct kv_stats *stats);
  * the index. Returns 0 if there are none, or while the index is being built or switched. */
 uint64_t kv_files_sample_tombstone_bytes(const struct kv *kv);
 
-/* Returns true if a new list would fail as the last one has, for lack of its files. The store then tries these again. */
+/* Returns true if the next checkpoint would fail as the last one did, because slab files that it
+ * needs could not be written. The store then retries these files. */
 bool kv_files_lag(struct kv *kv);
 
-/* Returns true if the effect of the command, which is not encoded yet, may depend on a damaged value (kv_mend.h). A test
- * of equality does not, but it would read that value. */
+/* Returns true if the effect of the command, which is not encoded yet, may depend on a damaged
+ * value (kv_mend.h). A comparison for equality needs no true value, but would read the damaged one.
+ * It counts only with counts_equality. */
 bool kv_files_spoil(const struct kv *kv, const struct command *command, bool counts_equality);
 
-/* Does the same for a command from command_decode(). Tests for equality are ignored. */
+/* Works like kv_files_spoil(), for a command from command_decode(). Comparisons for equality are
+ * ignored. */
 bool kv_files_spoil_decoded(const struct kv *kv, const struct command *command);
 
-/* Returns the bytes a second that writes may add; UINT64_MAX unless the disk frees space more slowly than they take it. */
+/* Returns how many bytes a second writes may add. That is UINT64_MAX, unless the disk frees space
+ * more slowly than writes use it up. */
 uint64_t kv_files_write_rate(const struct kv *kv);
 
 #endif

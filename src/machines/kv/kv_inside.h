@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_inside.h -- the inside of struct kv, and the functions that work on it, from the top down.
+/* kv_inside.h -- the fields of struct kv, and the store's internal functions, by the file that has
+ * them.
  *
  *     kv.c                            takes a command apart, and calls the others
  *       kv_auth.c                     judges it by the rights of its caller
@@ -34,9 +35,11 @@ struct kv_scrub {
     uint32_t slab, end; /* the present slab and the end of the pass; equal between two passes */
     uint32_t checked;   /* a job has read the values of the slabs in files before this one */
     struct slab_walk walk;
-    size_t indexed;           /* records of the slab that were found in the index */
-    uint64_t wastes;          /* the store's count of wastes when the scrub began this slab */
-    int64_t summed_compacted; /* all waste is summed if this is one above `compacted` */
+    size_t indexed; /* records of the slab that were found in the index */
+    /* How many records had been marked as waste in the store when the scrub began this slab. */
+    uint64_t wastes;
+    /* The sums of the slabs' waste are up to date if this is `forgotten` + 1. */
+    int64_t summed_compacted;
 };
 
 struct kv_shown { /* what readers see while the store takes a delta (delta.h); all zero otherwise */
@@ -49,7 +52,8 @@ struct kv_shown { /* what readers see while the store takes a delta (delta.h); a
  * more expensive proof. */
 #define KV_NOTES_MAX 16u
 
-struct compaction_note { /* It proves a history beyond a compaction. */
+/* A note lets a backup verify its history across a compaction. */
+struct compaction_note {
     int64_t compacted;
     uint64_t
         removed_sum; /* the store's total, less the sum of the records that the compaction leaves */
@@ -112,13 +116,14 @@ struct kv {
     max_align_t extension[]; /* see kv_extension.h */
 };
 
-/* Returns the position before which a reader finds the present state. */
+/* Returns the position in the store at which the present state ends. Readers ignore later
+ * records. */
 static inline uint64_t kv_moment(const struct kv *kv)
 {
     return kv->shown.end != 0 ? kv->shown.end : store_end(&kv->store);
 }
 
-/* Finds the put that a key has now. */
+/* Finds the position of a key's current put. Returns false if the key is deleted. */
 static inline bool kv_present_put(const struct kv *kv, struct key_index key_index,
                                   uint64_t *ret_position)
 {
@@ -157,7 +162,7 @@ bool kv_lease_key_exists(const struct kv *kv, struct kv_bytes key);
 
 /* ---- kv_alarm.c ---- */
 
-/* Returns false if the alarm to disarm is not raised. */
+/* Raises or disarms an alarm. Returns false if the alarm to disarm is not raised. */
 bool kv_set_alarm(struct kv *kv, const struct command_alarm *alarm);
 
 /* Checks whether the raised alarms allow the command. CORRUPT allows next to nothing, NOSPACE no
@@ -166,7 +171,7 @@ enum kv_error kv_check_alarms(const struct kv *kv, const struct command *command
 
 /* ---- change.c ---- */
 
-/* Writes a put that kv_check_lease() and kv_check_key() allow. The second may return DAMAGED. */
+/* Writes a put. Call kv_check_lease() and kv_check_key() first; the latter may return DAMAGED. */
 void kv_put(struct kv *kv, const struct command_put *put);
 enum kv_error kv_check_lease(const struct kv *kv, const struct command_put *put);
 enum kv_error kv_check_key(const struct kv *kv, const struct command_put *put);
@@ -187,8 +192,8 @@ int64_t kv_revision_within(const struct kv *kv);
 
 /* ---- kv_scrub.c ---- */
 
-/* Call this before a slab is rewritten. Returns false if the copy would give rotten records a new
- * checksum. */
+/* Checks a slab before it is rewritten. Returns false if its records are corrupt, because the copy
+ * would give them a valid checksum. */
 bool kv_may_copy_slab(struct kv *kv, uint32_t number);
 
 struct slabs_check { /* all zero: at the first slab */
@@ -196,25 +201,28 @@ struct slabs_check { /* all zero: at the first slab */
     struct slab_walk walk;
 };
 
-/* Checks the slabs of a pinned store before `end`, as far as the work (scrub.h) goes. Returns false if the store is
- * rotten. */
+/* Checks the sums of a pinned store's slabs before number `end`, until the budget `work` (scrub.h)
+ * is spent. Returns false if the store is corrupt. */
 bool kv_check_slabs(const struct kv *kv, struct slabs_check *check, uint32_t end, uint64_t work);
 
 /* ---- kv_reindex.c ---- */
 
-/* For an incomplete store: does a slice of the work on its index. Returns false if a damaged table must be mended first. */
+/* Does a slice of the work of building an incomplete store's index. Returns false if a damaged
+ * table must be mended first. */
 bool kv_reindex_some(struct kv *kv);
 
-/* Begins that work for a caller that reads the slabs before this one anyway. It adds their records to the result, and closes
- * the last batch (key_merge.h). */
+/* Begins to build the index, for a caller that reads the slabs before first_slab anyway. That
+ * caller adds their records to the returned merge, and closes the last batch (key_merge.h). */
 struct key_merge *kv_reindex_begin(struct kv *kv, uint32_t first_slab);
 
-/* These are for a caller that reads the merge itself. The first returns true if the record is the first of its key. */
+/* A caller that reads the merge itself passes each record to kv_reindex_add(), and then calls
+ * kv_reindex_end(). kv_reindex_add() returns true if the record is the first of its key. */
 struct merged_record;
 bool kv_reindex_add(struct kv *kv, const struct merged_record *record, int64_t lease);
 void kv_reindex_end(struct kv *kv);
 
-/* Gives up the work: when the store is freed, or while its index is still empty. */
+/* Stops building the index. Call this only when the store is freed, or while its index is still
+ * empty. */
 void kv_reindex_release(struct kv *kv);
 
 /* ---- span.c ---- */
@@ -243,19 +251,21 @@ uint64_t kv_delete_lease_keys(struct kv *kv, struct lease *lease);
 
 /* Writes some tombstones. Returns true if more deletions wait for theirs. */
 bool kv_delete_some(struct kv *kv);
-void kv_forget_deletions(struct kv *kv); /* when the store is freed */
+/* Drops the pending deletions, when the store is freed. */
+void kv_forget_deletions(struct kv *kv);
 
 /* Returns the first slab that still lacks tombstones, or UINT32_MAX. */
 uint32_t kv_first_gap(const struct kv *kv);
 
-/* Does a slice of the work until the history is complete up to a revision. Returns true if it is. */
+/* Writes a slice of the pending tombstones up to this revision. Returns true once all of them are
+ * written. */
 bool kv_settle(const struct kv *kv, int64_t revision);
 
 /* Returns true if a deletion before the horizon has deleted this put, but has not written its
  * tombstone yet. The put must be its key's last one before the horizon. */
 bool kv_is_deleted_at(const struct kv *kv, uint64_t position, const struct horizon *horizon);
 
-/* Takes the key from a lease, if there is one that has it. */
+/* Detaches the key from the lease, if that exists and has the key. */
 void kv_leave_lease(struct kv *kv, struct kv_bytes key, int64_t id);
 
 /* ---- range.c ---- */
@@ -279,12 +289,12 @@ static inline struct kv_pair kv_pair_of(const struct record *record)
 
 enum kv_error kv_compact(struct kv *kv, int64_t revision);
 
-/* Gives the sum (slab_sums.h) of the records that the last compaction leaves. Returns false while the sums of the slabs do
- * not yield it. */
+/* Gets the sum (slab_sums.h) of the records that survive the last compaction. Returns false if the
+ * sums of the slabs are not up to date yet. */
 bool kv_sum_kept(const struct kv *kv, uint64_t *ret_sum);
 
-/* Both add a note, in place of the oldest one if need be. The second does so for the last compaction, if
- * kv_sum_kept() allows it. */
+/* Both add a compaction_note, which replaces the oldest one if there is no room.
+ * kv_note_compaction() adds it for the last compaction, if kv_sum_kept() succeeds. */
 void kv_add_note(struct kv *kv, int64_t compacted, uint64_t removed_sum);
 void kv_note_compaction(struct kv *kv);
 

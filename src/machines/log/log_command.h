@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_command.h -- the byte form of what is replicated: an item to be entered in the log.
+/* log_command.h -- encodes and decodes the commands of the ordered log. The main one enters an
+ * item:
  *
  *    1       LOG_MACHINE: for the log
  *    1       1: enter an item
@@ -43,19 +44,19 @@ struct log_command {
     decree_node_id origin;
     uint64_t request_id;
     uint32_t value_count;
-    struct reader values; /* decoded: for log_command_next() */
+    struct reader values; /* after decoding, log_command_next() reads the values from here */
 };
 
 /* Returns the size of a command with these values. A result above LOG_COMMAND_BYTES_MAX means that
  * no such command can exist. value_count must be in its range. */
 size_t log_command_size(const struct log_command *command, const struct decree_log_value *values);
 
-/* Writes it to data, which has room for size == log_command_size() bytes. */
+/* Writes the command to data, which has room for size == log_command_size() bytes. */
 void log_command_encode(const struct log_command *command, const struct decree_log_value *values,
                         uint8_t *data, size_t size);
 
-/* Reads a command from bytes that anybody may have made, values too; false if they are not one.
- * Borrows data. */
+/* Decodes a command from untrusted bytes, and checks its values too. Returns false if they are
+ * malformed. The result borrows data. */
 bool log_command_decode(const uint8_t *data, size_t size, struct log_command *ret_command);
 
 /* Returns the next value of a decoded command, which is borrowed. Call it at most value_count

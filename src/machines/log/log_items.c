@@ -162,7 +162,8 @@ static void log_items_sum_last(struct log_items *items)
     items->sum += items->last_checksum;
 }
 
-/* A pass of the scrub may not have reached the item yet. */
+/* Subtracts the first item from the sum, and also from the scrub's remainder if the scrub has not
+ * reached it yet. */
 static void log_items_unsum_first(struct log_items *items)
 {
     struct log_scrub *scrub = &items->scrub;
@@ -213,7 +214,8 @@ void log_items_drop(struct log_items *items, uint64_t items_max, uint64_t bytes_
     }
 }
 
-/* Returns the number of bytes that it has read. */
+/* Replaces an item's command by its request id and checksum. Returns the number of bytes that it
+ * has read. */
 static size_t sweep_item(struct log_item *item)
 {
     struct log_command command;

@@ -21,9 +21,11 @@ struct log_item {
         const uint8_t *data; /* the command */
         uint64_t request_id; /* replaces the command once the item is swept */
     } u;
-    uint32_t size;   /* the size of the command; once it is swept, its checksum */
-    uint32_t hash;   /* the hash of the request id; 0 without an id */
-    uint32_t back;   /* how many indexes before it the previous item of its bucket is; 0: none */
+    uint32_t size; /* the size of the command; once it is swept, its checksum */
+    uint32_t hash; /* the hash of the request id; 0 without an id */
+    /* The distance in indexes to the previous item in the same hash bucket, or 0 if there is
+     * none. */
+    uint32_t back;
     uint32_t origin; /* 0 without an id */
 };
 
@@ -31,7 +33,8 @@ struct log_block;
 
 struct log_chunk;
 
-struct log_chunks { /* by their last item; the newest is being filled */
+/* A list of chunks, in the order of their last items. The newest is being filled. */
+struct log_chunks {
     struct log_chunk *oldest, *newest;
 };
 
@@ -61,8 +64,8 @@ void log_items_release(struct log_items *items);
 /* Returns the item with this index, which must be from `begin` to `last`. */
 struct log_item *log_items_at(const struct log_items *items, uint64_t index);
 
-/* Adds an item, of which it copies the bytes. Without memory this and the next function add nothing, and
- * return NULL. */
+/* Adds an item, and copies its bytes. Without memory, this function and the next one add nothing
+ * and return NULL. */
 struct log_item *log_items_add(struct log_items *items, const uint8_t *data, size_t size);
 
 /* Adds an item that was dropped and swept before, while there are no others. */

@@ -26,8 +26,8 @@ struct log_save {
     enum save_phase phase;
     struct log_limits limits;
     uint64_t begin, first, last, next;
-    /* This is the sum of the items that are still to come. If it is not 0 at the end, an item has
-     * rotted. */
+    /* This is the sum of the items that are still to come. If it is not 0 at the end, an item is
+     * corrupt. */
     uint64_t unsaved_sum;
 };
 
@@ -50,7 +50,8 @@ struct log_save *log_save_new(const struct ordered_log *log)
 
 uint64_t log_save_lowest(const struct log_save *save)
 {
-    return save->next > save->begin ? save->next - 1 : save->begin; /* it may be half written */
+    /* The item before `next` may be only half written. */
+    return save->next > save->begin ? save->next - 1 : save->begin;
 }
 
 static void save_head(struct log_save *save)
@@ -67,7 +68,7 @@ static void save_head(struct log_save *save)
     state_add(&save->state, &head, NULL, 0);
 }
 
-/* Returns the number of bytes that it has read. */
+/* Adds an item to the saved state. Returns the number of bytes that it has read. */
 static size_t save_item(struct log_save *save, uint64_t index)
 {
     struct writer head = state_head(&save->state);
@@ -84,8 +85,9 @@ static size_t save_item(struct log_save *save, uint64_t index)
     }
     size = 0;
     dropped = ordered_log_remembered(save->log, index);
+    /* Count the command's size as work, because its checksum was computed just now. */
     if (dropped.origin != 0 && index >= ordered_log_readable(save->log))
-        (void)ordered_log_command(save->log, index, &size); /* its checksum was computed just now */
+        (void)ordered_log_command(save->log, index, &size);
     write_varint(&head, dropped.origin);
     if (dropped.origin != 0) {
         write_varint(&head, dropped.request_id);
@@ -254,7 +256,7 @@ static int load_item(struct log_load *load, struct reader *input)
 static int load_element(void *context, struct reader *input)
 {
     struct log_load *load = context;
-    int error = DECREE_CORRUPT; /* bytes after the end */
+    int error = DECREE_CORRUPT; /* the result for bytes after the end */
 
     switch (load->phase) {
     case LOAD_HEAD:

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* ordered_log.c -- items by index, and chains of those whose ids have the same hash.
+/* ordered_log.c -- the ordered log, with a hash table that finds an item by its request id.
  *
  *     buckets: hash of <origin, request id>  ->  newest item  -> back -> ... -> too old: the end
  *
@@ -125,7 +125,7 @@ static bool is_repeated(const struct ordered_log *log, uint64_t index, const uin
     return item->size == size && memcmp(item->u.data, command, size) == 0;
 }
 
-/* Makes the last item findable. */
+/* Adds the newest item's request id to the hash table. */
 static void add_id(struct ordered_log *log, struct log_item *item, decree_node_id origin,
                    uint64_t request_id)
 {
@@ -137,7 +137,7 @@ static void add_id(struct ordered_log *log, struct log_item *item, decree_node_i
         chain(log, log->items.last);
 }
 
-/* Returns false without memory. */
+/* Appends an item to the log. Returns false without memory. */
 static bool enter(struct ordered_log *log, const uint8_t *data, size_t size,
                   const struct log_command *command)
 {

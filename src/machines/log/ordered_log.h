@@ -33,7 +33,7 @@ struct ordered_log_result {
 struct ordered_log_stats {
     uint64_t first, last;  /* the items that are kept; first is last + 1 if there are none */
     uint64_t item_bytes;   /* the size of these items */
-    uint64_t memory_bytes; /* allocated for them */
+    uint64_t memory_bytes; /* the memory that is allocated for the items */
     uint64_t repeated;     /* requests whose item existed */
     uint64_t conflicts;
     uint64_t malformed; /* commands that are no item */
@@ -87,7 +87,7 @@ uint64_t ordered_log_sum(const struct ordered_log *log);
 struct log_remembered {    /* what is left of a dropped item */
     decree_node_id origin; /* 0: it had no request id */
     uint64_t request_id;
-    uint32_t checksum; /* of the command */
+    uint32_t checksum; /* the checksum of the item's command */
 };
 
 /* Returns the lowest index whose request id is remembered, or that of the first item if it is
@@ -101,8 +101,8 @@ struct log_remembered ordered_log_remembered(const struct ordered_log *log, uint
 const uint8_t *ordered_log_command(const struct ordered_log *log, uint64_t index,
                                    uint32_t *ret_size);
 
-/* Makes an empty log continue at the index next. Then the dropped items are added, and then the
- * others. Errors: NOMEM; CORRUPT if the bytes are no item. */
+/* These restore a saved log. First make an empty log continue at the index `next`, then add the
+ * dropped items, and then the kept ones. Errors: NOMEM; CORRUPT if the bytes are not an item. */
 void ordered_log_continue(struct ordered_log *log, uint64_t next, const struct log_limits *limits);
 int ordered_log_restore_dropped(struct ordered_log *log, const struct log_remembered *remembered);
 int ordered_log_restore(struct ordered_log *log, const uint8_t *data, size_t size);

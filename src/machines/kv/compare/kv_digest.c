@@ -25,7 +25,8 @@ static uint64_t digest_bytes(uint64_t digest, struct kv_bytes bytes)
     return digest_number(digest, checksum(bytes.data, bytes.size, 0));
 }
 
-/* Each store has its leases in another order. */
+/* Adds the leases to the digest. Their order must not matter, because it differs from store to
+ * store. */
 static uint64_t digest_leases(uint64_t digest, const struct kv *kv)
 {
     const struct lease *lease;
@@ -110,7 +111,8 @@ uint64_t kv_digest(const struct kv *kv)
     return digest_cluster(digest, kv) | 1;
 }
 
-/* It waits for the sweep, so that the waste of slabs that are copied is never read. */
+/* This waits until compaction has copied the slabs with much waste, so that their waste never has
+ * to be read. */
 bool kv_digest_prepare(struct kv *kv)
 {
     struct kv_scrub *scrub = &kv->scrub;

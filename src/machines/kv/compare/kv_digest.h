@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* kv_digest.h -- shows whether two stores are equal, and whether a store is still as it was written.
  *
- *     kv_digest.c   the digest, from the sums of the slabs (slab_sums.h) and from all that is no record
- *     kv_scrub.c    holds the slabs against their sums, and the index against the slabs
+ *     kv_digest.c   the digest, from the sums of the slabs (slab_sums.h) and from the rest of the state
+ *     kv_scrub.c    checks the slabs against their sums, and the index against the slabs
  *
- * Rot does not change the digest of the records, because their sums are older than the rot.
+ * Corrupted records do not change the digest, because their sums were computed before the
+ * corruption.
  */
 #ifndef DECREE_KV_DIGEST_H
 #define DECREE_KV_DIGEST_H
@@ -16,16 +17,17 @@
  * or of the bytes of a record. */
 #define KV_DIGEST_KIND 2u
 
-/* The digest is equal for stores that have applied the same commands, also after an image or a snapshot. Reads no
- * record. Returns 0 while a compaction or a large deletion has work left for kv_tidy() or kv_digest_prepare(). */
+/* Returns a digest of the state. It is equal for stores that have applied the same commands, also
+ * after an image or a snapshot. No record is read. Returns 0 while a compaction or a large deletion
+ * has work left for kv_tidy() or kv_digest_prepare(). */
 uint64_t kv_digest(const struct kv *kv);
 
 /* Does a slice of the work that a compaction leaves for the digest, after kv_tidy(). Returns true if there is
  * more to do. */
 bool kv_digest_prepare(struct kv *kv);
 
-/* Continues the scrub, between two commands. It also reports rot that a compaction or the writer of
- * an image has met. */
+/* Continues the scrub, between two commands. It also reports corruption that a compaction or the
+ * writer of an image has met. */
 struct scrub_slice kv_scrub(struct kv *kv, uint64_t work);
 
 #endif

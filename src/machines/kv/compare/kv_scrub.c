@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_scrub.c -- see kv_digest.h.
+/* kv_scrub.c -- the background check of a store's slabs and index; see kv_digest.h.
  *
  * A pass visits the slabs that the store had at its beginning, and pins nothing. Each record must be in the index,
  * under its key and as a put or a tombstone, or it must be waste. So the scrub counts the records that it finds
@@ -94,7 +94,8 @@ static void scrub_end_slab(struct kv *kv)
     scrub->walk = (struct slab_walk){.offset = 0};
 }
 
-/* The slab may have moved to its file during the walk. */
+/* Checks the next record of a slab in a file, and returns the work done. The slab may have moved
+ * there during the walk. */
 static uint64_t scrub_filed_record(struct kv *kv, const struct slab *slab)
 {
     struct kv_scrub *scrub = &kv->scrub;
@@ -131,7 +132,8 @@ static uint64_t scrub_record(struct kv *kv)
     return work;
 }
 
-/* Returns false while the next slab waits for its job. */
+/* Returns true if the scrub may read the next slab. For a slab in a file, it first starts a job
+ * that checks the values. */
 static bool scrub_is_checked(struct kv *kv, uint64_t work)
 {
     struct kv_scrub *scrub = &kv->scrub;

@@ -9,7 +9,8 @@
  * after the receiver's revision. If a compaction has passed that revision, the tombstones that tell of deletions may be
  * gone. The delta then also lists the older records that remain, with about one byte for each.
  *
- * THE TAKER works in three steps, and readers see the old state until the end of the last one.
+ * THE TAKER, which applies a delta at the receiver, works in three steps, and readers see the old
+ * state until the end of the last one.
  *
  *     add      appends the records behind the store's own, where no index leads to them. Each key whose last record is
  *              not in the list gets a tombstone before them. All these have the next main revision and sub 0. That revision
@@ -49,10 +50,11 @@ bool delta_base_of(const struct kv *kv, struct delta_base *ret_base);
 
 /* ---- writing ---- */
 
-/* Returns true if a delta leads from the base, which may be any numbers, to this store. */
+/* Returns true if this store can write a delta for a receiver at this base. The base is
+ * untrusted. */
 bool delta_can_write(const struct kv *kv, const struct delta_base *base);
 
-/* These functions work like those of image.h. */
+/* These functions work like image_writer_new() and its companions in image.h. */
 struct delta_writer;
 struct delta_writer *delta_writer_new(const struct kv *kv, const struct delta_base *base);
 void delta_writer_free(struct delta_writer *writer); /* NULL is fine */
@@ -64,14 +66,16 @@ uint64_t delta_bytes(const struct kv *kv, int64_t revision);
 
 /* ---- taking ---- */
 
-/* The store must get no command until the taker is freed. Returns NULL when out of memory. */
+/* Creates the taker, which applies a delta to the store. The store must get no command until the
+ * taker is freed. Returns NULL when out of memory. */
 struct delta_taker;
 struct delta_taker *delta_taker_new(struct kv *kv);
 
 /* NULL is fine. If the switch has begun and is not done, it is completed first. */
 void delta_taker_free(struct delta_taker *taker);
 
-/* Takes the next bytes, which may be anything, or does a slice of work for earlier ones. Returns how many it took. */
+/* Takes the next untrusted bytes of the delta, or does a slice of work for earlier ones. Returns
+ * how many bytes it took. */
 size_t delta_taker_add(struct delta_taker *taker, const uint8_t *data, size_t size);
 
 /* Call the first function after the last byte, and the second after a check without a fault. Each

@@ -36,15 +36,17 @@ struct delta_walk {
     struct record record; /* as from store_read_head() */
 };
 
-/* Returns false, and stays, if the next record is later than the revision, or there is none. */
+/* Moves to the next record. Returns false, without moving, if there is none or it is later than the
+ * revision. */
 bool delta_walk_next(struct delta_walk *walk, const struct kv *kv, int64_t revision);
 
 /* ---- delta_sum.c ---- */
 
 struct delta_sum {
     int64_t revision, compacted;
-    int64_t
-        untrimmed; /* the index may have records that those from this revision on have replaced */
+    /* From this revision on, records may have replaced older ones that are still in the
+     * index. */
+    int64_t untrimmed;
     uint64_t end;
     uint32_t slab;
     bool walks;
@@ -56,7 +58,7 @@ struct delta_sum {
  * must stay pinned. */
 void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacted);
 
-/* Returns true if there is more to do. */
+/* Adds a slice of the records to the sum. Returns true if there is more to do. */
 bool delta_sum_some(struct delta_sum *sum, const struct kv *kv);
 
 /* ---- delta_switch.c ---- */
@@ -68,7 +70,7 @@ struct delta_switch {
     bool has_begun;
 };
 
-/* Returns true if there is more to do. */
+/* Does a slice of the switch to the new state. Returns true if there is more to do. */
 bool delta_switch_some(struct delta_switch *state, struct kv *kv);
 
 #endif

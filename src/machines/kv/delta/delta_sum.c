@@ -33,8 +33,9 @@ void delta_sum_init(struct delta_sum *sum, const struct kv *kv, int64_t compacte
         sum->untrimmed = compacted + 1;
 }
 
-/* The last slab may have grown since the sum began, so its later records are subtracted. No answer
- * depends on when waste is summed, so a reader may do it. */
+/* Adds up the sums of the slabs, less their waste. The last slab may have grown meanwhile, so its
+ * later records are subtracted. No answer depends on when waste is summed, so a reader may do it.
+ */
 static bool delta_sum_slabs(struct delta_sum *sum, const struct kv *kv)
 {
     struct delta_walk later = {.next = sum->end};

@@ -22,8 +22,8 @@ static bool leases_share_keys(const struct lease *lease, const struct lease *oth
     return other != NULL && lease->keys.blocks != NULL && lease->keys.blocks == other->keys.blocks;
 }
 
-/* Both stores share one heap, so `kv` can count the memory of the new leases, users and members as
- * its own. */
+/* Begins the switch. Both stores share one heap, so `kv` can count the memory of the new leases,
+ * users and members as its own. */
 static void switch_begin(struct kv *kv, struct kv *rest)
 {
     size_t empty_bytes = sizeof(*rest) + kv_extension_state_bytes();

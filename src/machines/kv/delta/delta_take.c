@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* delta_take.c -- the taker of delta.h: from bytes to whole chunks, and from these to records behind the store's own. */
+/* delta_take.c -- receives a delta (delta.h). It assembles the bytes into chunks, and appends their
+ * records to the store. */
 #include "byte_buffer.h"
 #include "delta_inside.h"
 #include "snapshot_format.h"
@@ -10,7 +11,7 @@
 
 enum taker_phase {
     TAKER_READS_REST = 1,
-    TAKER_SUMS, /* its own records */
+    TAKER_SUMS, /* sums the store's own records */
     TAKER_READS_KEPT,
     TAKER_READS_RECORDS,
     TAKER_HAS_END,
@@ -28,11 +29,13 @@ struct delta_taker {
     struct reader contents;   /* the part of a complete chunk that is not taken yet */
     enum delta_kind kind;     /* that chunk's kind; 0 while it is incomplete */
 
-    struct delta_sum sum; /* of the store's own records that remain */
+    struct delta_sum sum; /* the sum of the store's own records that remain */
     struct delta_walk walk;
     struct delta_run run; /* if its count is 0, the next run is needed */
-    struct revision last; /* of the last run, and then of the last record */
-    uint32_t first_slab;  /* the first slab of the new records */
+    /* The last revision of the previous run; in the phase of records, that of the previous
+     * record. */
+    struct revision last;
+    uint32_t first_slab; /* the first slab of the new records */
     uint64_t tombstones_sum;
 };
 
@@ -120,7 +123,8 @@ static void taker_end_rest(struct delta_taker *taker)
     taker->phase = TAKER_SUMS;
 }
 
-/* The sum has waited for the tombstones of large deletions, so nothing else is added to the store from now on. */
+/* Seals the store and hides all later records from readers. Summing has waited for the tombstones
+ * of large deletions, so only the taker adds records from now on. */
 static void taker_begin_adding(struct delta_taker *taker)
 {
     struct kv *kv = taker->kv;
@@ -159,7 +163,9 @@ static void taker_read_run(struct delta_taker *taker)
         taker->fault = NO_SENSE;
 }
 
-/* The writer has compacted this record. If its compaction is at the very next revision, it sends all tombstones. */
+/* Drops a record that the sender has compacted. If it is a key's current put, the key gets a
+ * tombstone. But if the sender's compaction is at the very next revision, the sender supplies all
+ * tombstones. */
 static void taker_drop_record(struct delta_taker *taker)
 {
     struct kv *kv = taker->kv;
@@ -183,8 +189,9 @@ static bool run_has(const struct delta_run *run, struct revision revision)
            (run->rises_in_sub ? revision.main == run->first.main : revision.sub == run->first.sub);
 }
 
-/* Compares the store's records with the runs. After the list, all that are left are dropped.
- * Returns false if it needs the next chunk, or has reached the last record. */
+/* Compares the store's records with the list of those that the sender has kept. When the list has
+ * ended, all remaining records are dropped. Returns false if it needs the next chunk, or has
+ * reached the last record. */
 static bool taker_walk_some(struct delta_taker *taker, bool has_list_ended)
 {
     struct delta_walk *walk = &taker->walk;
@@ -253,14 +260,16 @@ static void taker_work_on_list(struct delta_taker *taker)
         if (!taker_walk_some(taker, false))
             taker->kind = 0;
     } else if (!taker_has_list(taker) || !taker_walk_some(taker, true)) {
-        store_seal(&taker->kv->store); /* the slabs of the tombstones die as a whole */
+        /* The tombstones get slabs of their own, which can be freed as a whole. */
+        store_seal(&taker->kv->store);
         taker->tombstones_sum = taker_added_sum(taker);
         taker->last = (struct revision){taker->kv->revision, INT64_MAX};
         taker->phase = TAKER_READS_RECORDS;
     }
 }
 
-/* Does a slice for the complete chunk: first what ends the kinds before it. */
+/* Does a slice of work for a complete chunk. If the chunk begins a new phase, the earlier phases
+ * are finished first. */
 static void taker_work(struct delta_taker *taker)
 {
     enum delta_kind kind = taker->kind;
@@ -288,7 +297,8 @@ static void taker_work(struct delta_taker *taker)
     kv_move_slab(taker->kv);
 }
 
-/* Returns how many bytes it took. Memory is asked for only as bytes come. */
+/* Adds bytes to the current chunk, and returns how many it took. The buffer grows only as bytes
+ * arrive. */
 static size_t taker_gather(struct delta_taker *taker, const uint8_t *data, size_t size)
 {
     struct byte_buffer *chunk = &taker->chunk;

@@ -88,7 +88,7 @@ void delta_writer_free(struct delta_writer *writer)
 
 /* ---- chunks ---- */
 
-/* Returns NULL when out of memory. */
+/* Reserves `size` more bytes in the chunk. Returns NULL when out of memory. */
 static uint8_t *chunk_room(struct delta_writer *writer, size_t size)
 {
     static const uint8_t head[DELTA_HEAD_BYTES];
@@ -191,7 +191,7 @@ static bool write_kept(struct delta_writer *writer)
     return has_more;
 }
 
-/* A damaged value ends the delta. */
+/* Appends the walk's record to the chunk. The delta fails if the value is damaged. */
 static void write_record(struct delta_writer *writer)
 {
     struct record *record = &writer->walk.record;

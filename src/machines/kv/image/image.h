@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* image.h -- the whole store as a run of bytes that is quick to write beside a running store, and
- * quick to load.
+/* image.h -- the format in which a member saves its whole store. It is quick to write while the
+ * store is in use, and quick to load.
  *
  *     writer:  new -> read ... read, until it is done -> free
  *     loader:  new -> add ... add -> finish -> a kv
@@ -104,22 +104,24 @@ struct image_writer;
  * leases, which takes some 30 ns for each. Returns NULL when out of memory. */
 struct image_writer *image_writer_new(const struct kv *kv);
 
-/* Does the same for a store that has damaged values; see DAMAGE. Also returns NULL if a table is
- * damaged. */
+/* Works like image_writer_new(), for a store that has damaged values; see DAMAGE above. Also
+ * returns NULL if a table is damaged. */
 struct image_writer *image_writer_new_with_damage(const struct kv *kv);
 
-/* Makes a writer for a list of slab files. The newest slab is full from now on. The writer returns
- * nothing until all slabs before are in durable files, which kv_tidy() brings about, and fails if
- * one cannot be written. */
+/* Makes a writer for a list of slab files, and seals the newest slab. The writer returns no bytes
+ * until kv_tidy() has moved all slabs up to that one into durable files. It fails if a file cannot
+ * be written. */
 struct image_writer *image_writer_new_list(struct kv *kv);
 
-/* Returns false for a store without a folder, and for a small one without files: its image is quicker. */
+/* Returns true if a checkpoint should save a list of slab files. It is false for a store without a
+ * folder, and for a small one without files, whose full image is quicker. */
 bool image_should_be_list(const struct kv *kv);
 
 void image_writer_free(struct image_writer *writer); /* NULL is fine */
 
-/* Writes the next bytes, up to size. A call works for half a millisecond at most, so fewer bytes, or
- * none, are no sign of the end. Returns false when out of memory, or if the store is rotten (kv_digest.h). */
+/* Writes the next bytes, up to size. A call works for half a millisecond at most, so fewer bytes,
+ * or none, are no sign of the end. Returns false when out of memory, or if the store is corrupt
+ * (kv_digest.h). */
 bool image_writer_read(struct image_writer *writer, uint8_t *data, size_t size, size_t *ret_size);
 
 /* Returns true if all bytes have been read. */
@@ -142,13 +144,12 @@ void image_loader_replace(struct image_loader *loader, struct kv *const *present
  * caller to free with kv_free_some(), and for nothing else. The result may be NULL. */
 struct kv *image_loader_abandon(struct image_loader *loader);
 
-/* Takes the next bytes, which may be anything, in portions of any size; 64 KiB take less than half a
- * millisecond, unless the loader has to wait for the disk. After an error nothing more
- * is taken. */
+/* Takes the next bytes, which are untrusted, in portions of any size; 64 KiB take less than half a
+ * millisecond, unless the loader has to wait for the disk. After an error nothing more is taken. */
 enum snapshot_error image_loader_add(struct image_loader *loader, const uint8_t *data, size_t size);
 
-/* To be called when all bytes have come. Writes *ret_kv only on success. For a list it reads all tables, and the store is
- * incomplete if one is damaged (kv_mend.h). */
+/* Completes the store, after the last bytes. Writes *ret_kv only on success. For a list it reads
+ * all tables, and the store is incomplete if one is damaged (kv_mend.h). */
 enum snapshot_error image_loader_finish(struct image_loader *loader, struct kv **ret_kv);
 
 /* After an error, this returns what is wrong, and the offset of the header or chunk where it was

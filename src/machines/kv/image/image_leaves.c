@@ -47,7 +47,7 @@ static void walk_begin(const struct image_leaves *leaves, const struct image_wal
     (void)index_seek(&leaves->kv->index, key, ret_cursor);
 }
 
-/* The walk goes on at the cursor. */
+/* Saves the cursor's place, so that the walk can continue there in the next call. */
 static void walk_pause(const struct image_leaves *leaves, struct image_walk *walk,
                        struct index_cursor *cursor)
 {
@@ -78,8 +78,8 @@ static uint32_t count_old(const struct image_slabs *slabs, const uint64_t *marks
     return low;
 }
 
-/* A compaction can have discarded records only of keys that have several revisions or a
- * tombstone. */
+/* Returns how many of the key's records are compacted but still in the index. Only a key with
+ * several revisions or a tombstone can have any. */
 static uint32_t count_obsolete(const struct image_leaves *leaves, struct key_index key_index)
 {
     if (leaves->is_trimmed || (key_index.word & (KEY_INDEX_LIST | KEY_INDEX_DELETED)) == 0)
@@ -106,8 +106,8 @@ static struct image_marks find_marks(const struct image_leaves *leaves,
 
 /* ---- the survey ---- */
 
-/* Returns the number of revisions left out. After the budget, the rest of the key follows in the
- * next call. */
+/* Leaves the key's compacted revisions out of the image, and returns their number. If they exceed
+ * the budget, the next call continues with the same key. */
 static uint32_t leave_out_obsolete(struct image_leaves *leaves, const struct key_index *key_index,
                                    uint32_t budget, struct image_out *out)
 {
@@ -148,12 +148,12 @@ bool image_leaves_survey(struct image_leaves *leaves, struct image_out *out)
 
 struct image_leaf { /* what the image has of a leaf, or of a part of it */
     unsigned count;
-    uint32_t revisions; /* of keys with several */
+    uint32_t revisions; /* the revisions of those keys that have several */
     uint32_t hints[LEAF_KEYS_MAX];
     struct image_marks marks[LEAF_KEYS_MAX];
 };
 
-/* Takes keys from the cursor on, which moves past them. */
+/* Collects the keys for one leaf of the image, and moves the cursor past them. */
 static void take_keys(const struct image_leaves *leaves, struct index_cursor *cursor,
                       struct image_leaf *ret_leaf)
 {
@@ -250,8 +250,8 @@ static void write_long(struct image_leaves *leaves, struct index_cursor *cursor,
     leaves->is_amid_leaf = cursor->at < cursor->leaf->count;
 }
 
-/* Keys that were written before may have come from the same leaf. Then its separator is not above
- * them, but the first key itself is. */
+/* Returns the separator for the next leaf of the image. If earlier keys came from the same leaf of
+ * the index, that leaf's separator is not above them, so the first key itself is used. */
 static struct kv_bytes find_separator(const struct image_leaves *leaves,
                                       const struct index_cursor *cursor,
                                       const struct image_leaf *leaf)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* image_leaves.h -- the index of an image: leaf after leaf in the order of keys, as it was when the
- * image began. */
+/* image_leaves.h -- writes the index into an image, leaf by leaf in the order of keys, as it was
+ * when the image began. */
 #ifndef DECREE_KV_IMAGE_LEAVES_H
 #define DECREE_KV_IMAGE_LEAVES_H
 
@@ -10,7 +10,7 @@
 /* The place at which a walk over the index continues in the next call. No key leaves the index of a
  * pinned store, so the oldest record of a key finds that key again. */
 struct image_walk {
-    uint64_t next; /* the position of this record */
+    uint64_t next; /* the position of the next key's oldest record */
     bool has_begun, is_over;
 };
 
@@ -18,7 +18,8 @@ struct image_leaves {
     const struct kv *kv;
     struct image_slabs *slabs;
     int64_t compacted; /* the compacted revision when the image began */
-    bool is_trimmed;   /* At that time, the index had no record that compaction had given up. */
+    /* When the image began, the index had no compacted records. */
+    bool is_trimmed;
     struct image_walk survey, walk;
     uint32_t done; /* If is_long is set, this many revisions of the key at walk.next are written. */
     bool is_long;  /* That key has so many revisions that it gets its own leaf. */
@@ -28,8 +29,8 @@ struct image_leaves {
 
 void image_leaves_init(struct image_leaves *leaves, const struct kv *kv, struct image_slabs *slabs);
 
-/* Finds records that compaction has given up and not yet removed, and has slabs leave them out. Does
- * a piece of the work. Returns true if there is more. */
+/* Does a slice of the survey. It finds records that are compacted but not yet removed, so that the
+ * image leaves them out. Returns true if there is more to do. */
 bool image_leaves_survey(struct image_leaves *leaves, struct image_out *out);
 
 /* Writes a chunk, after all slabs are written. Returns true if there is more to do. */

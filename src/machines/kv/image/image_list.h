@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* image_list.h -- the entries of a list (image.h): the slabs that the store had when it began, and their files.
+/* image_list.h -- writes the entries of a list (image.h), which name the store's slabs and their
+ * files.
  *
  * The store is pinned, so no record dies meanwhile. A slab may still move to another file, before or after its entry. Either
  * file has its records, and stays for as long as the list needs it (slab_folder.h).
@@ -19,10 +20,12 @@ struct image_list {
     int64_t trimmed;
 };
 
-/* The store must be pinned, and must have a folder. */
+/* Begins a list of the slabs that the store has now. The store must be pinned, and must have a
+ * folder. */
 void image_list_init(struct image_list *list, struct kv *kv);
 
-/* Call these three in this order. Each does a piece of work, and returns true if there is more. */
+/* Call the next three functions in this order, each until it returns false. Each call does a slice
+ * of work. */
 bool image_list_await(struct image_list *list, struct image_out *out);
 bool image_list_write(struct image_list *list, struct image_out *out);
 bool image_list_end(struct image_list *list, struct image_out *out);

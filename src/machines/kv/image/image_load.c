@@ -17,7 +17,7 @@
 
 struct image_loader {
     struct snapshot_loader *rest;
-    struct kv *kv; /* NULL until the rest is complete, and after the end */
+    struct kv *kv; /* NULL until all chunks of kind IMAGE_REST have come, and after the end */
     struct image_records records;
     struct image_index index;
     struct image_files files;
@@ -30,7 +30,7 @@ struct image_loader {
     uint8_t head[IMAGE_HEADER_BYTES];
     size_t head_size;    /* the bytes of the head that have come */
     size_t size, filled; /* the size of the contents, and how much has come */
-    uint8_t *contents;   /* unless they are records */
+    uint8_t *contents;   /* the buffer for the contents; records go straight to their slab */
     size_t capacity;
     enum image_kind kind; /* the kind of this chunk, or of the previous one */
     uint64_t checksum;    /* the checksum of the previous chunk */
@@ -99,7 +99,7 @@ static enum snapshot_error add_rest(struct image_loader *loader)
                : fail(loader, error, snapshot_loader_reason(loader->rest, &offset));
 }
 
-/* The first chunk after the rest has come: then the new store has all but records. */
+/* Makes the new store from the chunks of kind IMAGE_REST, which hold everything but the records. */
 static enum snapshot_error end_rest(struct image_loader *loader)
 {
     enum snapshot_error error = snapshot_loader_finish(loader->rest, &loader->kv);
@@ -202,7 +202,8 @@ static enum snapshot_error read_header(struct image_loader *loader)
     return SNAPSHOT_OK;
 }
 
-/* Kinds come in their order, except that the next slab follows the records of the last. */
+/* Returns true if a chunk of this kind may come next. Kinds come in their order, except that the
+ * next slab follows the records of the previous one. */
 static bool can_follow(const struct image_loader *loader, unsigned kind)
 {
     if (kind == IMAGE_EXTENSION)
@@ -231,7 +232,8 @@ static enum snapshot_error read_chunk_head(struct image_loader *loader)
     return SNAPSHOT_OK;
 }
 
-/* Returns the number of bytes taken. */
+/* Collects the bytes of the header or of a chunk's head, and parses it once it is complete. Returns
+ * the number of bytes taken. */
 static size_t add_to_head(struct image_loader *loader, const uint8_t *data, size_t size)
 {
     size_t wanted = loader->has_header ? IMAGE_CHUNK_HEAD_BYTES : IMAGE_HEADER_BYTES;

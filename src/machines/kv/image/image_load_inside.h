@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* image_load_inside.h -- the loader's state, and what its files have for each other. Only they
- * include it.
+/* image_load_inside.h -- the state and the functions that the files of the image loader share. Only
+ * they include it.
  *
- *     image_load.c             from bytes in any portions to whole chunks
- *       image_load_list.c      of a list: files, and the slabs in them
+ *     image_load.c             assembles the bytes into chunks
+ *       image_load_list.c      the files and slabs that a list names
  *       image_load_leaves.c    the index, from left to right
  *         image_load_records.c slabs, and what of their records the index needs
  *           image_load_damage.c  values that the writer has not checked
  *
- * Functions that return a text say what is wrong with the image; NULL: nothing.
+ * A function that returns a text returns what is wrong with the image, or NULL on success.
  */
 #ifndef DECREE_KV_IMAGE_LOAD_INSIDE_H
 #define DECREE_KV_IMAGE_LOAD_INSIDE_H
@@ -28,14 +28,14 @@ struct image_damage {          /* see DAMAGE in image.h */
     bool is_allowed;           /* The version of the image allows damaged values. */
     struct kv *const *present; /* may be NULL */
     struct byte_buffer sums;   /* the entries for the slab that is being filled */
-    struct lost_value *lost;   /* in that slab */
+    struct lost_value *lost;   /* the damaged values in the slab that is being filled */
     size_t lost_count, lost_capacity;
 };
 
 struct image_records {
     struct image_damage damage;
     struct kv *kv;
-    uint8_t *bytes; /* of the slab that is being filled; NULL: none is */
+    uint8_t *bytes; /* the slab that is being filled, or NULL */
     uint32_t size, filled;
     uint32_t read, count; /* bytes and records that were checked */
     int64_t first_revision;
@@ -59,12 +59,15 @@ struct image_index {
     uint64_t key_count;
 };
 
-struct image_files { /* of a list */
+/* The slab files that a list names. */
+struct image_files {
     struct kv *kv;
     struct slab_file **all;
     size_t count, capacity;
     struct revision last;
-    bool no_memory; /* or another error that is no damage; see slab_folder_claim() */
+    /* Loading failed for lack of memory, or for another reason than damage; see
+     * slab_folder_claim(). */
+    bool no_memory;
 };
 
 /* ---- image_load_list.c ---- */

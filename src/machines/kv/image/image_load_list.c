@@ -88,7 +88,8 @@ static const char *add_slab(struct image_files *files, struct reader *reader)
         slab->wasted_summed = ++slab->wasted_count;
     }
     slab->sum = sum;
-    slab->waste = slab->used; /* until its table is read */
+    /* The whole slab counts as waste until its table is read. */
+    slab->waste = slab->used;
     store->record_count += layout.count - slab->wasted_count;
     return slab->wasted_count == dead_count ? NULL : NO_SENSE;
 }
@@ -111,8 +112,9 @@ const char *image_files_add(struct image_files *files, const uint8_t *data, size
 
 /* ---- tables ---- */
 
-/* The sum shows that these are the records of the list, and not those of some other file. The tombstones that a
- * delta makes up share one revision (delta.h). The merge gets the records while no table has been damaged. */
+/* Checks a slab's table, and passes its records to the merge unless some table was damaged. The sum
+ * shows that these are the records that the list means, and not those of another file. Revisions
+ * may repeat, because the tombstones that a delta adds share one (delta.h). */
 static void check_table(struct store *store, struct slab *slab, struct key_merge *merge)
 {
     struct filed_slab *filed = slab->filed;
@@ -150,7 +152,8 @@ static void check_table(struct store *store, struct slab *slab, struct key_merge
     filed->live_bytes = file_bytes;
 }
 
-/* A crash may have come before the holes were made. */
+/* Checks the file's header, and notes dead space that is still allocated. A crash may have come
+ * before its holes were punched. */
 static void check_file(struct slab_folder *folder, struct slab_file *file)
 {
     int error = slab_check_header((struct slab_origin){&folder->disk, file->number}, file->mapped);

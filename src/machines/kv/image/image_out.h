@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* image_out.h -- the chunk of an image that is being written, and how long the present call has
- * worked. */
+/* image_out.h -- the output buffer of an image's writer. It holds one chunk, and counts the work of
+ * the present call. */
 #ifndef DECREE_KV_IMAGE_OUT_H
 #define DECREE_KV_IMAGE_OUT_H
 
@@ -22,7 +22,7 @@ struct image_out {
     bool failed; /* out of memory */
 };
 
-/* Begins with the header. */
+/* Initializes the buffer, and puts the image's header into it. */
 void image_out_init(struct image_out *out, uint32_t version);
 void image_out_release(struct image_out *out);
 

@@ -104,7 +104,8 @@ static bool is_lacking(const struct image_slabs *slabs, uint32_t offset)
     return (slabs->lacking[offset / (64 * UNIT_BYTES)] >> (offset / UNIT_BYTES) % 64 & 1) != 0;
 }
 
-/* Returns false when out of memory. */
+/* Sets a bit for each record of the next slab that the image leaves out. Returns false when out of
+ * memory. */
 static bool find_lacking(struct image_slabs *slabs)
 {
     const struct slab *source = &slabs->store->slabs[slabs->next];
@@ -133,8 +134,8 @@ static bool add_gap(struct image_slab *slab, uint32_t *capacity, uint32_t at, ui
     return true;
 }
 
-/* Returns the end of the record at `at`; or of the bytes that a file lacks there, and then they are not kept. The slab may
- * move to a file between two calls. */
+/* Returns the end of the record at offset `at`. If the slab's file has no record there, it returns
+ * the end of that gap, and *ret_is_kept is false. The slab may move to a file between two calls. */
 static uint32_t find_end(const struct image_slabs *slabs, uint32_t at, uint32_t used,
                          bool *ret_is_kept)
 {
@@ -153,7 +154,7 @@ static uint32_t find_end(const struct image_slabs *slabs, uint32_t at, uint32_t 
     return at + item.size;
 }
 
-/* Looks at the next records of the slab. */
+/* Scans some more records of the next slab, and notes the gaps that the omitted ones leave. */
 static void find_gaps(struct image_slabs *slabs, struct image_out *out)
 {
     struct image_slab *slab = &slabs->all[slabs->next];
@@ -177,7 +178,8 @@ static void find_gaps(struct image_slabs *slabs, struct image_out *out)
     slab->is_measured = slabs->measured == used;
 }
 
-/* Does a piece of the work. */
+/* Does a slice of the work of counting the bytes and records that the image keeps of the next
+ * slab. */
 static void measure_slab(struct image_slabs *slabs, struct image_out *out)
 {
     const struct slab *source = &slabs->store->slabs[slabs->next];
@@ -342,7 +344,8 @@ static void begin_next_slab(struct image_slabs *slabs)
     slabs->is_planned = false;
 }
 
-/* A page may turn into zeros after the check of its value, and be whole again at the next one. */
+/* Writes a chunk of records. The image fails if any mapped page has turned into zeros meanwhile,
+ * because that can happen after a value's check, and be over at the next one. */
 static void write_records(struct image_slabs *slabs, struct image_out *out)
 {
     uint32_t room = IMAGE_RECORDS_BYTES, run;

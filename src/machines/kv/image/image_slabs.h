@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* image_slabs.h -- the records of an image: the slabs of the store without what compaction has given
- * up, and where each record is in the image. */
+/* image_slabs.h -- writes the store's slabs into an image, without the compacted records, and maps
+ * the position of each record to its position in the image. */
 #ifndef DECREE_KV_IMAGE_SLABS_H
 #define DECREE_KV_IMAGE_SLABS_H
 
@@ -17,30 +17,35 @@ struct image_slab {     /* a slab of the store */
     uint32_t used;               /* the end of its records and gaps */
     uint32_t kept, kept_records; /* bytes and records that the image has; once it is measured */
     bool is_measured;
-    bool is_unchecked;     /* the image has the sums of its values, and the loader checks them */
-    uint32_t number, base; /* the image's slab that has them, and their offset there */
+    bool is_unchecked; /* the image has the sums of its values, and the loader checks them */
+    /* `number` is the image's slab that has the kept records, and `base` is their offset in it. */
+    uint32_t number, base;
 };
 
 struct image_slabs {
     const struct store *store;
     struct image_slab *all;
     uint32_t count; /* the number of the store's slabs when the image began */
-    /* the bytes and records of the last slab at that time, if has_open */
+    /* If has_open is set, these are the bytes and records that the last slab had when the image
+     * began. */
     uint32_t last_used, last_records;
     bool has_open; /* the last slab gets records that are newer than the image */
-    /* The next slab of the image; it has those of the store from `first` to before `next`. */
+    /* These describe the next slab of the image. It joins the store's slabs from `first` to before
+     * `next`. */
     uint32_t number, size, record_count;
     uint32_t first, next;
     uint32_t prefetched; /* This many of the store's first slabs were prefetched. */
-    /* While `next` is being measured: */
-    uint32_t measured, gap_capacity; /* the bytes measured so far, and the capacity of `gaps` */
+    /* These fields are used while the slab `next` is measured. */
+    uint32_t measured, gap_capacity; /* bytes measured so far; capacity of the slab's `gaps` */
     uint64_t *lacking;               /* a bit for each record that the image lacks */
     size_t lacking_words;
-    uint32_t from, gap; /* in `first`: the next byte to copy, and the next gap */
+    /* The next byte to copy and the next gap, both in the slab `first`. */
+    uint32_t from, gap;
     bool is_planned;
     uint64_t records_written;
     uint64_t zeroed_pages; /* slab_folder_zeroed_pages() when the image began */
-    bool passes_damage;    /* the writer sets it for an image of version 4 */
+    /* Damaged values are copied too. The writer sets this for an image of version 4. */
+    bool passes_damage;
 };
 
 /* The store must be pinned until image_slabs_release(). Returns false when out of memory. */

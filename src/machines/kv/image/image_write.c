@@ -36,7 +36,7 @@ struct image_writer {
     struct image_out out;
 };
 
-/* Returns false when out of memory. */
+/* Copies the extension's section, if the image needs one. Returns false when out of memory. */
 static bool copy_section(struct image_writer *writer)
 {
     if (writer->kv->custody.era == 0)

@@ -28,7 +28,7 @@
 #define ENTRY_BYTES_MAX (18u + KEY_COPY_BYTES)
 #define KEYS_AHEAD 8u /* The merge prefetches this many keys ahead. */
 #define BYTES_AHEAD 128u
-/* The open batch has this much room for copies of keys, for each of its records. */
+/* The open batch reserves this many bytes per record for copies of keys. */
 #define NEAR_BYTES 80u
 
 #define DIGIT_BYTES 6u
@@ -42,13 +42,13 @@ struct block {
 };
 
 struct batch {
-    struct block *block; /* the first that is not used up */
+    struct block *block; /* the first block that is not used up */
     uint32_t at;
     struct merged_record head;
 };
 
 struct added {
-    uint64_t tagged; /* as in an entry */
+    uint64_t tagged; /* the position and the flags, as in a block's entry */
     int64_t lease;
 };
 
@@ -59,13 +59,13 @@ struct player {
 
 struct key_merge {
     const struct store *store;
-    /* The open batch: */
+    /* These fields hold the open batch. */
     struct kv_bytes *keys;
     struct added *added;
     struct key_place *places;
     uint8_t *near; /* copies of keys */
     size_t count, capacity, near_size;
-    /* The closed ones: */
+    /* These fields hold the closed batches. */
     struct batch *batches;
     size_t batch_count, batch_capacity;
     struct player
@@ -125,7 +125,8 @@ void key_merge_free(struct key_merge *merge)
 
 /* ---- batches ---- */
 
-/* The sort reads each key several times. In their tables the keys lie too far apart for the cache. */
+/* Keys are copied side by side, because the sort reads each several times. In their tables they lie
+ * too far apart for the cache. */
 void key_merge_add(struct key_merge *merge, const struct record *record, uint64_t position)
 {
     struct kv_bytes key = record->key;
@@ -244,7 +245,8 @@ static uint64_t batch_advance(struct batch *batch, struct allocator *allocator)
     return shared == head->key.size ? CODE_EQUAL : code_of(&head->key, shared);
 }
 
-/* Two players have the same code. Returns true if the first wins, and gives the loser its code relative to the winner. */
+/* Decides between two players with the same code. Returns true if the first wins, and gives the
+ * loser its code relative to the winner. */
 static bool break_tie(const struct key_merge *merge, struct player *one, struct player *other)
 {
     const struct merged_record *a = &merge->batches[one->batch].head;
@@ -270,7 +272,8 @@ static bool break_tie(const struct key_merge *merge, struct player *one, struct 
     return wins;
 }
 
-/* Returns the winner, and leaves the loser in the node. No branch depends on who wins, because none could be predicted. */
+/* Compares the player with the one in the node. Returns the winner, and leaves the loser in the
+ * node. No branch depends on who wins, because none could be predicted. */
 static inline struct player play(const struct key_merge *merge, struct player *node,
                                  struct player player)
 {
@@ -283,7 +286,8 @@ static inline struct player play(const struct key_merge *merge, struct player *n
     return both[wins];
 }
 
-/* Node n has the children 2n and 2n + 1, and the batches follow the nodes. The first codes are relative to the empty key. */
+/* Builds the tree of losers below a node, and returns the winner. Node n has the children 2n and 2n
+ * + 1, and the batches follow the nodes. The first codes are relative to the empty key. */
 static struct player play_below(struct key_merge *merge, size_t node)
 {
     if (node >= merge->batch_count) {

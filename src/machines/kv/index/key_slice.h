@@ -12,7 +12,7 @@
 /* A slice without a limit, for callers that wait for the end anyway. */
 #define KEY_SLICE_WHOLE UINT32_MAX
 
-struct key_slice { /* begins with only `left` set */
+struct key_slice { /* To begin a slice, set only `left`. */
     uint32_t left, done;
     uint64_t reads;
 };

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* key_sort.h -- sorts keys by their bytes, without comparing them: a radix sort that begins at the front.
  *
- * Each entry holds the next seven bytes of its key, so a key is read again only if others share these too. Bits that all
- * keys of a group share cost no pass. So the time follows the bytes that tell the keys apart, whatever their order.
+ * Each entry holds the next seven bytes of its key, so a key is read again only if others share
+ * these too. Bits that all keys of a group share cost no pass. So the time depends on the number of
+ * bytes that distinguish the keys, and not on the order of the input.
  */
 #ifndef DECREE_KV_KEY_SORT_H
 #define DECREE_KV_KEY_SORT_H

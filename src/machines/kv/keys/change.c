@@ -86,8 +86,8 @@ enum kv_error kv_check_key(const struct kv *kv, const struct command_put *put)
                         &before);
 }
 
-/* A large deletion takes keys from their leases when it writes their tombstones. That is too late if
- * the key is put again before. */
+/* Detaches a key from its old lease, if a large deletion has deleted it but not yet written its
+ * tombstone. The deletion would detach it later, which is too late if the key is put again now. */
 static void leave_old_lease(struct kv *kv, struct index_cursor *cursor)
 {
     struct key_index *key_index = index_at(&kv->index, cursor);

@@ -257,8 +257,8 @@ static uint32_t copy_needed(struct kv *kv, struct rewrite *rewrite, struct move 
     return count;
 }
 
-/* The index reads keys from the old slab until the new one replaces it; then it gets all new
- * positions. */
+/* Replaces a slab by a copy without its waste. The index reads keys from the old slab until then,
+ * so it gets the new positions only afterwards. */
 static void rewrite_slab(struct kv *kv, uint32_t number)
 {
     size_t moves_size = kv->store.slabs[number].record_count * sizeof(struct move);
@@ -286,7 +286,9 @@ static bool tidy_memory(struct kv *kv)
 {
     if (kv->deletions != NULL) {
         (void)kv_delete_some(kv);
-        return true; /* also after the last one: watches get its changes before they are trimmed */
+        /* Return true even after the last deletion, so that watches get its changes before they are
+         * trimmed. */
+        return true;
     }
     if (kv->forgotten < 0 || !store_end_warming(&kv->store, false) || kv->pins > 0)
         return false;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* deletion.c -- deletions of very many keys: done at once, written in slices.
+/* deletion.c -- deletes very many keys. The deletion takes effect at once, but its tombstones are
+ * written in slices.
  *
  * A deletion costs a tombstone for each key, and five million of them take seconds. So a large one only
  * dooms its keys at first: it marks them in the index, which takes some nanoseconds for each. From
@@ -32,7 +33,7 @@ struct deletion {
     uint64_t left;         /* the number of tombstones to be written */
     uint32_t slab;         /* the slab that is being filled */
     uint32_t slab_records; /* the records in each slab but the last */
-    uint64_t place;        /* in a range: a record of the next key */
+    uint64_t place;        /* for a range: the position of a record of the next key */
     bool has_place;
     int64_t lease; /* the lease whose keys are deleted; 0 for a range */
     struct lease_keys keys;
@@ -131,8 +132,9 @@ void kv_delete_span(struct kv *kv, const struct command_delete_range *range, str
     (void)begin_deletion(kv, doomed, range->key, range->range_end);
 }
 
-/* Returns how many keys to doom at once, of which the lease has every one: the first, or the whole leaf
- * that it begins. As the index has all keys of the lease, it is enough to look where the last is. */
+/* Returns how many keys of the lease can be marked as deleted in one step: the rest of the leaf if
+ * `first` begins it and the lease has all its keys, or else 1. The index has all keys of the lease,
+ * so it is enough to check where the last one is. */
 static unsigned doomed_at_once(const struct kv *kv, const struct lease_keys *keys,
                                struct lease_keys_place *place, const struct index_cursor *first)
 {

@@ -17,7 +17,8 @@ struct kv_walk {
     uint64_t place, next;
 };
 
-/* A revision of 0 or less is the current one. Errors: as kv_range(). */
+/* Begins a walk up to this revision. A revision of 0 or less is the current one. Errors: as
+ * kv_range(). */
 enum kv_error kv_walk_init(struct kv_walk *walk, const struct kv *kv, int64_t revision);
 
 /* Moves a ready walk to the first change of this revision, which must be above kv_forgotten(). */
@@ -27,9 +28,9 @@ void kv_walk_seek(struct kv_walk *walk, int64_t revision);
  * returned true. */
 bool kv_walk_is_ready(const struct kv_walk *walk);
 
-/* Returns false at the end. Compacted changes are returned too, unless kv_tidy() has freed them.
- * Bytes are valid until the next kv_apply() or kv_tidy(); kv_walk_again() returns the same change
- * later, and does not check its value again. */
+/* Gets the next change. Returns false at the end. Compacted changes are returned too, unless
+ * kv_tidy() has freed them. Bytes are valid until the next kv_apply() or kv_tidy(); kv_walk_again()
+ * returns the same change later, and does not check its value again. */
 bool kv_walk_next(struct kv_walk *walk, struct kv_change *ret_change);
 void kv_walk_again(const struct kv_walk *walk, struct kv_change *ret_change);
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* range.c -- what readers see: keys between two ends, now or in the past.
+/* range.c -- reads ranges of keys, at the current revision or at a past one.
  *
- * A reader works in slices. Its first one reads what is there now, if that is wanted, and counts the
- * rest by the index, which is quick. All later ones read the past, as of the moment of the first:
- * what follows in the store is not seen.
+ * A reader works in slices. For a read of the current state, the first slice reads the present
+ * keys, and counts the others by the index, which is quick. All later slices read the state as it
+ * was at the first one, and ignore newer records.
  */
 #include <assert.h>
 

@@ -27,8 +27,8 @@ struct lease_keys { /* all zero: empty */
 /* Adds a key during loading. Returns false unless it sorts after all others. */
 bool lease_keys_append(struct lease_keys *keys, struct allocator *allocator, struct kv_bytes key);
 
-/* Frees *budget keys at most, and subtracts their number. Returns true if there are more. Nothing
- * else may follow but lease_keys_release(). */
+/* Frees *budget keys at most, and subtracts their number. Returns true if there are more.
+ * Afterwards the set may only be freed further. */
 bool lease_keys_release_some(struct lease_keys *keys, struct allocator *allocator,
                              uint32_t *budget);
 
@@ -36,10 +36,10 @@ struct lease_keys_place { /* all zero: before the first */
     uint32_t block, at;
 };
 
-/* The key must not be in the set already. */
+/* Adds a copy of the key. The key must not be in the set already. */
 void lease_keys_add(struct lease_keys *keys, struct allocator *allocator, struct kv_bytes key);
 
-/* Returns false if the key is not there. */
+/* Removes the key. Returns false if the key is not there. */
 bool lease_keys_remove(struct lease_keys *keys, struct allocator *allocator, struct kv_bytes key);
 
 /* Frees what is before a place of lease_keys_next(). After that, only keys from there on may be read,

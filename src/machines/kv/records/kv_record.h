@@ -46,14 +46,15 @@ struct record { /* a tombstone has key and revision only */
     bool tombstone;
 };
 
-/* Writes the record, and returns its end. There is room for RECORD_HEAD_BYTES_MAX, key and value. */
+/* Writes the record, and returns its end. `at` must have room for RECORD_HEAD_BYTES_MAX bytes, the
+ * key and the value. */
 uint8_t *kv_record_write(uint8_t *at, const struct record *record);
 
-/* Reads a record of bytes that may be anything. Returns its end, or NULL if it does not end before
- * `end`, or makes no sense. */
+/* Parses a record from untrusted bytes. Returns its end, or NULL if it is invalid or extends beyond
+ * `end`. */
 const uint8_t *kv_record_check(const uint8_t *at, const uint8_t *end, struct record *ret_record);
 
-/* Does the same up to where the bytes of the value would begin. */
+/* Works like kv_record_check(), but stops where the bytes of the value would begin. */
 const uint8_t *kv_record_check_head(const uint8_t *at, const uint8_t *end,
                                     struct record *ret_record);
 
@@ -96,7 +97,7 @@ static inline int64_t kv_record_read_main(const uint8_t *at)
     return (int64_t)main;
 }
 
-/* Returns the end of the record. */
+/* Parses a record, and returns its end. */
 static inline const uint8_t *kv_record_read(const uint8_t *at, struct record *ret_record)
 {
     unsigned flags = *at++;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* slab_disk.h -- a port: the folder that has the slab files (slab_file.h), and the workers that may wait for it.
+/* slab_disk.h -- the functions through which the store reaches its slab files (slab_file.h), and
+ * the worker threads that do the slow I/O.
  *
  *     the store's thread                     a worker
  *     start(job) --------------------------> slab_job_run(job): create, write, sync, map, punch, remove ...
@@ -24,10 +25,10 @@ struct slab_job;
 
 /* The errors that the store tells apart. Any other error is an errno. */
 enum slab_error {
-    SLAB_NO_MEMORY = -1, /* or no descriptor */
+    SLAB_NO_MEMORY = -1, /* out of memory, or out of file descriptors */
     SLAB_MISSING = -2,
     SLAB_SHORT = -3,
-    SLAB_NO_HOLES = -4, /* the file system cannot punch them */
+    SLAB_NO_HOLES = -4, /* the file system cannot punch holes */
     SLAB_CANCELLED = -5,
     SLAB_BAD_SOURCE = -6
 };
@@ -35,7 +36,7 @@ enum slab_error {
 enum slab_event_kind {
     SLAB_WRITE_FAILED = 1, /* the first failure of a series */
     SLAB_WRITES_AGAIN,
-    SLAB_FILE_FLAWED, /* it is missing or short, or has a wrong header (error 0) */
+    SLAB_FILE_FLAWED, /* the file is missing or short, or has a wrong header (error 0) */
     SLAB_VALUE_DAMAGED,
     SLAB_TABLE_DAMAGED,
     /* A reader has met a damaged table, and cannot continue. report() must not return. */
@@ -61,7 +62,8 @@ struct slab_disk {
 
     /* ---- for the store's thread ---- */
 
-    /* Jobs with the same is_urgent run one after the other, in order. Those that punch or remove may run beside all others. */
+    /* Starts a job on a worker. Jobs with the same is_urgent run one after the other, in order.
+     * Those that punch or remove may run beside all others. */
     void (*start)(void *context, struct slab_job *job);
     /* Returns true if the job is done. With `wait`, it waits for that. */
     bool (*is_done)(void *context, struct slab_job *job, bool wait);
@@ -71,19 +73,21 @@ struct slab_disk {
      * NULL. */
     void (*prepare)(void *context, uint8_t *bytes, size_t size);
     void (*discard)(void *context, uint8_t *bytes, size_t size, bool has_file);
-    /* Returns true if this thread has lately waited for mapped bytes. May be NULL; otherwise prefetch() is not. */
+    /* Returns true if this thread has lately had to wait for the disk to read mapped bytes. May be
+     * NULL. If it is set, prefetch() must be set too. */
     bool (*is_cold)(void *context);
     /* Returns a number that grows whenever this thread reads from the disk. May be NULL. */
     uint64_t (*count_reads)(void *context);
 
     /* ---- for any thread ---- */
 
-    /* Makes a new file, which will have this size. Unless it frees other space, it leaves room for the journal. */
+    /* Creates a file that will have this size. It must leave room on the disk for the journal,
+     * unless frees_space says that writing the file frees other space. */
     int (*create)(void *context, uint64_t number, uint64_t size, bool frees_space, int *ret_file);
     int (*open)(void *context, uint64_t number, bool writes, int *ret_file);
     void (*close)(void *context, int file);
-    /* Each write follows the one before. Without hurry it waits until the disk has the bytes. The file's bytes from values_at on
-     * are not needed for the index. */
+    /* Writes the next bytes of a file; writes are sequential. Unless `hurries` is set, it waits
+     * until the disk has them. The file's bytes from values_at on are not needed for the index. */
     int (*write)(void *context, int file, const uint8_t *data, size_t size, uint64_t offset,
                  uint64_t values_at, bool hurries);
     /* While clients write, this waits `factor` times as long as the job has worked since its last

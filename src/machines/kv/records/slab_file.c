@@ -47,7 +47,7 @@ static uint32_t table_guess(const struct slab_table *table, uint32_t name)
     return (uint32_t)((uint64_t)name * table->count / table->end);
 }
 
-/* Steps that double lead away from the guess, and a bisection ends the search. */
+/* An exponential search from the guess finds the bounds, and a binary search finds the record. */
 uint32_t slab_table_search(const struct slab_table *table, uint32_t name)
 {
     uint32_t low, high, step;
@@ -194,7 +194,8 @@ void slab_table_add(struct slab_table_writer *writer, const struct slab_item *it
     uint32_t size = slab_item_table_bytes(item) - SLAB_ENTRY_BYTES - CHECK_BYTES;
     uint8_t *entry = writer->bytes + (size_t)writer->written * SLAB_ENTRY_BYTES;
     uint8_t *rest = writer->bytes + begin + CHECK_BYTES;
-    uint64_t checksum = item->sum; /* if the item is just the record */
+    /* This is already the item's checksum, unless the value is stored apart. */
+    uint64_t checksum = item->sum;
 
     assert(writer->written < writer->count);
     image_put_u32(entry, item->name);

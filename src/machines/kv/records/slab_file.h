@@ -44,7 +44,7 @@ struct slab_table {
     const uint8_t *bytes, *values;
     uint32_t size, value_bytes;
     uint32_t count; /* the number of records, whose entries fit into `size` */
-    uint32_t end;   /* all names are below it */
+    uint32_t end;   /* the names (offsets) of all its records are below this */
 };
 
 struct slab_item {
@@ -62,16 +62,19 @@ static inline bool slab_item_is_apart(const struct slab_item *item)
 /* Returns the bytes that the item takes in its table, with its entry. */
 uint32_t slab_item_table_bytes(const struct slab_item *item);
 
-/* Returns the same, plus the size of a value that is stored apart. */
+/* Returns slab_item_table_bytes(), plus the size of a value that is stored apart. */
 uint32_t slab_item_file_bytes(const struct slab_item *item);
 
-/* Returns the name of the record with this number, without a check. */
+/* Returns the name of the record at this index, which is the offset that it had in the slab.
+ * Nothing is checked. */
 uint32_t slab_table_name(const struct slab_table *table, uint32_t at);
 
-/* Returns false if the names do not rise. Those of dead records lead the search too. */
+/* Returns true if the records' names are in ascending order. Dead records count too, because the
+ * search reads their names. */
 bool slab_table_is_sorted(const struct slab_table *table);
 
-/* Returns the number of records whose names are below this one. Checks nothing, so the caller reads the neighbours. */
+/* Returns the number of records whose names are below this one. It checks nothing, so the caller
+ * must check the records on both sides of the result. */
 uint32_t slab_table_search(const struct slab_table *table, uint32_t name);
 
 /* Reads and checks the record with this number, but touches no value that is apart. Returns false if it is damaged. */
@@ -81,23 +84,27 @@ bool slab_table_read(const struct slab_table *table, uint32_t at, struct slab_it
  * damaged. */
 const uint8_t *slab_table_head(const struct slab_table *table, uint32_t name);
 
-/* Prefetches the entry of a name. */
+/* Prefetches the table entry of the record with this name. */
 void slab_table_prefetch(const struct slab_table *table, uint32_t name);
 
-/* Reads that entry, which may be damaged, and prefetches its item. */
+/* Reads the table entry for this name, which may be damaged, and prefetches the item that it points
+ * to. */
 void slab_table_prefetch_item(const struct slab_table *table, uint32_t name);
 
 /* Checks the value of an item that was read. */
 bool slab_item_is_whole(const struct slab_item *item);
 
-/* For a damaged value that is apart: tries all changes of one byte, from the first byte on and for a bounded time, because the
- * first bytes decide its order. Returns true if one has the record's sum. ret_value has room for the value. */
+/* Tries to repair a damaged value that is stored apart, by trying every change of one byte. The
+ * time is bounded, so it begins with the first bytes, which decide how the value compares. Returns
+ * true if a candidate has the record's sum. ret_value must have room for the value. */
 bool slab_item_find_value(const struct slab_item *item, uint8_t *ret_value);
 
 /* Reads the head of a damaged record without its check, so any field may be wrong. Returns false if it makes no sense. */
 bool slab_table_peek(const struct slab_table *table, uint32_t at, struct record *ret_record);
 
-struct slab_table_writer { /* count is that of all records; the rest is 0 at first */
+/* To begin a table, set `bytes`, set `count` to the number of all its records, and zero the
+ * rest. */
+struct slab_table_writer {
     uint8_t *bytes;
     uint32_t count;
     uint32_t written, item_bytes, value_bytes;

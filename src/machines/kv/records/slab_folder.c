@@ -11,16 +11,17 @@
 /* Space is worth a checkpoint, or holes in a file, when it exceeds the live bytes divided by
  * this. */
 #define FREEABLE_PART 32u
-/* The haste of the chores rises by this many steps for each file's worth of backlog
- * (owed_bytes). */
+/* The haste of the chores (see folder_haste()) rises by this many steps whenever their backlog
+ * grows by the size of one file. */
 #define HASTE_PER_FILE 2u
 /* Writers are slowed down when the backlog exceeds both OWED_SLACKS times the slack, and the live
  * bytes divided by OWED_PART. */
 #define OWED_SLACKS 10u
 #define OWED_PART 16u
-/* At first they may then write this many times the slack in a second. */
+/* Writers that are slowed down may at first write this many times limits.slack in a second. */
 #define SLACKS_PER_SECOND 2u
-/* On a tight disk, the slack divided by this is already worth a checkpoint. */
+/* On a disk that is short of space, freeing limits.slack divided by this is already worth a
+ * checkpoint. */
 #define TIGHT_SLACK_PART 64u
 /* The rate of the writers halves at most this many times as the backlog grows. */
 #define HALVINGS_MAX 5u
@@ -220,7 +221,8 @@ static void file_drop_plan(struct slab_folder *folder, struct slab_file *file)
     file->is_plan_due = false;
 }
 
-/* A start may load its list twice. */
+/* Returns true if another entry has the same file number. That happens if a start loads its list
+ * twice. */
 static bool file_has_twin(const struct slab_folder *folder, const struct slab_file *file)
 {
     for (const struct slab_file *at = NULL; (at = slab_folder_next(folder, at)) != NULL;)
@@ -231,9 +233,12 @@ static bool file_has_twin(const struct slab_folder *folder, const struct slab_fi
 
 /* ---- chores ----
  *
- * A file system may wait for the disk at each hole, and at each piece of a deleted file. One chore at a time then hardly delays
- * the journal if it rests, but falls behind writers that keep the disk busy. So while the folder grows in spite of the chores,
- * their haste rises: first the rests end, then more of them run, and at last the writers slow down. */
+ * Chores are the jobs that punch holes and remove files. A file system may wait for the disk at
+ * each hole, and at each piece of a deleted file. One chore at a time then hardly delays the
+ * journal if it rests, but falls behind writers that keep the disk busy. So while the folder grows
+ * in spite of the chores, their haste rises: first the rests end, then more of them run, and at
+ * last the writers slow down.
+ */
 
 static uint64_t folder_haste(const struct slab_folder *folder)
 {
@@ -252,7 +257,8 @@ static uint32_t folder_chores_max(const struct slab_folder *folder)
     return (uint32_t)min_u64(1 + haste - SLAB_RESTS_MAX, SLAB_CHORES_MAX - 1);
 }
 
-/* The rate halves whenever a quarter of the allowance more is owed, so it settles at the speed of the chores. */
+/* The rate halves whenever the backlog grows by another quarter of `allowed`, so it settles at the
+ * speed of the chores. */
 uint64_t slab_folder_write_rate(const struct slab_folder *folder, uint64_t memory_bytes)
 {
     uint64_t allowed = max_u64(OWED_SLACKS * folder->limits.slack, folder->live_bytes / OWED_PART);
@@ -277,7 +283,8 @@ static void folder_begin_chore(struct slab_folder *folder, struct slab_job *job)
     slab_folder_start_job(folder, job);
 }
 
-/* A removal frees the most, so it has a place beside the holes. */
+/* Starts the removal of a file, if there is room for another chore. A removal frees the most space,
+ * so it may exceed the limit by one. */
 static void folder_try_removal(struct slab_folder *folder, struct slab_file *file)
 {
     struct slab_job *job = folder->chore_count <= folder_chores_max(folder)
@@ -295,7 +302,8 @@ static void folder_try_removal(struct slab_folder *folder, struct slab_file *fil
     folder_begin_chore(folder, job);
 }
 
-/* An earlier job may still take the records for alive, and read them. */
+/* Starts punching the file's planned holes. It waits while other jobs read the file, because an
+ * earlier job may still read the dead records. */
 static void folder_try_holes(struct slab_folder *folder, struct slab_file *file)
 {
     struct slab_job *job = file->plan;
@@ -387,7 +395,7 @@ void slab_folder_turn(struct slab_folder *folder)
         folder_look_at_files(folder);
 }
 
-/* It is urgent, so that the next file finds the space. */
+/* The job is urgent, so that its space is free before the next file is written. */
 void slab_folder_sweep(struct slab_folder *folder)
 {
     struct slab_job *job = folder->must_sweep ? slab_folder_new_job(folder, SLAB_JOB_SWEEP) : NULL;
@@ -438,7 +446,8 @@ void slab_folder_release(struct slab_folder *folder)
 
 /* ---- lists ---- */
 
-/* The plans of a list that has failed stay: their records are dead in this one too. */
+/* Holes that were planned for a failed list stay planned, because their records are dead in this
+ * list too. */
 uint64_t slab_folder_begin_list(struct slab_folder *folder)
 {
     folder->has_whole_list = false;
@@ -447,7 +456,8 @@ uint64_t slab_folder_begin_list(struct slab_folder *folder)
     return ++folder->lists;
 }
 
-/* Returns the number of slabs. Without memory for the plan, the space stays in use until more records die. */
+/* Plans the holes of one file, and returns the number of its slabs. Without memory for the plan,
+ * the space stays in use until more records die. */
 static size_t folder_plan_holes(struct slab_folder *folder, struct slab_file *file)
 {
     struct slab_job *job = slab_folder_new_job(folder, SLAB_JOB_PUNCH);
@@ -482,7 +492,8 @@ bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store
     return false;
 }
 
-/* Any other checkpoint than a list has all records in itself, and needs no file. */
+/* A checkpoint that is not a list contains all records, and needs no file. It counts as a list that
+ * names none. */
 void slab_folder_on_durable(struct slab_folder *folder)
 {
     folder->durable = folder->has_whole_list ? folder->lists : ++folder->lists;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* slab_folder.h -- the slab files of a member, for all its stores: which of them exist, and when their space is freed.
+/* slab_folder.h -- keeps track of a member's slab files, for all its stores, and decides when their
+ * space is freed.
  *
  *     a store writes a file --> a list names it --> its last slab leaves --> a later list is durable --> it is deleted
  *                                      \--> the list is durable --> the values that it calls dead become holes
@@ -46,8 +47,8 @@ struct filed_slab { /* a slab in a file */
     enum slab_damage damage;
     int read_error; /* the errno, if the cause of the damage is that the disk cannot read */
     struct revision first, last; /* the revisions of the table's first and last record */
-    uint64_t live_bytes;         /* in the file */
-    uint64_t dead[];             /* a bit for each record */
+    uint64_t live_bytes;         /* the size of its live records in the file */
+    uint64_t dead[];             /* a bit for each record, set if it is dead */
 };
 
 struct slab_file {
@@ -72,7 +73,7 @@ struct spoiled_read {
     struct kv_bytes key;
     const struct filed_slab *slab;
     int read_error;  /* 0: its checksum is wrong */
-    uint64_t number; /* its number among the spoiled reads */
+    uint64_t number; /* the value of slab_folder.spoiled_reads after this read */
 };
 
 /* A file that a start has failed to open or to map. That does not count as damage. */
@@ -89,19 +90,22 @@ struct slab_folder {
     uint64_t lists,
         durable;         /* the numbers of the last list that has begun, and of the durable one */
     bool has_whole_list; /* The last list is complete, and may become durable. */
-    bool has_lists;      /* the last checkpoint was local: a list, or a small image */
-    /* Files have replaced others, or a large image, so a new list is due. */
+    /* The last checkpoint was one for this member's own use: a list, or a small image. */
+    bool has_lists;
+    /* A new list is due, because new files have replaced other files or a large image. */
     bool wants_list;
-    /* That was so before a list began, and that list is not durable yet. */
+    /* wants_list was set when the last list began, and that list is not durable yet. */
     bool wanted_in_list;
-    bool is_started;  /* no list is loaded any more: a peer's would name files of its own */
-    bool must_sweep;  /* set by the owner of a data directory, until it is done */
+    /* The start is over, so lists are refused. One from a peer would name that peer's files. */
+    bool is_started;
+    /* Files of earlier runs are yet to be deleted. The owner of a data directory sets this. */
+    bool must_sweep;
     bool is_resting;  /* a write has failed, so only a checkpoint tries again */
     bool has_failed;  /* the last write has failed */
     bool lacks_holes; /* the file system cannot punch holes */
-    bool has_work;    /* the next turn has work */
-    /* The next checkpoint would free this much. This number and the next four are as of the last
-     * turn. */
+    bool has_work;    /* the next slab_folder_turn() has work */
+    /* The next checkpoint would free this many bytes. slab_folder_turn() updates this number and
+     * the next four. */
     uint64_t freeable_bytes;
     uint64_t live_bytes;    /* the live bytes of all files */
     uint64_t largest_bytes; /* the most live bytes in one file */
@@ -109,26 +113,29 @@ struct slab_folder {
     /* The sizes of the files that a store needs and the disk lacks. */
     uint64_t missing_bytes;
     bool is_given_up; /* The owner sets this to have slab_folder_release() delete all files. */
-    /* The owner sets these two. On a tight disk a little waste is worth a checkpoint or a rewrite. */
+    /* The owner sets these two fields. is_tight means that the disk is short of space, so even a
+     * little waste is worth a checkpoint or a rewrite. */
     bool is_tight;
     uint64_t rewrite_bytes_max; /* The disk has room for a rewrite of this size. */
     struct slab_job *chores[SLAB_CHORES_MAX], *sweep; /* the folder's own jobs, or NULL */
     uint32_t chore_count;
-    /* This is the backlog of the chores: how much more space new files have taken than the chores
-     * beside them have freed. */
+    /* The backlog of the chores, which punch holes and remove files. It is the space that new files
+     * have taken while chores ran, less the space that those have freed. */
     uint64_t owed_bytes;
     uint32_t jobs;         /* the jobs under way, without those of scrubs */
     uint32_t unread_slabs; /* the number of slabs that have a read error */
-    /* See kv_mend.h. The owner's disk adds 1 whenever a page turns into zeros, on any thread, so each access is atomic. */
+    /* Counts the reads that may have returned damaged bytes (kv_mend.h). The disk also adds 1
+     * whenever a mapped page turns into zeros. That happens on any thread, so each access is
+     * atomic. */
     uint64_t spoiled_reads;
-    uint64_t failed_checks;      /* the part of that number which the store itself has added */
-    struct spoiled_read spoiled; /* the last one that a check has found */
+    uint64_t failed_checks; /* the part of spoiled_reads that the store's own checks have added */
+    struct spoiled_read spoiled; /* the last damaged read that a check has found */
     struct unclaimed_file unclaimed;
 };
 
 /* ---- for the owner ---- */
 
-/* The folder must not move. seed must differ from run to run. */
+/* Initializes the folder, which must then stay at its address. seed must differ from run to run. */
 void slab_folder_init(struct slab_folder *folder, const struct slab_disk *disk,
                       const struct slab_limits *limits, uint64_t seed);
 
@@ -174,19 +181,21 @@ static inline struct slab_origin slab_folder_origin(const struct slab_folder *fo
     return (struct slab_origin){&folder->disk, slab->file->number};
 }
 
-/* Takes the result of its jobs, and begins the next. Bytes borrowed from files without slabs are invalid afterwards. */
+/* Collects the results of the folder's jobs, and starts the next ones. Bytes borrowed from files
+ * that have no slabs left are invalid afterwards. */
 void slab_folder_turn(struct slab_folder *folder);
 
-/* Deletes what earlier runs have left, once. Call it only after the list of the start is loaded, or
- * if there is none. */
+/* Deletes the unneeded files of earlier runs, once. Call it only after the list of the start is
+ * loaded, or if there is none. */
 void slab_folder_sweep(struct slab_folder *folder);
 
 void slab_folder_report(const struct slab_folder *folder, enum slab_event_kind kind,
                         const struct filed_slab *slab);
 void slab_folder_note_flaw(struct slab_folder *folder, struct slab_file *file, int error);
 
-/* Both return NULL when out of memory. The first takes the file of a job that has written it. The second maps a file that the
- * loaded list names, also if it is short or missing. At any other error it sets folder->unclaimed, and returns NULL. */
+/* slab_folder_add() registers the file that a job has written. slab_folder_claim() maps a file that
+ * the loaded list names, even if it is short or missing. After any other error it sets
+ * folder->unclaimed, and returns NULL. Both return NULL when out of memory. */
 struct slab_file *slab_folder_add(struct slab_folder *folder, const struct slab_job *job);
 struct slab_file *slab_folder_claim(struct slab_folder *folder, uint64_t number, uint64_t size,
                                     uint64_t values_at);
@@ -197,7 +206,7 @@ bool slab_file_wants_holes(const struct slab_folder *folder, const struct slab_f
 /* Returns the file after this one, or the first. Returns NULL after the last. */
 struct slab_file *slab_folder_next(const struct slab_folder *folder, const struct slab_file *file);
 
-/* Returns the number of the list. */
+/* Notes that a new list of slab files is being written, and returns its number. */
 uint64_t slab_folder_begin_list(struct slab_folder *folder);
 
 /* Plans some holes. Call this while the list's store is pinned, after all its slabs are named.
@@ -208,7 +217,8 @@ bool slab_folder_plan_some(struct slab_folder *folder, const struct store *store
 
 struct slab_job *slab_folder_new_job(struct slab_folder *folder, enum slab_job_kind kind);
 
-/* Adds an empty source; or one for a slab in a file, which then stays until the job is freed. */
+/* Both add a source to the job. The first adds an empty one. The second adds a slab in a file, and
+ * that file is kept until the job is freed. */
 struct slab_source *slab_job_add(struct slab_job *job, struct slab_file *file);
 struct slab_source *slab_job_add_filed(struct slab_job *job, const struct filed_slab *slab);
 

@@ -21,7 +21,7 @@
 struct source_walk {
     const struct slab_disk *disk;
     struct slab_source *source;
-    bool sums;   /* records in memory get their sums */
+    bool sums;   /* whether the walk computes the sums of records in memory */
     uint32_t at; /* an offset in a slab in memory, else a record's number */
     uint64_t sum;
     size_t next_lost;
@@ -32,7 +32,8 @@ static struct slab_origin walk_origin(const struct source_walk *walk)
     return (struct slab_origin){walk->disk, walk->source->file_number};
 }
 
-/* Takes the result of a check (slab_read.h). Returns true if the bytes are whole. */
+/* Records the result of a check (slab_read.h) in the source. Returns true if the bytes are
+ * intact. */
 static bool source_passes(struct slab_source *source, enum slab_damage damage, int result)
 {
     if (result != 0 && damage > source->damage) {
@@ -60,7 +61,8 @@ static bool walk_memory(struct source_walk *walk, struct slab_item *ret_item)
 
         if (next == NULL)
             return walk_fail(walk);
-        /* Records mostly have similar sizes, and without this each head would wait for the one before. */
+        /* Prefetch a later record, assuming similar sizes. Otherwise each head is loaded only after
+         * the previous one. */
         if ((size_t)(next - at) < (source->table.end - walk->at) / PREFETCHED_RECORDS)
             __builtin_prefetch(at + (size_t)(next - at) * PREFETCHED_RECORDS);
         ret_item->name = walk->at;
@@ -80,7 +82,7 @@ static bool walk_memory(struct source_walk *walk, struct slab_item *ret_item)
     return walk->sums && walk->sum != source->sum ? walk_fail(walk) : false;
 }
 
-/* Returns false at the end, or at damage. */
+/* Reads the next live record. Returns false at the end, or at damage. */
 static bool walk_next(struct source_walk *walk, struct slab_item *ret_item)
 {
     const struct slab_source *source = walk->source;
@@ -95,7 +97,8 @@ static bool walk_next(struct source_walk *walk, struct slab_item *ret_item)
                          slab_read_item(walk_origin(walk), &source->table, walk->at++, ret_item));
 }
 
-/* One value that the disk cannot read is enough, because each attempt may take long. */
+/* Checks a slab in a file. It stops at the first value that the disk cannot read, because each
+ * attempt may take long. */
 static void source_check(struct slab_source *source, const struct slab_disk *disk)
 {
     struct source_walk walk = {.disk = disk, .source = source};
@@ -114,7 +117,7 @@ struct file_out {
     struct slab_job *job;
     int file;
     uint8_t *buffer;
-    uint8_t *copy; /* of a table, or of a value from a file */
+    uint8_t *copy; /* room for a copy of a table, or of a value from a file */
     size_t filled;
     uint64_t written;
 };
@@ -136,7 +139,7 @@ static void out_flush(struct file_out *out)
     out->filled = 0;
 }
 
-/* If data is NULL, this adds zeros. */
+/* Appends bytes to the file, or zeros if data is NULL. */
 static void out_add(struct file_out *out, const uint8_t *data, size_t size)
 {
     for (size_t at = 0, part; at < size && out->job->error == 0; at += part) {
@@ -168,7 +171,7 @@ static void source_measure(struct slab_source *source, const struct slab_disk *d
     layout->end = source->table.end;
 }
 
-/* Gives each source its place. Returns the size of the largest copy. */
+/* Assigns each source its place in the new file. Returns the size that file_out.copy needs. */
 static size_t plan_file(struct slab_job *job, const struct slab_disk *disk)
 {
     uint64_t at = SLAB_FILE_HEADER_BYTES;
@@ -197,8 +200,8 @@ static size_t plan_file(struct slab_job *job, const struct slab_disk *disk)
     return largest;
 }
 
-/* A page of a file may be dropped after its check, and then be read wrongly, or not at all. So what counts is the check of the
- * copy. */
+/* Checks the copied table against its source. A page of the source may be dropped after its check,
+ * and then be read wrongly or not at all, so only a check of the copy counts. */
 static bool table_copy_is_right(const struct file_out *out, struct slab_source *source)
 {
     const struct slab_layout *layout = &source->layout;
@@ -216,7 +219,8 @@ static bool table_copy_is_right(const struct file_out *out, struct slab_source *
     return true;
 }
 
-/* Bytes may rot between two walks, so this one trusts no size of the one before. */
+/* Writes a slab's table. It checks the planned sizes again, because the source may have been
+ * corrupted since they were measured. */
 static void write_table(struct file_out *out, struct slab_source *source)
 {
     struct slab_table_writer writer = {.bytes = out->copy, .count = source->layout.count};
@@ -237,7 +241,8 @@ static void write_table(struct file_out *out, struct slab_source *source)
     out_add(out, out->copy, source->layout.table_bytes);
 }
 
-/* If only the copy is wrong, the source has no damage, and a later job succeeds. */
+/* Copies a value from the old file, and checks the copy. If only the copy is wrong, the source is
+ * not marked as damaged, and a later job can succeed. */
 static void write_filed_value(struct file_out *out, struct source_walk *walk,
                               const struct slab_item *item)
 {
@@ -280,7 +285,8 @@ static void write_each(struct file_out *out,
     }
 }
 
-/* The store reads the file only after the sync, because the kernel drops pages that it has failed to write. */
+/* Writes and syncs the file. The store may read it only after the sync, because the kernel drops
+ * pages that it has failed to write. */
 static void fill_file(struct file_out *out)
 {
     const struct slab_disk *disk = out->disk;
@@ -333,7 +339,8 @@ static void prefetch(const struct slab_disk *disk, const uint8_t *bytes, size_t 
         disk->prefetch(disk->context, bytes, size);
 }
 
-/* A mapping still shows a file that somebody has deleted. */
+/* Checks that the source's file still exists and is not too short. The mapping cannot show that,
+ * because it outlives a deletion. */
 static int look_for_file(const struct slab_source *source, const struct slab_disk *disk)
 {
     uint64_t size = 0, disk_bytes;
@@ -389,7 +396,8 @@ static void punch_between(struct slab_job *job, const struct slab_disk *disk, in
     job_rest(job, disk);
 }
 
-/* A hole ends at a value whose item was checked. So damage cannot make one reach into live bytes. */
+/* Punches holes between the live values. Each hole ends at a value whose item was checked, so
+ * damage cannot extend it into live bytes. */
 static void punch_file(struct slab_job *job, const struct slab_disk *disk, int file)
 {
     uint64_t begin = job->values_at;
@@ -448,8 +456,9 @@ static void sweep_visit(void *argument, uint64_t number)
         sweep->numbers[sweep->count++] = number;
 }
 
-/* The last process may have ended between the rename of its checkpoint and the sync of the folder. Without a sync here, a
- * power cut could bring back the checkpoint before, and not its files. */
+/* Deletes the files of earlier runs, after a sync of the folder. The last process may have ended
+ * between the rename of its checkpoint and that sync. A power cut could then bring back the
+ * previous checkpoint, without its files. */
 static void run_sweep(struct slab_job *job, const struct slab_disk *disk)
 {
     struct sweep sweep = {.job = job};

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* slab_job.h -- all work on slab files that may wait for the disk. A job has copies of what may change, and borrows only
- * bytes that never do: full slabs and mapped files. So a worker runs it beside the store, without a lock.
+/* slab_job.h -- the jobs that do all work on slab files that may wait for the disk.
+ *
+ * A job has copies of everything that may change, and borrows only full slabs and mapped files,
+ * which never change. So a worker thread runs it beside the store, without a lock.
  */
 #ifndef DECREE_KV_SLAB_JOB_H
 #define DECREE_KV_SLAB_JOB_H
@@ -12,9 +14,10 @@ struct slab_file;
 
 enum slab_job_kind {
     SLAB_JOB_WRITE = 1, /* makes a durable file of the sources' live records, and maps it */
-    SLAB_JOB_CHECK,     /* reads the sources' live records, and looks for their files */
+    SLAB_JOB_CHECK,     /* checks the sources' live records, and that their files exist */
     SLAB_JOB_WARM,      /* reads the bytes of the sources' tables */
-    SLAB_JOB_PUNCH, /* frees the space between the sources' live values; they are all that the file has */
+    /* Frees the space between live values. The sources must be all slabs of the file. */
+    SLAB_JOB_PUNCH,
     SLAB_JOB_REMOVE, /* unmaps a file, and deletes it unless the number is 0 */
     SLAB_JOB_SWEEP   /* deletes the files of earlier runs, but not the kept ones */
 };
@@ -37,8 +40,8 @@ struct lost_value {
 
 struct slab_source {
     uint32_t number; /* the slab's number in its store */
-    struct slab_file
-        *file; /* NULL: the slab is in memory, and table has only its bytes and their end */
+    /* This is NULL if the slab is in memory. Only table.bytes and table.end are set then. */
+    struct slab_file *file;
     uint64_t file_number, file_size;
     struct slab_table table;
     /* The dead records. There is a bit for each record, or for each SLAB_UNIT_BYTES of a slab in
@@ -80,7 +83,7 @@ struct slab_job {
     uint64_t number, size, disk_bytes, values_at;
     const uint8_t *mapped;
     int error;
-    /* These fields belong to the port. */
+    /* These fields are for the implementation of struct slab_disk. */
     struct slab_job *next;
     _Atomic bool is_done;
 };

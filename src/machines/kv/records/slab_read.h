@@ -26,7 +26,7 @@ int slab_check_header(struct slab_origin origin, const uint8_t *mapped);
  * errno. */
 int slab_reread_table(struct slab_origin origin, const struct slab_table *table);
 
-/* Returns the errno of such a result, or 0 if it has none. */
+/* Returns the errno in a result of the functions above, or 0 if it has none. */
 static inline int slab_errno(int result)
 {
     return result > 0 ? result : 0;

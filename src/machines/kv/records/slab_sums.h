@@ -40,7 +40,7 @@ enum slab_step { SLAB_RECORD = 1, SLAB_WHOLE, SLAB_ROTTEN };
 enum slab_step slab_walk_next(struct slab_walk *walk, const struct slab *slab,
                               struct record *ret_record);
 
-/* Does the same check for the whole slab at once. */
+/* Checks all records of a slab in memory against its sum, at once. */
 bool slab_is_whole(const struct slab *slab);
 
 #endif

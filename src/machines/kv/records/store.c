@@ -108,7 +108,7 @@ struct slab *store_push_slab(struct store *store, const struct slab *slab)
     return &store->slabs[store->slab_count++];
 }
 
-/* The caller expects to fill `expected` bytes of the slab. */
+/* Adds a slab in memory. The caller expects to fill `expected` bytes of it. */
 static struct slab *add_slab(struct store *store, uint32_t size, uint64_t expected,
                              int64_t first_revision)
 {
@@ -179,7 +179,8 @@ static inline const struct slab *slab_at(const struct store *store, uint64_t pos
     return &store->slabs[position >> 32];
 }
 
-/* In a file, a large value does not follow the record's head. */
+/* Returns the first byte of the record. In a file, a large value does not follow the record's
+ * head. */
 static inline const uint8_t *record_at(const struct store *store, uint64_t position)
 {
     const struct slab *slab = slab_at(store, position);
@@ -343,7 +344,7 @@ bool store_visible(const struct store *store, const struct horizon *horizon, uin
     return kv_record_read_main(record_at(store, position)) <= horizon->revision;
 }
 
-/* Returns the size of the record. */
+/* Marks a record of a slab in memory as waste, and returns its size. */
 static uint32_t waste_in_memory(struct store *store, struct slab *slab, uint32_t offset)
 {
     struct record record;
@@ -499,7 +500,8 @@ bool store_next_head(const struct store *store, uint64_t *position, struct recor
     return false;
 }
 
-/* A reader may change this buffer of a const store, because no answer depends on it. */
+/* Joins a record's head and its separate value in store->raw. A reader may change that buffer of a
+ * const store, because no answer depends on it. */
 static const uint8_t *join_record(const struct store *store, uint64_t place, size_t size,
                                   struct kv_bytes value)
 {
@@ -534,8 +536,8 @@ bool store_next(const struct store *store, uint64_t *position, struct record *re
 
 /* ---- loading ---- */
 
-/* Slabs of the usual size get equal blocks, so that each takes the memory of one that has moved to a
- * file: new memory costs more time than all else. */
+/* Slabs of the usual size all get blocks of one size, so each can reuse the memory of a slab that
+ * has moved to a file. Getting new memory would take more time than all the other work. */
 uint8_t *store_load_begin(struct store *store, uint32_t size)
 {
     uint32_t first = size < STORE_SLAB_BYTES_MAX ? size : STORE_SLAB_BYTES_MAX;

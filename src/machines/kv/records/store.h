@@ -34,11 +34,13 @@
 struct slab {
     uint8_t *bytes;           /* NULL if the slab is in a file, or is empty */
     struct filed_slab *filed; /* NULL unless the slab is in a file */
-    uint32_t size, used;      /* in a file: both are the end of its offsets */
+    uint32_t size, used;      /* for a slab in a file, both are the end of its records' offsets */
     uint32_t record_count;
     uint32_t waste; /* the part of `used` that belongs to records which nobody needs */
     size_t wasted_count, wasted_capacity;
-    uint32_t *wasted;       /* in memory: offsets of these records, in the order of their end */
+    /* For a slab in memory, the offsets of the waste records, in the order in which they became
+     * waste. */
+    uint32_t *wasted;
     int64_t first_revision; /* the main revision of its first record */
     /* These are the sums of all records, and of the first wasted_summed wasted ones; see
      * slab_sums.h. */
@@ -58,7 +60,7 @@ struct store {
     struct allocator *allocator;
     struct slab *slabs;
     uint32_t slab_count, slab_capacity;
-    uint64_t record_count, record_bytes; /* without the waste */
+    uint64_t record_count, record_bytes; /* the number and size of the records, without the waste */
     uint64_t wastes;                     /* records that have become waste so far */
     uint64_t total;                      /* the sums of all appended records */
     uint64_t memory_bytes;               /* the memory of the slabs */
@@ -66,7 +68,7 @@ struct store {
     const char *rot;
     /* These fields are for slab files. */
     struct slab_folder *folder; /* NULL: all slabs stay in memory */
-    /* the size of the live records in files, and of those files */
+    /* The size of the live records in files, and the size of those files. */
     uint64_t file_bytes, mapped_bytes;
     uint32_t next_to_write; /* slabs before this one are in files, on their way, or empty */
     uint32_t needed_end; /* a checkpoint waits for the slabs before this one; 0 after a failure */
@@ -75,7 +77,8 @@ struct store {
     bool has_changed_files, is_warm;
     uint8_t *raw; /* see store_next() */
     size_t raw_capacity;
-    struct store_mark marks[STORE_MARKS]; /* in the newest slab, to find what is new quickly */
+    /* These mark places in the newest slab, so that recent revisions are found quickly. */
+    struct store_mark marks[STORE_MARKS];
     uint32_t mark_count;
     uint32_t gap_end; /* slabs before this one get no records by store_append() */
 };
@@ -91,7 +94,8 @@ struct horizon {
 
 /* folder may be NULL and is borrowed. */
 void store_init(struct store *store, struct allocator *allocator, struct slab_folder *folder);
-void store_release(struct store *store); /* no job may be under way */
+/* No job may be under way when the store is released. */
+void store_release(struct store *store);
 
 /* Frees at most slabs_max of the newest slabs. Returns true if more are left. After this call the
  * store can only be released. */
@@ -124,7 +128,8 @@ uint64_t store_fill_gap(struct store *store, uint32_t number, const struct recor
 /* Call this when a slab of a gap has all its records. */
 void store_close_gap(struct store *store, uint32_t number);
 
-/* For the store's own files. The second frees all that the slab has, and the third also makes it an empty one. */
+/* These are internal to the store. store_free_slab() frees all that the slab owns.
+ * store_empty_slab() does that too, and leaves an empty slab. */
 struct slab *store_push_slab(struct store *store, const struct slab *slab);
 void store_free_slab(struct store *store, struct slab *slab, bool has_file);
 void store_empty_slab(struct store *store, struct slab *slab);
@@ -133,8 +138,8 @@ void store_empty_slab(struct store *store, struct slab *slab);
  * store. Returns false if its value is damaged (kv_mend.h). */
 bool store_read(const struct store *store, uint64_t position, struct record *ret_record);
 
-/* Does the same for a reader that continues in the order of revisions, so that the disk may read
- * far ahead. */
+/* Works like store_read(), for a reader that continues in the order of revisions, so that the disk
+ * may read far ahead. */
 bool store_read_on(const struct store *store, uint64_t position, struct record *ret_record);
 
 /* Reads a record that was read before, without checking its value again. */
@@ -164,7 +169,7 @@ static inline bool store_read_value_on(const struct store *store, uint64_t posit
 /* Returns true if a record with a damaged value had this value, judging by its size and sum. */
 bool store_had_value(const struct store *store, uint64_t position, struct kv_bytes value);
 
-/* Searches for the value that such a record had; see slab_item_find_value(). */
+/* Tries to reconstruct a record's damaged value; see slab_item_find_value(). */
 bool store_find_value(const struct store *store, uint64_t position, uint8_t *ret_value);
 
 /* Returns the record's sum (slab_sums.h), without reading a value from a file. */
@@ -195,7 +200,7 @@ void store_waste(struct store *store, uint64_t position);
 /* Returns false if the record, which a walk has returned, is known to be needed. */
 bool store_may_be_waste(const struct store *store, uint64_t position);
 
-/* What is left of a slab that is being copied; see store_rewrite_begin(). */
+/* The new copy of a slab, without its waste; see store_rewrite_begin(). */
 struct rewrite {
     uint32_t number;
     struct slab slab;
@@ -223,7 +228,8 @@ int64_t store_next_large(const struct store *store, int64_t first, int64_t last)
 bool store_next(const struct store *store, uint64_t *position, struct record *ret_record,
                 struct kv_bytes *ret_raw);
 
-/* Does the same, but reads as store_read_head() does. ret_place gets the position of the record. */
+/* Works like store_next(), but reads as store_read_head() does. ret_place gets the position of the
+ * record. */
 bool store_next_head(const struct store *store, uint64_t *position, struct record *ret_record,
                      uint64_t *ret_place);
 
@@ -234,7 +240,8 @@ uint32_t store_slab_before(const struct store *store, int64_t revision);
  * records that are newer than all others. */
 uint8_t *store_load_begin(struct store *store, uint32_t size);
 
-/* Makes room in that slab for the first bytes of its size, and returns its bytes, which may have moved. */
+/* Grows the slab that is being loaded to at least `needed` of its final `size` bytes. Returns its
+ * memory, which may have moved. */
 uint8_t *store_load_room(struct store *store, uint32_t needed, uint32_t size);
 
 /* Completes the loaded slab, which has this many bytes and records. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* store_filed.c -- see store_files.h.
+/* store_filed.c -- reads the slabs that are in files, and tracks their waste and damage; see
+ * store_files.h.
  *
  * Every read checks the bytes that it returns, because a page that was whole once may be dropped and read again.
  */
@@ -9,8 +10,8 @@
 #include "arithmetic.h"
 #include "store_files.h"
 
-/* Only values from this size on are prefetched by themselves. Smaller ones have so many neighbours
- * that some of these are wanted soon. */
+/* A value is prefetched by itself only from this size on. A smaller one has so many neighbours that
+ * some of them are needed soon anyway. */
 #define EXPECTED_VALUE_BYTES_MIN 1024u
 #define EXPECTED_BYTES 32768u   /* A disk reads this many bytes nearly as fast as one page. */
 #define REPORTED_VALUES_MAX 16u /* At most this many damaged values of one slab are reported. */
@@ -76,7 +77,7 @@ void store_detach(struct store *store, struct slab *slab)
     slab->filed = NULL;
 }
 
-/* Finds the next live record from *at on whose value is damaged, or its item. */
+/* Finds the next live record from *at on whose value or table item is damaged. */
 static bool next_damaged(const struct filed_slab *filed, uint32_t *at, struct kv_bytes *ret_key)
 {
     struct slab_item item;
@@ -94,7 +95,8 @@ static bool next_damaged(const struct filed_slab *filed, uint32_t *at, struct kv
     return false;
 }
 
-/* A damaged slab is a trouble, and pins its file. So the damage ends when the last damaged value dies. */
+/* Clears a slab's damage when its last damaged value has become waste. Otherwise the slab would
+ * still be reported as damaged, and would keep its file alive. */
 static void forget_dead_damage(const struct store *store, const struct slab *slab,
                                const struct slab_item *dead)
 {
@@ -126,7 +128,8 @@ void store_kill(struct store *store, struct slab *slab, uint32_t at, const struc
 
 /* ---- damage ---- */
 
-/* An operator without a whole copy needs the keys, to put or delete them. */
+/* Reports the keys of a slab's damaged values. An operator without an intact copy needs them, to
+ * put or delete these keys. */
 static void report_values(const struct slab_folder *folder, const struct filed_slab *filed)
 {
     struct slab_event event = {.kind = SLAB_VALUE_DAMAGED,
@@ -153,7 +156,8 @@ static void set_read_error(struct slab_folder *folder, struct filed_slab *filed,
     folder->unread_slabs += filed->read_error != 0;
 }
 
-/* A slab with a wrong checksum may get a read error too, and keeps its damage when that has passed. */
+/* A slab with a wrong checksum may get a read error too. It stays damaged when the read error is
+ * over. */
 void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
                       int read_error)
 {
@@ -201,7 +205,8 @@ static void store_reread_or_halt(const struct store *store, const struct slab *s
     abort();
 }
 
-/* A disk may take seconds to fail. So after one failure, only a job tries again; see store_check_unread(). */
+/* A disk may take seconds to fail a read. So after one read error, only a job tries again; see
+ * store_check_unread(). */
 bool store_check_value(const struct store *store, const struct slab *slab,
                        const struct slab_item *item)
 {
@@ -247,7 +252,8 @@ uint32_t store_filed_item(const struct store *store, const struct slab *slab, ui
     return at;
 }
 
-/* At a page fault the kernel would read up to megabytes around the value, while the loop waits. */
+/* Without this prefetch, a page fault would make the kernel read up to megabytes around the value,
+ * while the event loop waits. */
 void store_filed_expect(const struct store *store, const struct slab *slab, uint32_t name)
 {
     const struct slab_disk *disk = &store->folder->disk;
@@ -267,8 +273,9 @@ void store_filed_expect(const struct store *store, const struct slab *slab, uint
     disk->prefetch(disk->context, file->mapped + begin, (size_t)(end - begin));
 }
 
-/* A damaged name may lead the search past a record. So unless the name itself is found, the live record before the result
- * must be checked too. Returns false if a check fails. */
+/* Finds the first live record from this name on. A damaged name may lead the search past a record.
+ * So unless the name itself is found, the live record before the result is checked too. Returns
+ * false if a check fails. */
 static bool filed_find_next(const struct filed_slab *filed, uint32_t name,
                             struct slab_item *ret_item, bool *ret_is_found)
 {
@@ -299,7 +306,8 @@ bool store_filed_next(const struct store *store, const struct slab *slab, uint32
     return is_found;
 }
 
-/* Copies what the bytes, which begin at `begin`, have from *offset on. */
+/* Copies the part of `bytes` from *offset on, as far as it fits, and advances *offset. `begin` is
+ * the offset of their first byte. */
 static void copy_part(struct kv_bytes bytes, uint32_t begin, uint32_t *offset, struct writer *out)
 {
     size_t skipped = *offset - begin, part;

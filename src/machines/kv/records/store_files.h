@@ -14,8 +14,9 @@
 
 /* ---- store_move.c; only between commands ---- */
 
-/* Takes over the file that is ready, and has the next full slabs before `end` written if they are due. While the slabs in
- * memory exceed their bound, it waits and goes on. */
+/* Moves the slabs of a finished write to their file, and starts writing the next full slabs before
+ * `end` if they are due. It blocks and repeats this while the slabs in memory exceed their limit.
+ */
 void store_move_slabs(struct store *store, uint32_t end);
 
 /* Call this when the newest slab has just been loaded, and these values in it are damaged. Only a
@@ -23,11 +24,12 @@ void store_move_slabs(struct store *store, uint32_t end);
  * Waits for the disk. Returns false if that fails; then nobody may read the store. */
 bool store_file_lost_values(struct store *store, const struct lost_value *lost, size_t count);
 
-/* Takes over the file that is ready, and may begin the next rewrite if one is worth its cost. */
+/* Moves the slabs of a finished rewrite to their new file. With may_begin, it starts the next
+ * rewrite if one is worth its cost. */
 void store_tend_files(struct store *store, bool may_begin);
 
-/* Has a worker read the tables, so that a compaction does not wait for the disk. Returns true when that is done, until
- * store->is_warm is reset. */
+/* Has a worker read the files' tables, if they are small, so that a compaction does not wait for
+ * the disk. Returns true when that is done, until store->is_warm is reset. */
 bool store_warm(struct store *store);
 bool store_end_warming(struct store *store, bool wait);
 
@@ -44,11 +46,12 @@ bool store_end_jobs(struct store *store, bool wait);
 
 /* ---- store_filed.c ---- */
 
-/* The slab, which is empty, gets the records at this place of the file. None is dead, and the caller sets sum and waste. */
+/* Makes an empty slab refer to the records at this place in the file. No record is dead at first.
+ * The caller sets the slab's sum and waste. */
 struct filed_slab *store_attach(struct store *store, uint32_t number, struct slab_file *file,
                                 const struct slab_layout *layout);
 
-/* Frees what the slab has of its file. */
+/* Detaches the slab from its file, and frees its filed_slab. */
 void store_detach(struct store *store, struct slab *slab);
 
 /* Marks the record with this number as dead. The item is that of slab_table_read(). The caller empties a slab without
@@ -58,8 +61,8 @@ void store_kill(struct store *store, struct slab *slab, uint32_t at, const struc
 /* Records damage, which a reader may do on a const store. SLAB_UNDAMAGED clears it. */
 void store_note_damage(const struct store *store, const struct slab *slab, enum slab_damage damage);
 
-/* Does the same with the cause. read_error is the errno if the disk cannot read the bytes, or 0 if
- * their checksum is wrong. */
+/* Works like store_note_damage(), and also records the cause. read_error is the errno if the disk
+ * cannot read the bytes, or 0 if their checksum is wrong. */
 void store_note_fault(const struct store *store, const struct slab *slab, enum slab_damage damage,
                       int read_error);
 
@@ -71,10 +74,12 @@ uint32_t store_filed_item(const struct store *store, const struct slab *slab, ui
 bool store_filed_next(const struct store *store, const struct slab *slab, uint32_t name,
                       struct slab_item *ret_item);
 
-/* A reader wants this value and not its neighbours. If the files are cold, the disk begins to read it, and little else. */
+/* Prefetches one value for a reader that does not want its neighbours. It does so only if the files
+ * are not in the page cache. */
 void store_filed_expect(const struct store *store, const struct slab *slab, uint32_t name);
 
-/* Checks the item's value, and notes its damage as a spoiled read. Returns true if it is whole. */
+/* Checks the item's value, and returns true if it is intact. A damaged one is counted in
+ * slab_folder.spoiled_reads. */
 bool store_check_value(const struct store *store, const struct slab *slab,
                        const struct slab_item *item);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* store_move.c -- see store_files.h. docs/internals/store.md derives the numbers. */
+/* store_move.c -- moves slabs from memory to files, and rewrites sparse files; see store_files.h.
+ * docs/internals/store.md derives the constants. */
 #include <stdlib.h>
 
 #include "arithmetic.h"
@@ -12,7 +13,7 @@
  * whatever that costs. */
 #define SPACE_FACTOR 2u
 #define SMALL_PART 8u /* A file counts as small below the usual size divided by SMALL_PART. */
-/* It also counts as small below all live bytes divided by this, which bounds the number of
+/* A file also counts as small below all live bytes divided by this, which bounds the number of
  * mappings. */
 #define FILES_WANTED 4096u
 #define SMALL_FILES_MAX 32u /* Small files are merged when there are more than this. */
@@ -47,7 +48,8 @@ static struct slab *source_slab(const struct store *store, const struct slab_sou
                : NULL;
 }
 
-/* Returns the names of the records that have died since the job began. */
+/* Returns the records that have become waste since the job began: their offsets for a slab in
+ * memory, or else their indexes in the new table. */
 static uint32_t *source_late_waste(struct store *store, const struct slab_source *source,
                                    const struct slab *slab)
 {
@@ -119,7 +121,8 @@ static void store_note_outcome(struct store *store, const struct slab_job *job, 
     folder->has_failed = error != 0;
 }
 
-/* Returns true if the slabs have moved. */
+/* Handles the result of a job that has written a file. Returns true if the slabs have moved
+ * there. */
 static bool store_end_write(struct store *store, struct slab_job *job)
 {
     struct slab_file *file = job->error == 0 ? slab_folder_add(store->folder, job) : NULL;
@@ -195,8 +198,9 @@ static bool store_find_unwritten(struct store *store, uint32_t end)
     return false;
 }
 
-/* A flush is as slow as the writers allow, because the journal's syncs wait behind its bytes. It has no rest left when
- * the slabs take 7/4 of the memory at which they begin to move. */
+/* Returns how much a flush rests (slab_job.rests). It runs as slowly as the writers allow, because
+ * the journal's syncs wait behind its bytes. The rests end when the slabs in memory reach 7/4 of
+ * limits.held. */
 static uint32_t flush_rests(const struct store *store)
 {
     uint64_t held = store->folder->limits.held;
@@ -206,8 +210,10 @@ static uint32_t flush_rests(const struct store *store)
     return SLAB_RESTS_MAX - (uint32_t)min_u64(steps, SLAB_RESTS_MAX);
 }
 
-/* A flush for a checkpoint frees the journal's space. It may take the room that
- * is left for the journal, but should do so only if all of it fits: deletions and a compaction need that room otherwise. */
+/* Starts writing slabs from memory to a file, if they take too much memory or a checkpoint needs
+ * them. A flush for a checkpoint frees the journal's space, so it may use the room that is reserved
+ * for the journal. It should do so only if all of it fits, because deletions and a compaction need
+ * that room otherwise. */
 static void store_begin_flush(struct store *store, uint32_t end)
 {
     struct slab_folder *folder = store->folder;
@@ -307,7 +313,8 @@ static struct slab_file *store_next_file(const struct store *store, const struct
     return file;
 }
 
-/* The header and the zeros behind the tables are no waste that a rewrite could free. */
+/* Returns how many of the file's `bytes` a rewrite could free. The header and the padding after the
+ * tables do not count. */
 static uint64_t file_waste(const struct slab_folder *folder, const struct slab_file *file,
                            uint64_t bytes)
 {
@@ -316,7 +323,8 @@ static uint64_t file_waste(const struct slab_folder *folder, const struct slab_f
     return bytes > needed ? bytes - needed : 0;
 }
 
-/* Holes would be cheaper, and a file with readers may be getting some. */
+/* Returns true if the disk is short of space, and rewriting this file would help. Files that get
+ * holes are skipped, because holes are cheaper. A file with readers may be getting some now. */
 static bool file_relieves_tight_disk(const struct slab_folder *folder, const struct slab_file *file)
 {
     return folder->is_tight && file->readers == 0 && !slab_file_wants_holes(folder, file) &&
@@ -501,8 +509,9 @@ void store_check_unread(struct store *store)
     slab_folder_start_job(store->folder, job);
 }
 
-/* A damaged value that has died since is no damage any more, and neither is one that the disk reads again. But the keys of a
- * table get into the index only at a start. */
+/* Updates a slab's damage from the result of a check. The damage ends if the damaged value has
+ * become waste, or if the disk can read it again. A damaged table stays damaged, because its keys
+ * get into the index only at a start. */
 static void store_note_check(struct store *store, const struct slab *slab,
                              const struct slab_source *source)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_doubts.h -- repeats the journal of a store that has lost data and has no replica, and names each key that may end differently.
+/* kv_doubts.h -- replays the journal on a store that has lost data and has no replica. It reports
+ * each key that may end with another value than the first time. Such a key is "in doubt".
  *
  * The journal has the commands, but not their results. So if a command depends on something that is lost, nobody knows what it did
  * the first time. The doubt then spreads to later commands in two ways:
@@ -17,7 +18,8 @@
 #include "kv.h"
 #include "name_table.h"
 
-struct kv_doubts { /* the owner sets the first two, and zeroes the rest */
+/* The owner sets `name` and `context`, and zeroes the rest. */
+struct kv_doubts {
     /* This is called once for each key in doubt. range_end is empty, or that of a deletion. */
     void (*name)(void *context, struct kv_bytes key, struct kv_bytes range_end);
     void *context;
@@ -36,12 +38,12 @@ void kv_doubts_note_loss(struct kv_doubts *doubts, const struct kv *kv);
 void kv_doubts_apply(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data, size_t size,
                      struct kv_result *ret_result);
 
-/* Applies such a command anyway. Where the value's checksum does not reveal the result, the damaged bytes count, and the command
- * is doubtful. */
+/* Applies a command that has returned KV_DAMAGED anyway. Where the value's checksum does not reveal
+ * the result, the damaged bytes count, and the command is doubtful. */
 void kv_doubts_apply_despite_damage(struct kv_doubts *doubts, struct kv *kv, const uint8_t *data,
                                     size_t size, struct kv_result *ret_result);
 
-/* Ends all doubt. All zero is fine. */
+/* Frees the memory, and forgets all doubts. The struct may be all zero. */
 void kv_doubts_release(struct kv_doubts *doubts);
 
 #endif

@@ -7,8 +7,8 @@
  *     only the value is damaged    the offered record with the item's revision and sum
  *     the item is damaged          the offered records between the whole items on both sides
  *
- * The last may be too many, if the other store has not compacted as far. With one damaged item, the sum that the slab lacks
- * shows which of them is meant.
+ * In the last case there may be too many records, if the other store has not compacted as far. With
+ * one damaged item, the sum that the slab lacks shows which of them is meant.
  */
 #include "kv_mend.h"
 
@@ -24,7 +24,8 @@ uint64_t kv_spoiled_reads(const struct kv *kv)
     return slab_folder_spoiled_reads(kv->store.folder);
 }
 
-/* If the number has risen without a failed check, a page has turned into zeros. */
+/* If the count of spoiled reads has risen without a failed check, a mapped page has turned into
+ * zeros, which is a read error. */
 bool kv_is_unreadable(const struct kv *kv)
 {
     const struct slab_folder *folder = kv->store.folder;
@@ -131,7 +132,8 @@ struct choice {                  /* a record for the new slab */
     struct revision revision;
     uint64_t sum;
     uint32_t name; /* its name in the old slab, unless is_guess */
-    bool is_guess; /* It is offered for a damaged item. */
+    /* Another store has offered this record in place of a damaged item. */
+    bool is_guess;
 };
 
 struct choices {
@@ -176,7 +178,8 @@ static void choices_add(struct choices *choices, const struct choice *choice)
         choices->all[choices->count++] = *choice;
 }
 
-/* Returns the size of the whole records. offers may be NULL. */
+/* Parses the offered bytes, and adds their records to `offers` unless that is NULL. Returns the
+ * size of the complete records. */
 static size_t mender_read(const struct kv_mender *mender, struct choices *offers)
 {
     const struct byte_buffer *bytes = &mender->offered;
@@ -219,10 +222,11 @@ static int compare_offers(const void *a, const void *b)
 
     return order != 0                            ? order
            : (one->head.data > other->head.data) ? -1
-                                                 : 1; /* the later giver first */
+                                                 : 1; /* the offer of the later store comes first */
 }
 
-/* Passes the offers before the revision, and may take one of each. */
+/* Skips the offers before the revision `end`. With `takes`, it chooses one offer for each of their
+ * revisions. */
 static void choose_before(struct chooser *chooser, struct revision end, bool takes)
 {
     const struct choice *offers = chooser->offers.all;
@@ -312,7 +316,8 @@ static void find_marks(struct kv *kv, uint32_t number, const struct choices *cho
     }
 }
 
-/* The sums of the records come from before their bytes are copied, so new rot gets no new sum. */
+/* Replaces the slab by a new one with the chosen records. Their sums were computed before this
+ * copy, so corruption during it is still detected. */
 static void install(struct kv *kv, uint32_t number, const struct choices *chosen, uint64_t **marks)
 {
     struct store *store = &kv->store;
@@ -391,7 +396,8 @@ enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv)
 
 /* ---- giving up ---- */
 
-struct sifting { /* of one slab's records, in their order */
+/* The state of a pass that separates a slab's intact records from its lost ones. */
+struct sifting {
     const struct filed_slab *filed;
     struct choice *kept;
     size_t kept_count;
@@ -402,7 +408,8 @@ struct sifting { /* of one slab's records, in their order */
     void *context;
 };
 
-/* Tombstones may share a revision, as in image_load_list.c. */
+/* Returns true if the record's revision can follow that of the last kept one. Tombstones may share
+ * a revision, as in image_load_list.c. */
 static bool sifting_expects(const struct sifting *sifting, const struct record *record)
 {
     return revision_compare(sifting->last, record->revision) < (record->tombstone ? 1 : 0) &&
@@ -440,7 +447,8 @@ static void sift_record(struct sifting *sifting, uint32_t at)
     }
 }
 
-/* Returns the number of lost records. If all records look whole but have another sum, they are those of some other file. */
+/* Drops the damaged records of a slab, and returns their number. If all records look intact but
+ * their sum is wrong, they belong to some other file. */
 static size_t give_up_slab(struct kv *kv, uint32_t number, struct sifting *sifting)
 {
     struct slab *slab = &kv->store.slabs[number];
@@ -470,7 +478,8 @@ static size_t give_up_slab(struct kv *kv, uint32_t number, struct sifting *sifti
     return live - sifting->kept_count;
 }
 
-/* The check of a start ends at a table's first fault, and reads no value. */
+/* Reads the whole slab, and returns true if the disk fails on a part of it. The check at the start
+ * cannot show that, because it stops at a table's first fault and reads no value. */
 static bool note_read_error(const struct store *store, const struct slab *slab)
 {
     const struct filed_slab *filed = slab->filed;
@@ -496,7 +505,7 @@ static bool has_bad_table(const struct slab *slab)
     return slab->filed != NULL && slab->filed->damage == SLAB_BAD_TABLE;
 }
 
-/* A table may also become damaged while the index is built. */
+/* This loops, because another table may become damaged while the index is built. */
 uint64_t kv_give_up_damage(struct kv *kv, void (*report)(void *context, const struct kv_loss *loss),
                            void *context)
 {

@@ -12,7 +12,8 @@
  *                number before and after. A command whose effect depends on the value returns KV_DAMAGED,
  *                unless it only asks whether the value equals another: the record's size and sum tell that.
  *     a table    At a start, the store stays incomplete: its index lacks keys, so nobody may read it, and each command
- *                returns KV_DAMAGED. Later the scrub reports rot, and any other reader calls slab_disk.halt.
+ *                returns KV_DAMAGED. Later the scrub reports corruption, and any other reader reports
+ *                SLAB_TABLE_NEEDED, which ends the process.
  *
  * Bytes that the disk cannot read have the same effects, but keep their errno (slab_read.h). kv_retry_files() has them read again,
  * and the damage ends when that succeeds.
@@ -80,7 +81,8 @@ void kv_mender_next_giver(struct kv_mender *mender);
  * there is no room. */
 bool kv_mender_add(struct kv_mender *mender, const uint8_t *data, size_t size);
 
-/* Call this between commands. After KV_MENDED, bytes borrowed from the store are invalid. */
+/* Replaces the damaged slab, if the collected records suffice. Call this between commands. After
+ * KV_MENDED, bytes borrowed from the store are invalid. */
 enum kv_mend_result kv_mender_finish(struct kv_mender *mender, struct kv *kv);
 
 struct kv_loss { /* consecutive lost records of one slab */
@@ -91,10 +93,12 @@ struct kv_loss { /* consecutive lost records of one slab */
     struct kv_bytes key;
 };
 
-/* Completes an incomplete store without the records that are damaged in the slabs with damaged tables, and returns their number. An
- * earlier record of such a key counts again. A history with gaps would mislead watches and fail in snapshots, so it is compacted.
+/* Completes an incomplete store without the records that are damaged in the slabs with damaged
+ * tables, and returns their number. The key of a dropped record falls back to its previous record.
+ * A history with gaps would mislead watches and fail in snapshots, so the history is compacted.
  *
- * A read error is no damage. If the disk cannot read a part of these slabs, the store stays incomplete. */
+ * A read error is no damage. If the disk cannot read a part of these slabs, the store stays incomplete.
+ */
 uint64_t kv_give_up_damage(struct kv *kv, void (*report)(void *context, const struct kv_loss *loss),
                            void *context);
 

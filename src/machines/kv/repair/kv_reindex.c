@@ -17,11 +17,11 @@
 
 struct reindex {
     struct key_merge *merge;
-    uint32_t slab; /* the next to be sorted */
-    /* The next leaf; its last key may get more revisions: */
+    uint32_t slab; /* the next slab to be sorted */
+    /* These fields hold the leaf that is being built. Its last key may get more revisions. */
     unsigned count;
     uint32_t separator_size;
-    int64_t lease; /* of the last record */
+    int64_t lease; /* the lease of the last record */
     struct key_index key_indexes[LEAF_KEYS];
     struct key_copy keys[LEAF_KEYS];
 };
@@ -55,14 +55,16 @@ void kv_reindex_release(struct kv *kv)
 
 /* ---- sorting ---- */
 
-/* Returns false if the table has become damaged since the start checked it. */
+/* Adds a slab's records to the merge. Returns false if the table has become damaged since the start
+ * checked it. */
 static bool add_slab(struct kv *kv, uint32_t number)
 {
     const struct slab *slab = &kv->store.slabs[number];
     uint64_t first = (uint64_t)number << 32;
     struct slab_item item;
 
-    for (uint32_t at = 0; slab->filed == NULL && at < slab->used;) { /* it was mended */
+    for (uint32_t at = 0;
+         slab->filed == NULL && at < slab->used;) { /* a slab in memory is one that was mended */
         const uint8_t *next = kv_record_read(slab->bytes + at, &item.record);
 
         key_merge_add(kv->reindex->merge, &item.record, first + at);
@@ -110,8 +112,9 @@ static struct kv_bytes leaf_key_at(const struct kv *kv, unsigned at)
     return key_copy_whole(copy, &kv->store, key_index_last(kv->reindex->key_indexes[at]));
 }
 
-/* Only the latest record of a key must have a lease that still exists. It lacks one only if the key's deletion was given up as
- * damaged. The key then gets a lease that ends soon, and so is deleted again. */
+/* Attaches a key to the lease of its latest record. That lease is missing only if the key's
+ * deletion was dropped as damaged. The key then gets a lease that ends soon, and so is deleted
+ * again. */
 static void end_key(struct kv *kv, struct kv_bytes key)
 {
     int64_t id = kv->reindex->lease;

@@ -67,8 +67,9 @@ static void make_incomplete(struct kv *kv)
     kv->is_incomplete = true;
 }
 
-/* An intact list of slab files shows which records are alive, so only the damaged ones are lost.
- * Returns NULL if the saved store is damaged itself, or if the disk cannot read a slab. */
+/* Loads the saved store, and drops the damaged records of its slab files. An intact list of slab
+ * files shows which records are alive, so only the damaged ones are lost. Returns NULL if the saved
+ * store is damaged itself, or if the disk cannot read a slab. */
 static struct kv *load_by_list(struct rebuilding *rebuilding, const struct kv_options *options)
 {
     struct kv_salvage *salvage = rebuilding->salvage;
@@ -117,7 +118,8 @@ static const char *take_auth(void *context, const struct command_auth *change, u
     return NULL;
 }
 
-/* A command of the journal ends a lease only if it has the expected stamp. */
+/* The lease keeps its stamp, because a command of the journal ends a lease only if it has the
+ * expected stamp. */
 static const char *take_lease(void *context, const struct snapshot_lease *lease)
 {
     struct lease *added = leases_add(&((struct rebuilding *)context)->kv->leases, lease->id,
@@ -212,7 +214,7 @@ static void read_file(void *context, uint64_t number)
 
 /* ---- choosing the records ---- */
 
-/* Among the copies of a record, the best comes first. */
+/* Orders records by revision. Among the copies of one record, the least damaged comes first. */
 static int compare_revisions(const void *a, const void *b)
 {
     const struct salvaged_record *one = a, *other = b;
@@ -221,7 +223,7 @@ static int compare_revisions(const void *a, const void *b)
     return order != 0 ? order : (one->state > other->state) - (one->state < other->state);
 }
 
-/* The latest record of each key comes first. */
+/* Orders records by key, and the latest record of each key first. */
 static int compare_keys(const void *a, const void *b)
 {
     const struct salvaged_record *one = a, *other = b;
@@ -291,8 +293,8 @@ static void keep_latest_records(struct salvaged_records *records)
 
 /* ---- building ---- */
 
-/* `last` is the revision of the previously added record. Damage can give two records the same
- * revision. */
+/* Adds a salvaged record to the new store, or reports it as lost. `last` is the revision of the
+ * previously added record. Damage can give two records the same revision. */
 static void add_record(struct rebuilding *rebuilding, const struct salvaged_record *found,
                        int64_t last_in_doubt, struct revision *last)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_salvage.h -- makes a store of what is left of a damaged checkpoint and its slab files, and names what may be wrong in it.
+/* kv_salvage.h -- builds a store from the remains of a damaged checkpoint and its slab files, and
+ * reports the keys that may be wrong in it.
  *
  * If the image and all that it names are whole, the store is exact. If only slab files are damaged, it lacks just the damaged records,
  * as after kv_give_up_damage(). If the image is damaged, each key gets its latest record that can be found, and the history is
@@ -24,7 +25,8 @@ struct kv_salvage {
     struct kv_bytes saved; /* untrusted bytes; may be empty */
     bool is_snapshot;      /* they were a snapshot (snapshot.h), and not an image */
     bool is_outdated; /* The snapshot is older than the slab files, so their later records count. */
-    /* If the file of a loss is 0, it has no count, and its records may not have existed. */
+    /* A loss whose `file` is 0 may have no count. It is then only a range of revisions, in which
+     * records may be missing. */
     void (*report_loss)(void *context, const struct kv_loss *loss);
     void (*report_doubt)(void *context, struct kv_bytes key);
     void *context;
@@ -40,11 +42,13 @@ struct kv_salvage {
     int error;
 };
 
-/* The options must have the folder with the slab files, which is not started (slab_folder.h). No file is changed. Returns NULL
- * after an error; a read error is one, because it is no damage. */
+/* Builds the store. The options must have the folder with the slab files, before
+ * slab_folder_start(). No file is changed. Returns NULL after an error. A failed read of the disk
+ * counts as an error, and not as damage. */
 struct kv *kv_salvage(struct kv_salvage *salvage, const struct kv_options *options);
 
-/* Returns the highest revision that has a proved record in the slab files, or 0. It sets only salvage->error. */
+/* Returns the highest revision that has a record with a valid checksum in the slab files, or 0. It
+ * sets only salvage->error. */
 int64_t kv_salvage_last_revision(struct kv_salvage *salvage, struct slab_folder *folder);
 
 #endif

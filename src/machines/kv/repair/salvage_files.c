@@ -17,7 +17,8 @@
 #define BLOCK_BYTES_MAX (UINT64_C(1) << 24)
 
 struct found_table {
-    struct slab_table table; /* its values begin with the file, until their place is known */
+    /* table.values points to the beginning of the file until the place of the values is known. */
+    struct slab_table table;
     uint64_t value_bytes;
 };
 
@@ -104,7 +105,8 @@ static void find_tables(struct file_scan *scan)
 
 /* ---- records ---- */
 
-/* Returns true if the value is whole when the values of its table begin at this offset, and then the item has its place. */
+/* Tries values_at as the offset of the table's values. If the item's value is intact there, it
+ * points the item to it and returns true. */
 static bool place_value(struct kv_bytes file, uint64_t values_at, struct slab_item *item)
 {
     uint64_t at = values_at + (uint64_t)(item->record.value.data - file.data);
@@ -119,8 +121,8 @@ static bool place_value(struct kv_bytes file, uint64_t values_at, struct slab_it
     return true;
 }
 
-/* The tables before this one have bytes_before bytes of values. *values_at is 0 until an intact
- * value has revealed it. */
+/* Finds the item's value in the file. The earlier tables have bytes_before bytes of values.
+ * *values_at is 0 until an intact value has shown where those of this table begin. */
 static bool find_value(const struct file_scan *scan, uint64_t bytes_before, uint64_t *values_at,
                        struct slab_item *item)
 {

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* salvage_image.c -- reads what is left of an image (image.h).
  *
- * The seed of a chunk's checksum is stored in the chunk before, so each chunk can be checked although an earlier one is damaged.
- * One wrong bit spoils the checksum of 64 KiB of records. So the records of such a chunk are handed out too, but as unsure ones.
+ * The seed of a chunk's checksum is stored in the chunk before, so each chunk can be checked
+ * although an earlier one is damaged. One wrong bit spoils the checksum of 64 KiB of records. So
+ * the records of such a chunk are returned too, but marked as unsure.
  */
 #include "image_format.h"
 #include "salvaged_records.h"
@@ -38,7 +39,8 @@ static bool chunk_is_whole(struct kv_bytes bytes, size_t at, uint64_t seed)
                                             seed) == stored_sum(bytes, at);
 }
 
-/* The size in a damaged chunk may be wrong. So the next chunk is the first that is whole, or that a whole one follows. */
+/* Returns the end of a damaged chunk, whose stored size may be wrong. The next chunk is taken to be
+ * the first one that is intact, or that an intact one follows. */
 static size_t end_of_damaged(struct kv_bytes bytes, size_t damaged)
 {
     for (size_t at = damaged + IMAGE_CHUNK_HEAD_BYTES; at < bytes.size; at++) {
@@ -120,7 +122,8 @@ static size_t next_likely_record(const struct byte_buffer *bytes, size_t at, int
     return at;
 }
 
-/* A wrong size can shift the records behind the damage. So the first of these is unsure too, and so is the first after a search. */
+/* A wrong size can shift the records after the damage. So the first of them is marked as unsure
+ * too, and so is the first record that a search finds. */
 void salvage_image_records(const struct salvaged_image *image, int64_t highest,
                            struct salvaged_records *records)
 {

@@ -51,8 +51,8 @@ static inline void salvaged_records_note_loss(struct salvaged_records *records, 
         records->last_lost = last;
 }
 
-/* The file is untrusted. Dead records are found too, because only the list of slab files shows
- * which are dead. */
+/* Adds the records that can be found in a slab file. The file is untrusted. Dead records are found
+ * too, because only the list of slab files shows which are dead. */
 void salvage_slab_file(struct kv_bytes file, struct salvaged_records *records);
 
 struct salvaged_image { /* the contents of an image's chunks, whole or not */
@@ -63,11 +63,12 @@ struct salvaged_image { /* the contents of an image's chunks, whole or not */
     bool lacks_end; /* more records may have followed */
 };
 
-/* The bytes are untrusted. The caller zeroes *ret_image first, and releases its buffers
- * afterwards. */
+/* Collects the contents of an image's chunks. The bytes are untrusted. The caller zeroes *ret_image
+ * first, and releases its buffers afterwards. */
 void salvage_image_chunks(struct kv_bytes bytes, struct salvaged_image *ret_image);
 
-/* Records above the highest revision count as damaged. */
+/* Adds the records that can be found in the image. Those above the revision `highest` count as
+ * damaged. */
 void salvage_image_records(const struct salvaged_image *image, int64_t highest,
                            struct salvaged_records *records);
 

@@ -133,7 +133,8 @@ const char *kv_build_change(struct kv *kv, const struct kv_change *change)
                                                        : add_first(kv, &cursor, &record);
 }
 
-/* The store keeps such a record as after a compaction of its own: no reader sees it, and kv_tidy() removes it. */
+/* A record that the file's compaction should have removed is treated like any compacted one: no
+ * reader sees it, and kv_tidy() removes it. */
 const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
 {
     struct record record = record_of(change);
@@ -141,7 +142,8 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
 
     if (record.revision.main > kv->compacted)
         return kv_build_change(kv, change);
-    kv->note_count = 0; /* the compaction gets more to remove */
+    /* The compaction now has more to remove, so its notes are invalid. */
+    kv->note_count = 0;
     kv_move_slab(kv);
     if (!index_seek(&kv->index, record.key, &cursor))
         return record.tombstone && record.revision.main < kv->compacted
@@ -155,7 +157,8 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
 
 /* ---- records in bulk ---- */
 
-/* The merge carries one number with each record. It holds both the create_revision and the version of a put. */
+/* The merge carries one number with each record, in the field `lease`. Here it holds both the
+ * create_revision and the version of a put. */
 #define VERSION_BITS 24u
 #define VERSION_END (INT64_C(1) << VERSION_BITS)
 #define CREATED_END (INT64_C(1) << (63 - VERSION_BITS))
@@ -165,7 +168,7 @@ static int64_t numbers_of(const struct record *record)
     return record->tombstone ? 0 : record->create_revision * VERSION_END + record->version;
 }
 
-/* Only the index can tell whether a compacted tombstone stays. */
+/* A compacted tombstone is refused, because only the index can show whether it must be kept. */
 bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change)
 {
     struct record record = record_of(change);
@@ -182,7 +185,8 @@ bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change)
     return true;
 }
 
-/* before has the numbers of the same key's last record. They are 0 if that is a tombstone, or if there is none. */
+/* Returns true if the record can follow the previous one of its key. `before` is numbers_of() that
+ * previous record, or 0 if there is none. */
 static bool may_follow(int64_t before, const struct merged_record *record)
 {
     if (record->tombstone)

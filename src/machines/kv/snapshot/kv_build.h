@@ -11,7 +11,7 @@
 
 #include "kv.h"
 
-/* compacted is -1 if there was no compaction. */
+/* Sets the revisions of the new store. compacted is -1 if there was no compaction. */
 void kv_build_begin(struct kv *kv, int64_t revision, int64_t compacted);
 
 /* Sets the revisions late, for a file whose revisions are known only at its end. */
@@ -21,14 +21,16 @@ void kv_build_set_revisions(struct kv *kv, int64_t revision, uint64_t auth_revis
  * `since` (kv_auth.h). */
 enum kv_error kv_build_auth(struct kv *kv, const struct command_auth *change, uint64_t since);
 
-/* Both return false if the store has it already. */
+/* These add an alarm or a lease. They return false if the store has it already, or if the lease's
+ * id is 0. */
 bool kv_build_alarm(struct kv *kv, const struct kv_alarm *alarm);
 bool kv_build_lease(struct kv *kv, int64_t id, int64_t seconds);
 
-/* The lease begins with this time instead of its granted one. A lease that is missing, or has less, stays as it is. */
+/* Sets the time that a lease has left. Does nothing if the lease is missing, or was granted for
+ * less. */
 void kv_build_remaining(struct kv *kv, int64_t id, int64_t seconds);
 
-/* Returns NULL, or why the change cannot follow the earlier ones. */
+/* Adds a change. Returns NULL, or the reason why it cannot follow the earlier ones. */
 const char *kv_build_change(struct kv *kv, const struct kv_change *change);
 
 /* Works like kv_build_change(), for a file that may still contain changes which its last compaction
@@ -40,17 +42,20 @@ const char *kv_build_loose_change(struct kv *kv, const struct kv_change *change)
  * nothing, if the change needs the index. The caller then ends the bulk, and adds this and all later changes one by one. */
 bool kv_build_bulk_change(struct kv *kv, const struct kv_change *change);
 
-/* Returns NULL, or why a change cannot follow the earlier ones. Only then does it write that change's revision. */
+/* Builds the index for the changes that were added in bulk, and checks them. Returns NULL, or the
+ * reason why one cannot follow the earlier ones. *ret_revision is then that change's revision. */
 const char *kv_build_end_bulk(struct kv *kv, int64_t *ret_revision);
 
-/* Notes the change of kv_keyless(). The latest counts, and only a compacted revision can have one. */
+/* Sets the revision that kv_keyless() returns. The highest one counts, and one that is not
+ * compacted is ignored. */
 void kv_build_keyless(struct kv *kv, int64_t revision);
 
 /* Gives each lease the keys whose last change names it. A lease that is missing is granted for
  * stand_in_seconds. Returns the number of such leases. */
 uint64_t kv_build_attach_leases(struct kv *kv, int64_t stand_in_seconds);
 
-/* The same for a caller that knows that no change before this revision names a lease. Their records are then not read. */
+/* Works like kv_build_attach_leases(), if no change before this revision names a lease. Those
+ * changes are not read. */
 uint64_t kv_build_attach_leases_from(struct kv *kv, int64_t revision, int64_t stand_in_seconds);
 
 #endif

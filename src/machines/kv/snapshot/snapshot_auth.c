@@ -11,7 +11,7 @@
 #define SIZE_BYTES 4u
 #define SINCE_BYTES 8u
 
-/* While auth->data is NULL, this only adds up the sizes. */
+/* Appends an entry. While auth->data is NULL, it only adds up the sizes. */
 static void auth_add_entry(struct snapshot_auth *auth, struct command_auth change, uint64_t since)
 {
     const struct command command = {.op = COMMAND_AUTH, .u.auth = change};

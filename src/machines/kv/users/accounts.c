@@ -218,7 +218,7 @@ static enum kv_error role_revoke(struct accounts *accounts, const struct command
     return accounts_changed(accounts);
 }
 
-/* ---- the whole ---- */
+/* ---- all accounts ---- */
 
 static enum kv_error accounts_enable(struct accounts *accounts)
 {

@@ -32,8 +32,8 @@ struct accounts {
     struct allocator *allocator;
     bool is_enabled; /* if so, the user root exists and has the role root */
     uint64_t revision;
-    struct name_table users; /* struct account */
-    struct name_table roles; /* struct account_role */
+    struct name_table users; /* the values are struct account */
+    struct name_table roles; /* the values are struct account_role */
     size_t grants_bytes;     /* as AUTH_GRANTS_BYTES_MAX counts them */
 };
 

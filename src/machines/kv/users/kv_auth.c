@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_auth.c -- questions about users, and the judgement of commands; see kv_auth.h.
+/* kv_auth.c -- looks up users, and checks the rights for commands; see kv_auth.h.
  *
  * A key costs one binary search for each role of the user. A range or a lease costs as much for each
  * interval that it crosses, however many keys it has.
@@ -101,7 +101,8 @@ static bool may_use_keys(const struct account *user, enum auth_access access, st
     return false;
 }
 
-/* Deleted keys must not count: members take them from the lease at different times. */
+/* Returns true if the user has this access to all keys of the lease. Deleted keys must not count,
+ * because members detach them from the lease at different times. */
 static bool may_use_lease(const struct kv *kv, const struct account *user, enum auth_access access,
                           int64_t id)
 {
@@ -128,7 +129,7 @@ static bool may_use_lease(const struct kv *kv, const struct account *user, enum 
 struct applicant { /* a user that is not root */
     const struct kv *kv;
     const struct account *user;
-    const struct kv_lease_judge *leases; /* NULL: the store has them */
+    const struct kv_lease_judge *leases; /* NULL if the store itself has the leases */
 };
 
 static bool applicant_may_use_lease(const struct applicant *applicant, enum auth_access access,
@@ -184,9 +185,10 @@ static bool may_perform(const struct applicant *applicant, const struct command 
 
 /* ---- callers ---- */
 
-/* Either the caller alone decides a question, or the permissions of its user do. */
+/* The result of checking who the caller is. Either it is final, or the permissions of the caller's
+ * user decide. */
 struct standing {
-    enum kv_error verdict;      /* unless the permissions allow more */
+    enum kv_error verdict;      /* the result, unless the user's permissions allow the access */
     const struct account *user; /* NULL: the verdict is final */
 };
 
@@ -227,7 +229,8 @@ enum kv_error kv_permits_keys(const struct kv *kv, const struct command_caller *
 {
     struct standing standing = standing_of(kv, caller, KV_PERMISSION_DENIED);
 
-    if (key.size == 0) /* a watch may begin there, and means the lowest key */
+    /* A watch may begin at the empty key, which means the lowest key. */
+    if (key.size == 0)
         key = (struct kv_bytes){(const uint8_t *)"", 1};
     if (standing.user != NULL && may_use_keys(standing.user, access, key, range_end))
         return KV_OK;

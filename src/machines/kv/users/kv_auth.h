@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* kv_auth.h -- the users, roles and permissions of a store, and the questions that they answer.
+/* kv_auth.h -- the users, roles and permissions of a store, and the checks of a caller's rights.
  *
- * They are a part of the store: commands change them, and images and snapshots hold them. A command names
- * its caller (command.h), and kv_apply() judges it, so all members agree. While authentication is off,
- * every question below is answered with KV_OK, and so it is for CALLER_SERVER.
+ * They are a part of the store: commands change them, and images and snapshots hold them. A command
+ * names its caller (command.h), and kv_apply() judges it, so all members agree. While
+ * authentication is off, every check below returns KV_OK, as it always does for CALLER_SERVER.
  *
  * Bytes and pointers are valid until the next kv_apply().
  */
@@ -47,15 +47,16 @@ bool kv_user_at(const struct kv *kv, size_t index, struct kv_user *ret_user);
 bool kv_role(const struct kv *kv, struct kv_bytes name, struct kv_role *ret_role);
 bool kv_role_at(const struct kv *kv, size_t index, struct kv_role *ret_role);
 
-/* All these checks have the same errors: USER_EMPTY without a caller; OLD_AUTH_REVISION if the user
- * was made, or got its password, after the caller's revision; PERMISSION_DENIED. */
+/* The kv_permits functions all have the same errors: USER_EMPTY without a caller; OLD_AUTH_REVISION
+ * if the user was made, or got its password, after the caller's revision; PERMISSION_DENIED. */
 enum kv_error kv_permits_user(const struct kv *kv, const struct command_caller *caller);
 
-/* An unknown user is USER_NOT_FOUND here, as in etcd. */
+/* Checks that the caller has the role root. An unknown user gets USER_NOT_FOUND here, as in
+ * etcd. */
 enum kv_error kv_permits_root(const struct kv *kv, const struct command_caller *caller);
 
-/* key and range_end as in command_delete_range. As in etcd, a range that ends at or before its
- * key needs the right for that key. */
+/* Checks the caller's access to a range, which is written as in command_delete_range. As in etcd, a
+ * range that ends at or before its key needs the right for that key. */
 enum kv_error kv_permits_keys(const struct kv *kv, const struct command_caller *caller,
                               enum auth_access access, struct kv_bytes key,
                               struct kv_bytes range_end);
@@ -73,7 +74,7 @@ struct kv_lease_judge { /* says whether the caller may use all keys of a lease; 
     void *context;
 };
 
-/* Returns the same verdict on a decoded command, for a store that has the users but not the
+/* Works like kv_permits_command() on a decoded command, for a store that has the users but not the
  * leases. */
 enum kv_error kv_judge_with_leases(const struct kv *kv, const struct command *command,
                                    const struct kv_lease_judge *leases);

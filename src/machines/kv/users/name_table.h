@@ -17,7 +17,7 @@ bool name_table_has(const struct name_table *table, struct kv_bytes name);
 /* Returns NULL if the name is missing. */
 void *name_table_get(const struct name_table *table, struct kv_bytes name);
 
-/* The name must be new. Its bytes are borrowed until it is removed. */
+/* Adds a name. The name must be new. Its bytes are borrowed until it is removed. */
 void name_table_add(struct name_table *table, struct allocator *allocator, struct kv_bytes name,
                     void *value);
 

@@ -21,7 +21,7 @@ static struct key_interval interval_of(const struct auth_permission *permission)
     return interval;
 }
 
-/* No existing interval may begin after the added one. */
+/* Appends an interval, or merges it with the last one. No existing interval may begin after it. */
 static void intervals_append(struct key_intervals *intervals, struct allocator *allocator,
                              struct key_interval added)
 {
@@ -170,7 +170,8 @@ static void intervals_release(struct key_intervals *intervals, struct allocator 
     *intervals = (struct key_intervals){0};
 }
 
-/* The limits count permissions, so revoked ones must give their memory back. */
+/* Halves the array. The limits count permissions and not memory, so the memory of revoked ones must
+ * be freed. */
 static void permissions_shrink(struct permissions *permissions, struct allocator *allocator)
 {
     size_t bytes = permissions->capacity * sizeof(permissions->all[0]);

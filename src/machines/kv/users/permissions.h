@@ -37,8 +37,8 @@ static inline bool range_end_is_open(struct kv_bytes range_end)
 
 bool permission_is_valid(const struct auth_permission *permission);
 
-/* These three identify a permission by its key and end. A grant copies it, or replaces its access. A
- * revocation returns false if it is missing. */
+/* These functions identify a permission by its key and range_end. permissions_grant() copies it, or
+ * replaces the access of an existing one. permissions_revoke() returns false if it is missing. */
 bool permissions_have(const struct permissions *permissions, const struct auth_permission *wanted);
 void permissions_grant(struct permissions *permissions, struct allocator *allocator,
                        const struct auth_permission *granted);
