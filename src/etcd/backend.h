@@ -19,7 +19,7 @@
 #include "kv.h"
 
 enum lease_event {
-    LEASE_RENEWED = 1, /* also for a new grant */
+    LEASE_RENEWED = 1, /* the lease was renewed, or newly granted */
     LEASE_ENDED,
     LEASE_CHECKPOINTED, /* its remaining time is in the log */
     LEASE_QUESTIONED    /* a member asks for the lease's remaining time */
@@ -39,12 +39,13 @@ struct member_memory;
 
 struct backend {
     const struct backend_ops *ops;
-    uint64_t cluster_id; /* see backend_cluster_id(); neither changes */
+    /* Neither id ever changes. backend_cluster_id() and backend_member_id() make them. */
+    uint64_t cluster_id;
     uint64_t member_id;
     enum backend_role role; /* this member's role, as of the last turn */
-    const char *client_url; /* the first one of this member; NULL: it has none */
+    const char *client_url; /* this member's first URL for clients, or NULL */
     uint64_t repairs;       /* how often this member has been repaired */
-    /* the promotions that MemberPromote has asked for at this member */
+    /* How many promotions MemberPromote has made at this member, and how many have failed. */
     uint64_t promotions, promotions_failed;
     /* Called for each lease that a command names, after the command was applied. The lease need not
      * exist. May be NULL. */
@@ -56,8 +57,8 @@ struct backend {
     /* Called for each command that was applied without an error, with its size. May be NULL. */
     void (*on_command)(void *context, size_t size, const struct kv_result *result);
     void *command_context;
-    /* Called in the same way for each command about leases or users, for the streams of backups.
-     * May be NULL. */
+    /* Called for each command that was applied without an error, except those on keys and
+     * compactions. The streams of backups need the commands about leases and users. May be NULL. */
     void (*on_side_command)(void *context, const struct command *command);
     void *side_context;
     /* Counts how often another store, with a later revision, has replaced the store. Services that
@@ -78,10 +79,10 @@ struct backend_status {
     uint64_t leader_id; /* 0: none known */
     /* A leader is known, or the voters have just changed and are electing one. */
     bool expects_leader;
-    uint64_t term;                 /* the round of the leader's ballot */
-    uint64_t decided;              /* slots known to be decided */
-    uint64_t applied;              /* slots applied to the store */
-    uint64_t storage_bytes;        /* on disk, or in memory if there is no disk */
+    uint64_t term;          /* the round of the leader's ballot */
+    uint64_t decided;       /* slots known to be decided */
+    uint64_t applied;       /* slots applied to the store */
+    uint64_t storage_bytes; /* the size of the store on disk, or in memory if there is no disk */
     uint64_t storage_in_use_bytes; /* the part of these that records need */
     int64_t storage_quota_bytes;   /* writes fail when more are in use; negative: unlimited */
     uint64_t journal_bytes, checkpoint_bytes; /* on disk */
@@ -105,26 +106,29 @@ struct backend_status {
 typedef void backend_replied(void *argument, int error,
                              const struct decree_register_message *reply);
 
-/* Callers that ask room() first use this error. The backend's own errors are negative. */
+/* A caller reports this error when backend_ops.room() has returned false. It is positive, because
+ * the backend's own errors are negative. */
 #define BACKEND_NO_SPACE 1
-#define BACKEND_MEMORY_FULL 3 /* Callers that check member_memory.is_full first use this error. */
+/* A caller reports this error when member_memory.is_full is set. */
+#define BACKEND_MEMORY_FULL 3
 
 struct backend_ops {
-    /* Orders a command of machines/kv/command.h. command is borrowed; the adapter takes its own reference.
-     * done gets a const struct kv_result as result, borrowed for the call; on an error, nothing.
-     * Errors, without a call of done: FULL (offer again later), TOO_LARGE, CLOSED, NOMEM. */
+    /* Proposes a command of machines/kv/command.h for the log. command is borrowed; the adapter
+     * takes its own reference. done gets a const struct kv_result as result, borrowed for the call;
+     * on an error, nothing. Errors, without a call of done: FULL (offer again later), TOO_LARGE,
+     * CLOSED, NOMEM. */
     int (*propose)(struct backend *backend, struct decree_value *command, decree_done *done,
                    void *argument);
 
-    /* done is called when the store shows all that was decided before this call. Errors: FULL,
-     * CLOSED. */
+    /* Begins a linearizable read. done is called when the store shows all that was decided before
+     * this call. Errors: FULL, CLOSED. */
     int (*read)(struct backend *backend, decree_done *done, void *argument);
 
     /* Returns the current store. */
     const struct kv *(*kv)(struct backend *backend);
 
     /* Performs a txn that only reads, on the store as it is now. The outcome is borrowed until the
-     * next of these calls, or the next turn. */
+     * next query, or the next turn. */
     const struct kv_result *(*query)(struct backend *backend, const struct decree_value *command);
 
     /* Returns the round of the leader's ballot. It must be cheap, because every response needs
@@ -180,8 +184,8 @@ struct backend_ops {
                           uint64_t timeout_ns, engine_changed *done, void *argument);
 };
 
-/* To be called by adapters after each command: counts what it did to leases, and calls
- * on_command, and on_lease_event or on_auth_command. */
+/* Adapters call this after each command. It counts what the command did to leases, and calls the
+ * on_ hooks of struct backend. */
 void backend_report_leases(struct backend *backend, const uint8_t *data, size_t size,
                            const struct kv_result *result);
 

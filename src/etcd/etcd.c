@@ -60,7 +60,8 @@ static bool is_leaderless_for_long(const struct etcd *etcd)
            tasks_now_ms(&etcd->tasks) - etcd->leaderless_since_ms >= etcd->leaderless_ms;
 }
 
-/* Logs once a minute why writes wait: a member that was started alone looks ready and serves nothing. */
+/* Logs once a minute why there is no leader. Otherwise a member that was started alone would look
+ * ready, but serve nothing. */
 static void log_leaderless(struct etcd *etcd, const char *reason)
 {
     uint64_t now_ms = tasks_now_ms(&etcd->tasks);
@@ -78,8 +79,9 @@ static void end_if_leader_required(struct grpc_call *call)
         etcd_fail(call, ETCD_NO_LEADER);
 }
 
-/* Ends the streams whose clients require a leader, so that these try another member. Each check does so,
- * for the streams that began in between. Lock and Campaign are no streams in etcd, and go on. */
+/* Checks for a leader. After a long time without one, it ends the streams whose clients require a
+ * leader, so that these try another member. Each later check does so again, for new streams. Lock
+ * and Campaign are not streams in etcd, so they continue. */
 static void check_for_leader(struct task *task)
 {
     struct etcd *etcd = list_owner(task, struct etcd, leader_check);
@@ -100,9 +102,9 @@ static void check_for_leader(struct task *task)
 
 /* ---- admission ---- */
 
-/* A new stream is admitted without a leader for as long as open streams may continue without one.
- * When a leader dies, its clients come to the other members at once, while these are still
- * electing. */
+/* Returns true if a call that requires a leader may begin. A new stream is admitted without a
+ * leader for as long as open streams may continue without one. When a leader dies, its clients come
+ * to the other members at once, while these are still electing. */
 static bool finds_leader(struct grpc_call *call)
 {
     const struct services *services = grpc_context(call);
@@ -182,7 +184,8 @@ static void fill_services(struct etcd *etcd)
                                                               : REQUEST_TIMEOUT_MS};
 }
 
-/* A part of the interval of progress notifications is random, so that the members do not all send at once. */
+/* Creates the parts of the services. The interval of progress notifications gets a random addition,
+ * so that the members do not all send them at once. */
 static int make_parts(struct etcd *etcd)
 {
     const struct etcd_options *options = &etcd->options;
@@ -314,7 +317,8 @@ const struct services *etcd_services(const struct etcd *etcd)
 
 /* ---- turns ---- */
 
-/* The backend still completes operations afterwards. Their tasks are dropped then, and so freed. */
+/* Stops the features, tasks and watches once the lessor has closed. The backend may still complete
+ * operations afterwards. Their tasks are then dropped, which frees them. */
 static void stop_if_lessor_is_closed(struct etcd *etcd)
 {
     if (!lessor_is_closed(etcd->services.lessor))
@@ -362,7 +366,8 @@ static void end_own_work(struct etcd *etcd)
 
 void etcd_drain(struct etcd *etcd)
 {
-    members_observers_turn(&etcd->services); /* a removed member reports its successors */
+    /* This lets a removed member send its observers the remaining members. */
+    members_observers_turn(&etcd->services);
     end_own_work(etcd);
     grpc_end_streams(etcd->calls);
 }

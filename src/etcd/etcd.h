@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd.h -- etcd's services of one member, without a clock, a socket, a file or a thread of their own.
+/* etcd.h -- the services of etcd's API for one member. They have no clock, socket, file or thread
+ * of their own.
  *
  *     calls (grpc_local.h, or a port) --> admit --> handlers --> backend.h
  *                                                      |  \----> etcd_ports.h
@@ -60,17 +61,18 @@ struct etcd_options {
 /* Errors: NOMEM. */
 int etcd_new(struct etcd **ret_etcd, const struct etcd_options *options);
 
-/* Begins to publish the member's name and addresses, and to compact. urls: url_count strings, one behind
- * the other; borrowed, as name is. Errors: NOMEM. */
+/* Begins to publish the member's name and addresses, and starts automatic compaction. `urls` holds
+ * url_count consecutive strings. It is borrowed, as `name` is. Errors: NOMEM. */
 int etcd_serve(struct etcd *etcd, const char *name, const char *urls, size_t url_count);
 
-/* All are valid until etcd_free(). A driver may add tasks of its own. */
+/* The results of these three functions are valid until etcd_free(). A driver may add tasks of its
+ * own. */
 struct grpc_server *etcd_calls(struct etcd *etcd);
 struct tasks *etcd_tasks(struct etcd *etcd);
 const struct services *etcd_services(const struct etcd *etcd);
 
-/* Passes on what the backend's turn has changed: to watches, while the store still has all of it, and
- * to leases. */
+/* Passes the changes of the backend's last turn to watches and leases. Call it before the store is
+ * tidied, which may free those changes. */
 void etcd_follow(struct etcd *etcd);
 
 /* Calls etcd_follow(), and then runs tasks until the budget of a turn is used. */
@@ -79,18 +81,20 @@ void etcd_turn(struct etcd *etcd);
 /* Returns the time at which the next turn is due, by the ports' clock, or 0 for at once. */
 uint64_t etcd_next_ms(const struct etcd *etcd);
 
-/* Ends all streams, so that their clients move, and begins no work of its own any more. Other calls go on. */
+/* Ends all streams, so that their clients move to other members, and stops publishing and
+ * compacting. Other calls continue. */
 void etcd_drain(struct etcd *etcd);
 
 enum etcd_stopping {
-    ETCD_STOP_GENTLY =
-        1, /* a leader first saves the time of its leases, in half a second of turns */
+    /* A leader first saves the remaining time of its leases. That takes up to half a second of
+     * further turns. */
+    ETCD_STOP_GENTLY = 1,
     /* This stop is like a crash: the backend is asked for nothing. It may follow a gentle stop. */
     ETCD_STOP_AT_ONCE
 };
 
-/* Ends all local calls as grpc_locals_end_all() does; a port has ended its calls before. No call may
- * begin afterwards. */
+/* Stops the services, and ends all local calls as grpc_locals_end_all() does. The client port must
+ * have ended its calls before. No call may begin afterwards. */
 void etcd_stop(struct etcd *etcd, enum etcd_stopping how);
 bool etcd_has_stopped(const struct etcd *etcd);
 

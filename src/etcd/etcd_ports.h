@@ -19,8 +19,8 @@
 
 struct sha256;
 
-/* A plain value, so that another thread can work on a copy. Its owner wipes it. A hash has the form that
- * etcd stores:
+/* The input and the result of hashing a password. It has no pointers, so another thread can work on
+ * a copy. Its owner wipes it. A hash has the form that etcd stores:
  *
  *     "$2a$"   2 digits: the cost   "$"   22 characters: the salt   31 characters: the hash
  *
@@ -29,14 +29,14 @@ struct sha256;
 struct password_work {
     char password[PASSWORD_BYTES_MAX + 1];
     char known[PASSWORD_HASH_BYTES + 1]; /* supplies salt and cost; if empty, a new salt is drawn */
-    uint32_t cost;                       /* is used only with a new salt */
+    uint32_t cost;                       /* the cost; used only with a new salt */
     char hash[PASSWORD_HASH_BYTES + 1];  /* the result; empty after a failure */
 };
 
 struct etcd_crypto {
     struct sha256 *(*sum_new)(void); /* NULL: no memory */
     void (*sum_add)(struct sha256 *sum, const void *data, size_t size);
-    /* may be called only once */
+    /* Gets the digest. It may be called only once for each sum. */
     void (*sum_end)(struct sha256 *sum, uint8_t ret_sum[SHA256_BYTES]);
     void (*sum_free)(struct sha256 *sum); /* NULL is fine */
     /* HMAC with SHA-256. Returns false if out of memory. */
@@ -120,7 +120,8 @@ struct etcd_ports {
     uint64_t (*wall_ms)(void *context);
     /* Fills the buffer with unpredictable bytes. Returns false if none are available. */
     bool (*random)(void *context, void *bytes, size_t size);
-    /* Jobs that are left after etcd_has_stopped() have to end before etcd_free(). */
+    /* Runs a job on a worker thread. Jobs that are left after etcd_has_stopped() have to end before
+     * etcd_free(). */
     void (*add_job)(void *context, enum auth_job_kind kind, struct auth_job *job);
     void (*audit)(void *context, const struct audit_entry *entry);
     const struct etcd_crypto *crypto;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* kept_call.h -- calls that are answered later: when the backend has worked for them, after long work that
- * is done in slices, or when the member has reached a certain state.
+/* kept_call.h -- calls that are answered after their handler has returned. They wait for the
+ * backend, for long work that is done in slices, or for a certain state of the member.
  *
  *     handler:  grpc_keep(call); error = backend->ops->...(done, call); return kept_call_offered(call, error);
  *     done():   if (kept_call_resume(call, error)) ... the response ...
@@ -12,8 +12,9 @@
 
 #include "etcd_errors.h"
 
-/* This replaces an error of the backend if the operation was not offered, because the caller lacks
- * a right. The call is not kept for it, and needs no answer from the handler. */
+/* This error code takes the place of the backend's if the caller lacks a right, so that the
+ * operation was never passed to the backend. The call is not kept for it, and the handler need not
+ * answer. */
 #define KEPT_CALL_UNPERMITTED 2
 
 /* What the backend did with the operation that it was offered for a kept call. */
@@ -23,16 +24,16 @@ enum kept_call_state {
     KEPT_CALL_REFUSED, /* it refused the operation: the handler answers with the error */
 };
 
-/* Settles a kept call according to `error`, which the backend has returned. Unless the call waits,
- * it is not kept any more. */
+/* Handles the result of passing a kept call's operation to the backend. The call stays kept only if
+ * `error` is 0. */
 enum kept_call_state kept_call_settle(struct grpc_call *call, int error);
 
 /* As kept_call_settle(), for handlers that answer with etcd's errors: if the operation was refused, the call is
  * answered here. Returns what the handler has to return: 0, or FULL. */
 int kept_call_offered(struct grpc_call *call, int error);
 
-/* Does the same for a change of members, which does not wait for room. Changes are made one at a
- * time, so the wait would end in a time-out. */
+/* Works like kept_call_offered(), for a change of members, which does not wait for room. Changes
+ * are made one at a time, so the wait would end in a time-out. */
 int kept_call_offered_change(struct grpc_call *call, int error);
 
 /* Keeps the call until the store shows all that was decided before. The function `then` answers it. It
@@ -45,18 +46,19 @@ int kept_call_read(struct grpc_call *call, kept_call_then *then);
  * client has gone, or it was answered with the error. */
 bool kept_call_resume(struct grpc_call *call, int error);
 
-/* Use this for a resumed call that has changed nothing. Returns true if the store has got another
- * master meanwhile. The call then passes admit() again, which sends it to the side that serves. */
+/* Call this for a resumed call that has changed nothing. It returns true if the store has got
+ * another master meanwhile (kv_custody). A unary call then passes admit() again, which sends it to
+ * that master. A stream fails. */
 bool kept_call_follows_store(struct grpc_call *call);
 
 #define KEPT_CALL_NO_QUORUM_TEXT "no quorum of members answered in time"
 
 /* Returns how long a call of a register may still wait for a quorum. The time ends a little before
- * the client's deadline, so that the client gets the text above. */
+ * the client's deadline, so that the client gets KEPT_CALL_NO_QUORUM_TEXT. */
 uint64_t kept_call_quorum_ms(const struct grpc_call *call);
 
-/* Returns the same for a call that is given to the registers now. If the client has set no
- * deadline, the time for which flow control has held the request back does not count. */
+/* Works like kept_call_quorum_ms(), for a call that is given to the registers now. If the client
+ * has set no deadline, the time for which flow control has held the request back does not count. */
 uint64_t kept_call_register_ms(const struct grpc_call *call);
 
 /* Returns true if a call of a register that finds no room may wait for it. */
@@ -76,7 +78,8 @@ enum deferred_state {
     DEFERRED_DONE       /* the call is answered, or handed on */
 };
 
-/* Embedded in a struct that the owner has allocated, and frees in the last step. */
+/* A call that is answered in steps. The owner embeds this in a struct that it allocates, and frees
+ * that in the last step. */
 struct deferred_call {
     struct task task;
     struct grpc_call *call; /* the call, which is kept */

@@ -15,7 +15,7 @@
 #define STREAM_BYTES 1280u
 #define STREAMS_MIN 8192u /* One connection may open this many streams. */
 #define STREAMS_MAX 262144u
-#define JOURNAL_FACTOR 4u /* OUTBOX_WAITING_FACTOR of the core */
+#define JOURNAL_FACTOR 4u /* OUTBOX_WAITING_FACTOR of the Paxos core */
 #define WHOLE_ANSWERS 4u  /* This many whole answers are written at a time. */
 
 static uint64_t budget_between(uint64_t bytes, uint64_t least, uint64_t most)
@@ -24,7 +24,8 @@ static uint64_t budget_between(uint64_t bytes, uint64_t least, uint64_t most)
     return bytes > least ? bytes : least;
 }
 
-/* Half of an address space is left to the mapped files. */
+/* Returns the limit that is divided. It is at most half of the address space, because mapped files
+ * need the other half. */
 static uint64_t budget_limit(struct memory_supply supply)
 {
     return budget_between(supply.limit_bytes, MEMORY_LIMIT_BYTES_MIN, supply.address_bytes / 2);
@@ -51,8 +52,8 @@ static void budget_for_clients(struct memory_budget *budget, uint64_t shared, ui
     budget->spools = budget_between(shared / 32, 0, 1024 * MIB);
 }
 
-/* The votes and the queues of links mostly refer to the values that wait for the journal, so these count
- * once. */
+/* Returns the memory that all buffers take together. The votes and the queues of links mostly refer
+ * to the values that wait for the journal, so these count once. */
 static uint64_t budget_of_buffers(const struct memory_budget *budget)
 {
     return budget->slabs + budget->jobs + budget->proposals + budget->votes + budget->log +

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* memory_budget.h -- divides a member's limit of memory among all that take memory; pure.
+/* memory_budget.h -- divides a member's memory limit among its buffers and its state. It does no
+ * I/O.
  *
  * Each buffer gets a part of the limit, up to a size beyond which more would not help. The state gets
  * the rest: the index of the store, leases, users, registers and the ordered log. Some parts count
@@ -19,15 +20,15 @@
 
 struct memory_supply {
     uint64_t limit_bytes;
-    uint64_t
-        address_bytes; /* limit of the address space, which mapped files take too; UINT64_MAX: none */
+    /* The limit of the address space, which mapped files use too. UINT64_MAX means none. */
+    uint64_t address_bytes;
     uint64_t stack_bytes;   /* the threads' stacks, if the limit counts their unused parts */
     uint64_t message_bytes; /* the largest request of a client */
 };
 
 /* All amounts are bytes, except for `streams`. */
 struct memory_budget {
-    /* The store: */
+    /* These amounts are for the store. */
     uint64_t state; /* Above this size of the state, writes are refused. */
     /* Above this size of mapped files, writes are refused too. UINT64_MAX means no bound. */
     uint64_t mapped;
@@ -35,12 +36,12 @@ struct memory_budget {
     uint64_t jobs;   /* buffers and plans of the work on slab files */
     uint64_t cached; /* pages of files that stay mapped; the kernel can free them */
     uint64_t heap;   /* Above this size, the heap of all stores continues in files. */
-    /* The node: */
+    /* These amounts are for the node. */
     uint64_t proposals; /* undecided proposals; four times as much may wait for the journal */
     uint64_t votes;     /* votes for slots that are not applied yet */
     uint64_t log;       /* decided values that are kept for peers */
     uint64_t link;      /* messages that wait for one peer */
-    /* Clients: */
+    /* These amounts are for clients. */
     uint64_t requests;                    /* requests that have arrived, and are not answered */
     uint64_t answers, connection_answers; /* unsent answers: in all, and of one connection */
     uint64_t stream_answers;              /* unsent answers of one stream */
@@ -63,14 +64,15 @@ struct spill_heap;
 struct member_memory {
     struct {
         uint64_t bytes, address_bytes;
-        const char *source; /* one word, for logs and labels */
+        const char *source; /* one word that says where the limit comes from, for logs and labels */
     } limit;
     struct memory_budget budget;
     struct spill_heap *stores, *spools;
     struct allocator spool_heap; /* takes blocks from spools; it may fail */
     const struct logger *logger;
     uint64_t other_bytes; /* the size of the state outside the store; the owner sets it */
-    uint64_t state_bytes; /* as of the last member_memory_follow(), like the next two */
+    /* member_memory_follow() updates this field and the next two. */
+    uint64_t state_bytes;
     bool is_full, is_in_danger;
 };
 

@@ -37,8 +37,9 @@ enum rights_need {
     RIGHTS_BY_HANDLER,
 };
 
-/* Says what ends a call's wait for the cluster's users and roles, besides a completed read; see
- * rights_barrier.h. */
+/* Before some calls, the member waits for a linearizable read, so that it knows the cluster's
+ * current users and roles (rights_barrier.h). This says what happens if that read does not
+ * complete. */
 enum rights_wait {
     RIGHTS_WAIT_NEVER = 0,
     RIGHTS_WAIT_BRIEFLY, /* continues after a second, or at once without a leader */
@@ -58,10 +59,12 @@ enum rights_wording {
     RIGHTS_CODED = 0,
     RIGHTS_BARE, /* see etcd_fail_bare() */
     RIGHTS_RAW,  /* "auth: permission denied", as Unknown */
-    RIGHTS_OWN,  /* coded, but a missing quorum is told in decree's words, with a remedy */
+    /* Like RIGHTS_CODED, but a missing quorum is reported in decree's words, with a remedy. */
+    RIGHTS_OWN,
 };
 
-/* Each method has its own grpc_server_* metrics. Some also count in etcd's sums. */
+/* Each method has its own grpc_server_* metrics. This says in which of etcd's totals it counts
+ * too. */
 enum method_metric { METHOD_IN_NO_SUM = 0, METHOD_WRITES, METHOD_READS, METHOD_RENEWALS };
 
 /* Says where a request has the keys for which its load is counted. The key is its first field, and
@@ -112,7 +115,7 @@ struct method {
     enum method_moves moves;
     enum method_login login;
     enum method_timed timed;
-    /* It moves with the store, and repeating the call does no harm. */
+    /* Repeating the call does no harm. This matters only for methods that have `moves`. */
     bool is_repeatable;
     bool copies_store; /* it answers with all of this member's store */
     /* Tools call this method to observe the load, so its calls count as load only in a flood. */

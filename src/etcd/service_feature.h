@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* service_feature.h -- the hooks of the services: how a feature takes part in a member's calls and turns.
+/* service_feature.h -- the hooks through which a feature takes part in a member's calls and turns.
  *
  * src/features/feature_list.h names the features. Each is opened with the services, and then sets the hooks that it needs. Its
  * methods are rows in the form of method_table.h. It learns of applied commands through struct backend.
@@ -35,14 +35,15 @@ struct service_hooks {
     /* Returns why calls fail although the cluster is healthy, or NULL. The text is static, and may
      * be shown to any client. */
     const char *(*outage)(const struct services *services);
-    /* Likewise, but for a danger to the data that needs the operator although calls succeed. */
+    /* Works like outage(), for a danger to the data that needs the operator although calls
+     * succeed. */
     const char *(*danger)(const struct services *services);
     /* These two supply values for the metrics. */
     uint64_t (*slow_requests)(const struct services *services);
     uint64_t (*link_breaks)(const struct services *services, uint64_t member_id);
 };
 
-/* All of these outlast the feature, except the port. */
+/* What a feature gets when it is opened. All of these outlast the feature, except `port`. */
 struct service_parts {
     const struct services *services;
     struct service_hooks *hooks;
@@ -62,8 +63,8 @@ struct service_feature {
 
 extern const struct service_feature *const service_features[]; /* ends with NULL */
 
-/* Returns the index of a feature in that list. Its port (etcd.h) and its state (services.h) have
- * the same index. */
+/* Returns the index of a feature in service_features. Its port (etcd.h) and its state (services.h)
+ * have the same index. */
 size_t service_feature_place(const struct service_feature *feature);
 
 #endif

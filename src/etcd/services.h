@@ -52,7 +52,7 @@ static inline const char *services_danger(const struct services *services)
     return services->hooks.danger != NULL ? services->hooks.danger(services) : NULL;
 }
 
-/* Returns the worse of these two, or NULL. */
+/* Returns the text of an outage, or else that of a danger, or NULL. */
 static inline const char *services_trouble(const struct services *services)
 {
     const char *outage = services_outage(services);
@@ -98,8 +98,8 @@ enum etcd_error etcd_error_of_damage(const struct grpc_call *call);
 /* Answers the call with the error, which is not ETCD_OK. DAMAGED stands for the result of etcd_error_of_damage(). */
 void etcd_fail(struct grpc_call *call, enum etcd_error error);
 
-/* The same for services that are clients of the other services in etcd. They pass errors on as bare
- * text, with the code UNKNOWN unless a retry is worthwhile. */
+/* Works like etcd_fail(), for the services that etcd implements as clients of its other services.
+ * They pass errors on as bare text, with the code UNKNOWN unless a retry is worthwhile. */
 void etcd_fail_bare(struct grpc_call *call, enum etcd_error error);
 
 #endif

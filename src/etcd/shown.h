@@ -14,8 +14,8 @@ struct shown {
     char text[SHOWN_BYTES];
 };
 
-/* Printable UTF-8 stays. Other bytes, backslashes and all that could end a quotation become \xNN, and "..." ends
- * a text that is too long. */
+/* Formats untrusted bytes. Printable UTF-8 stays. Other bytes, backslashes and all that could end a
+ * quotation become \xNN. A text that is too long ends with "...". */
 struct shown shown_bytes(const void *data, size_t size);
 struct shown shown_text(const char *text);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* annex.c -- reads the buckets of annex.h. A first walk reads `meta`, whose name comes after theirs. */
+/* annex.c -- reads the buckets of annex.h. The bucket `meta` is needed first but is stored after
+ * them, so it gets a walk of its own. */
 #include "annex.h"
 
 #include <decree/error.h>
@@ -14,7 +15,7 @@ struct annex_walk {
     struct bolt bolt;
     int (*take)(struct annex_walk *walk, uint64_t key, struct kv_bytes value);
     enum annex_stream stream;
-    uint64_t count; /* of the bucket's entries so far */
+    uint64_t count; /* the number of the bucket's entries so far */
 };
 
 static bool is_named(struct kv_bytes bytes, const char *name)

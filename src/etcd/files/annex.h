@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* annex.h -- the state that etcd does not have, in buckets of decree's own. etcd keeps such buckets and ignores them.
+/* annex.h -- the extra buckets in which decree's snapshots hold the state that etcd does not have.
+ * etcd keeps such buckets and ignores them.
  *
  * Numbers are big-endian. A bucket without entries is left out. Another format gets a bucket of another name.
  *
@@ -8,8 +9,9 @@
  *     decreeLog         8 bytes number, from 0 without gaps -> the next bytes of the ordered log (machines/log/log_state.h)
  *     decreeRegisters   likewise -> the next bytes of the registers (member/cores/register_backup.h)
  *
- * etcd's own places for the first two do harm. If its bucket `lease` has remaining seconds, etcd from then on renews the
- * lease only to that time. And its alarms would name members that no longer exist.
+ * Using etcd's own buckets for alarms and leases would do harm. If its bucket `lease` has remaining
+ * seconds, etcd from then on renews the lease only to that time. And its alarms would name members
+ * that no longer exist.
  *
  * etcd renews leases and raises alarms without a change to these buckets. So the first two count only while `meta` has no
  * "consistent_index", which etcd's restore adds. The other two stay as they were when decree wrote them.
@@ -27,7 +29,7 @@
 #define ANNEX_LOG_BUCKET "decreeLog"
 #define ANNEX_REGISTERS_BUCKET "decreeRegisters"
 
-/* These are used as indexes. */
+/* The streams of the annex. Their values index arrays. */
 enum annex_stream { ANNEX_LOG = 0, ANNEX_REGISTERS, ANNEX_STREAMS };
 
 /* ---- for the writer: a member's log and registers ---- */
@@ -46,7 +48,7 @@ struct annex_source {
     void (*close)(void *opened);
 };
 
-/* ---- reading; the bytes may be anything ---- */
+/* ---- reading; the bytes are untrusted ---- */
 
 struct annex_reader {
     /* This store has the file's leases, and receives their times and the alarms. May be NULL. */
@@ -59,10 +61,10 @@ struct annex_reader {
     bool has_run_in_etcd;
     uint64_t alarm_count;
     const char *reason; /* the reason for CORRUPT, unless take() has returned that error */
-    uint64_t reason_at; /* the byte where the page begins */
+    uint64_t reason_at; /* the file offset of the page with that error */
 };
 
-/* Errors: as bolt_open() and bolt_walk(). */
+/* Reads the annex of a database file. Errors: as bolt_open() and bolt_walk(). */
 int annex_read(struct annex_reader *reader, struct bolt_file file);
 
 #endif

@@ -72,7 +72,8 @@ static int read_meta(struct bolt *bolt, uint64_t at, struct meta *ret_meta)
     return error;
 }
 
-/* Without a whole first page the size of pages is unknown, so the second one is searched for. */
+/* Picks the newer intact meta page. If the first one is damaged, the page size is unknown, so the
+ * second is tried at each possible offset. */
 static int find_meta(struct bolt *bolt, struct meta *ret_meta)
 {
     struct meta second = {0};
@@ -165,7 +166,8 @@ static int walk_entry(struct walk *walk, struct tree *tree, bool is_bucket, stru
                      : walk->visitor->entry(walk->visitor->context, key, value);
 }
 
-/* Returns false if the page is of another kind, or too short for its elements. */
+/* Gets the number of a page's elements. Returns false if the page is of another kind, or too short
+ * for its elements. */
 static bool count_elements(struct kv_bytes page, unsigned kind, size_t *ret_count)
 {
     if (page.size < HEAD_BYTES || number_at(page.data, 8, 2) != kind)
@@ -214,7 +216,7 @@ static int claim_pages(struct walk *walk, uint64_t first, uint64_t count)
     return 0;
 }
 
-/* Reads a page with those that belong to it. The caller frees *data, after an error too. */
+/* Reads a page with its overflow pages. The caller frees *data, after an error too. */
 static int read_page(struct walk *walk, uint64_t number, uint8_t **data, size_t *ret_size)
 {
     struct bolt *bolt = walk->bolt;
@@ -248,7 +250,8 @@ static int read_page(struct walk *walk, uint64_t number, uint8_t **data, size_t 
                            larger + bolt->page_bytes, *ret_size - bolt->page_bytes);
 }
 
-/* The pages of an old file are scattered. A disk fetches many of them at once much faster than one after the other. */
+/* Prefetches the children of a branch. The pages of an old file are scattered, and a disk fetches
+ * many of them at once much faster than one after the other. */
 static void announce_children(const struct bolt *bolt, const uint8_t *branch, size_t count)
 {
     uint64_t before = 0;

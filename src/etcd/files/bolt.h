@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* bolt.h -- reads the database file of etcd, which has the format of bbolt. The bytes may be anything.
+/* bolt.h -- reads the database file of etcd, which has the format of bbolt. The bytes are
+ * untrusted.
  *
  * The file is an array of pages. Numbers are little-endian; a file from a big-endian machine is refused.
  *
@@ -53,15 +54,17 @@ struct bolt {
     struct bolt_file file;
     uint32_t page_bytes;
     uint64_t page_count, root;
-    uint64_t at;         /* the offset of the page that was read last */
-    const uint8_t *page; /* while an entry is visited: its copy of the file from that byte on */
-    const char *reason;  /* the reason for CORRUPT or VERSION */
+    uint64_t at; /* the offset of the page that was read last */
+    /* While an entry is visited, this is the copy of its page, which begins at the offset `at`. */
+    const uint8_t *page;
+    const char *reason; /* the reason for CORRUPT or VERSION */
     /* Announces that the walk will soon read at this offset, far from the previous page. It gets
      * the file's context. bolt_open() sets it to NULL. */
     void (*expect)(void *context, uint64_t at);
 };
 
-/* Errors: INVALID (the file is something else), VERSION, CORRUPT, and those of read. */
+/* Reads and checks the file's meta pages. Errors: INVALID (the file is something else), VERSION,
+ * CORRUPT, and those of read. */
 int bolt_open(struct bolt *bolt, struct bolt_file file);
 
 /* Visits the buckets in the order of their names, and the entries of each in the order of their keys. Errors: CORRUPT, NOMEM,

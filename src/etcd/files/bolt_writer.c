@@ -21,7 +21,8 @@
 #define BUCKET_BYTES 16u
 #define META_SUMMED_BYTES 56u
 
-/* One call finishes at most a leaf, the first page of a large one or a part of it, and one branch of each level for both. */
+/* The output buffer holds all that one call can produce. That is a finished leaf, a part of a large
+ * leaf, and for each of the two a branch on every level. */
 #define OUT_BYTES (2 * BOLT_LEAF_BYTES + (2 * LEVELS_MAX + 2) * PAGE_BYTES)
 
 enum page_kind { PAGE_BRANCH = 1, PAGE_LEAF = 2, PAGE_META = 4, PAGE_FREE_LIST = 16 };
@@ -137,7 +138,8 @@ static struct kv_bytes first_key_of(const struct level *level)
     return (struct kv_bytes){level->keys, level->key_sizes[0]};
 }
 
-/* A level that has outgrown a page keeps its last two children, so its last branch never has only one. */
+/* Adds a child to a level, and writes a branch when the level outgrows a page. The last two
+ * children stay behind, so that the level's last branch never has only one. */
 /* NOLINTNEXTLINE(misc-no-recursion): to LEVELS_MAX */
 static void add_child(struct bolt_writer *writer, uint32_t height, struct kv_bytes key,
                       uint64_t page)
@@ -212,7 +214,9 @@ static void write_leaf(struct bolt_writer *writer, uint32_t flags)
     write_leaf_end(writer);
 }
 
-/* etcd's quota counts the size of the file. With one page for each leaf, values of 2.1 KiB would double it. */
+/* Returns true if the entry should begin a new leaf. A leaf may span several pages, because etcd's
+ * quota counts the size of the file. With one page for each leaf, values of 2.1 KiB would double
+ * that size. */
 static bool leaf_is_full(const struct open_leaf *leaf, size_t entry_bytes)
 {
     size_t room = whole_pages(leaf->bytes);
@@ -267,7 +271,8 @@ void bolt_writer_value(struct bolt_writer *writer, struct kv_bytes part)
 
 /* ---- buckets ---- */
 
-/* Returns the root. Only the highest level can have a single child. */
+/* Writes the rest of the tree, and returns its root page. Only the highest level can have a single
+ * child. */
 static uint64_t end_tree(struct bolt_writer *writer, uint32_t flags)
 {
     uint32_t height = 0;
@@ -304,7 +309,7 @@ static int compare_buckets(const void *a, const void *b)
                   ((const struct written_bucket *)b)->name);
 }
 
-/* Returns its page. */
+/* Writes the leaf that lists the buckets, and returns its page. */
 static uint64_t write_bucket_list(struct bolt_writer *writer)
 {
     qsort(writer->buckets, writer->bucket_count, sizeof(writer->buckets[0]), compare_buckets);

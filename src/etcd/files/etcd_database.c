@@ -42,8 +42,10 @@ struct reading {
     int (*take)(struct reading *reading, struct kv_bytes key, struct kv_bytes value);
     bool has_keys, has_meta, is_auth_enabled;
     uint64_t auth_revision;
-    bool has_index;       /* Until then, the store gets the changes in bulk. */
-    int64_t contradicted; /* The end of the bulk has refused a change of this revision; 0: none. */
+    /* Until the store has its index, it gets the changes in bulk. */
+    bool has_index;
+    /* The revision of a change that kv_build_end_bulk() has refused, or 0. */
+    int64_t contradicted;
     int64_t first_leased; /* This is the revision of the first change with a lease; 0: none. */
     int64_t last_sub;
     struct crc32c crc;
@@ -257,8 +259,8 @@ static int take_alarm(struct reading *reading, struct kv_bytes key, struct kv_by
 
 /* ---- users and roles ---- */
 
-/* etcd refuses tokens from before its last change of users, so all users count as created at that
- * revision. */
+/* Applies a change of users or roles to the store. etcd refuses tokens from before its last change
+ * of users, so all users count as created at that revision. */
 static int change_auth(struct reading *reading, struct command_auth change)
 {
     struct kv_bytes name = change.user.size > 0 ? change.user : change.role;
@@ -280,8 +282,9 @@ static int change_auth(struct reading *reading, struct command_auth change)
     return DECREE_TOO_LARGE;
 }
 
-/* etcd may list a range twice, and then allows what either entry allows. Its list is sorted by key, so the earlier entry is
- * among the last ones of the role. */
+/* Returns the permission's access, joined with that of an earlier entry for the same range. etcd
+ * may list a range twice, and then allows what either entry allows. Its list is sorted by key, so
+ * the earlier entry is among the last ones of the role. */
 static enum auth_access joined_access(const struct kv *kv, const struct command_auth *change)
 {
     const struct auth_permission *wanted = &change->permission;
@@ -462,7 +465,7 @@ static int stop_at_contradiction(void *context, struct kv_bytes key, struct kv_b
                : DECREE_CORRUPT;
 }
 
-/* ---- the whole ---- */
+/* ---- the whole file ---- */
 
 static int read_buckets(struct reading *reading)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_database.h -- makes a store of the database of etcd 3.4 to 3.7. The bytes may be anything.
+/* etcd_database.h -- loads a database file of etcd 3.4 to 3.7 into a store. The bytes are
+ * untrusted.
  *
  * The buckets of the file (bolt.h) that matter. Braces are messages of Protocol Buffers; other numbers are big-endian.
  *
@@ -15,11 +16,10 @@
  *
  * The store answers as etcd would after a start on this file:
  *
- * - A compaction that etcd has begun is finished.
- * - Each lease begins again with its granted time.
- * - etcd serves a key whose lease is missing without an end. Such a key gets a lease of the longest time.
- * - A permission with an empty key or range, and a user's role that does not exist, allow nothing and are left out.
- * - The members are left out, because the store begins another cluster.
+ * - A compaction that etcd has begun is finished. - Each lease begins again with its granted time.
+ * - In etcd, a key whose lease is missing never expires. Such a key gets a lease of the longest
+ * time. - A permission with an empty key or range, and a user's role that does not exist, allow
+ * nothing and are left out. - The members are left out, because the store begins another cluster.
  */
 #ifndef DECREE_ETCD_ETCD_DATABASE_H
 #define DECREE_ETCD_ETCD_DATABASE_H
@@ -45,15 +45,16 @@ struct etcd_database {
 
     /* These are set after an error. */
     char reason[ETCD_DATABASE_REASON_BYTES];
-    uint64_t reason_at; /* the byte where the page begins */
+    uint64_t reason_at; /* the file offset of the page with the error */
 };
 
-/* Reads all of it, and checks what can be checked without a store. Errors: INVALID (it is something else), NOMEM, those of the
- * file, and with a reason CORRUPT, VERSION and TOO_LARGE (users or roles exceed a limit of decree). */
+/* Reads the whole file, and checks what can be checked without a store. Errors: INVALID (it is not
+ * a database of etcd), NOMEM, those of the file, and with a reason CORRUPT, VERSION and TOO_LARGE
+ * (users or roles exceed a limit of decree). */
 int etcd_database_check(struct bolt_file file, struct etcd_database *database);
 
-/* Checks the file in the same way, and fills a new store. After an error the store can only be
- * freed. */
+/* Checks the file as etcd_database_check() does, and fills a new store. After an error the store
+ * can only be freed. */
 int etcd_database_load(struct bolt_file file, struct etcd_database *database, struct kv *kv);
 
 #define ETCD_PLACE_BYTES 12u

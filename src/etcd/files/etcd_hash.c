@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_hash.c -- see etcd_hash.h. After a compaction, a first walk searches for a key that exists. It mostly ends at once. */
+/* etcd_hash.c -- see etcd_hash.h. After a compaction, the hash depends on whether any key exists. A
+ * first walk finds that out, and usually ends at once. */
 #include "etcd_hash.h"
 
 #include <stdlib.h>
@@ -30,7 +31,8 @@ enum kv_error etcd_hasher_new(const struct kv *kv, int64_t revision,
     if (hasher == NULL)
         return error;
     hasher->history.walk = hasher->search = walk;
-    hasher->has_key = walk.keyless != 0; /* etcd counts that change as a key */
+    /* etcd counts the change without a key (kv_keyless()) as a key. */
+    hasher->has_key = walk.keyless != 0;
     hasher->is_searching = !hasher->has_key && walk.compacted > 0;
     crc32c_init(&hasher->crc);
     crc32c_add(&hasher->crc, (const uint8_t *)"key", 3);

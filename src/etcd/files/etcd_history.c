@@ -11,7 +11,7 @@ void etcd_revision_write(uint8_t data[ETCD_REVISION_BYTES], int64_t main, int64_
     big_endian_write(data + 9, (uint64_t)sub);
 }
 
-/* The bytes that were written since the last call become a part. */
+/* Makes a part of the bytes that were written since the last call. */
 static void end_part(struct etcd_entry *entry, size_t part, const struct writer *writer)
 {
     const uint8_t *begin = part == 0 ? entry->own

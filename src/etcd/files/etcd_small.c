@@ -16,7 +16,8 @@ static struct kv_bytes bytes_of_text(const char *text)
     return (struct kv_bytes){(const uint8_t *)text, strlen(text)};
 }
 
-/* Returns a writer for the value, which has failed if the buffer has. */
+/* Adds an entry to the copy, and returns a writer for its value. That writer has failed if the
+ * buffer is out of memory. */
 static struct writer small_add(struct byte_buffer *copy, struct kv_bytes key, size_t value_bytes)
 {
     size_t size = 8 + key.size + value_bytes;
@@ -130,8 +131,9 @@ static void copy_alarms(const struct kv *kv, struct byte_buffer *copy)
     }
 }
 
-/* No version is written, because etcd refuses one above its own. If the last revision has left no change, etcd takes it from
- * the marks, and older ones only from the first. */
+/* Adds the bucket `meta`. It has no version, because etcd refuses one above its own. It has both
+ * marks of the compaction, because etcd takes its revision from them if the last revision has left
+ * no change. Older releases of etcd use only finishedCompactRev for that. */
 static void copy_meta(const struct kv *kv, struct byte_buffer *copy)
 {
     uint8_t mark[ETCD_REVISION_BYTES];

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_small.h -- copies the entries of the buckets whose size is limited, all at one moment, for etcd_writer.h. */
+/* etcd_small.h -- copies the small buckets of etcd's database from a store, all at one moment, for
+ * etcd_writer.h. */
 #ifndef DECREE_ETCD_ETCD_SMALL_H
 #define DECREE_ETCD_ETCD_SMALL_H
 

@@ -127,7 +127,8 @@ static bool grant_is_possible(struct kv_bytes grant)
     return (int64_t)etcd_field_number(grant, 1) <= KV_LEASE_SECONDS_MAX;
 }
 
-/* Of the events of a lease, only the last one must show in the database. */
+/* A grant is a missing write only if the lease is absent and has no later grant or revocation. Only
+ * a lease's last event must show in the database. */
 static enum outcome try_grant(const struct trial *trial, struct kv_bytes grant)
 {
     int64_t id = (int64_t)etcd_field_number(grant, 2);
@@ -482,7 +483,8 @@ static void note_start(struct trial *trial, struct kv_bytes payload)
         trial->started = trial->index;
 }
 
-/* Entries above commit have surely not been applied. */
+/* Collects the grants and revocations of leases after the database's position. It skips uncommitted
+ * entries, which surely were not applied. */
 static int collect_events(struct trial *trial)
 {
     const struct etcd_tail_options *options = trial->options;
@@ -507,7 +509,8 @@ static int collect_events(struct trial *trial)
     return error;
 }
 
-/* A committed change of members is not missing, because the members are read from the log. */
+/* A committed change of members does not count as missing, because the members are read from the
+ * log. */
 int etcd_tail_count(const struct etcd_tail_options *options, struct etcd_tail *ret_tail)
 {
     struct trial trial = {.options = options, .kv = options->kv};

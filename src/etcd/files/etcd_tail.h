@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_tail.h -- counts the writes that the log of an etcd has and its database lacks.
+/* etcd_tail.h -- counts the writes that are in etcd's Raft log, but missing from its database.
  *
- * The log has requests, not results. Many of them change nothing: logins, txns whose compares fail, puts with a lease that has
- * ended. And etcd 3.4 notes its position only with changes of keys and users. So even after a clean stop, the log continues
- * beyond that position.
+ * The log has requests, not results. Many of them change nothing: logins, txns whose compares fail,
+ * puts with a lease that has ended. And etcd 3.4 records its position only with changes of keys and
+ * users. So even after a clean stop, the log continues beyond that position.
  *
- * A database is the state after some entry. So the first write that it lacks is one that would change just this state, and each
- * request is tried on the store, without an effect. From the first write on, the state is unknown, and all requests count that
- * can write. Some outcomes depend on more than the store shows, such as the order of alarms. These requests count. Only behind
- * the position of 3.4 would they count for ever. So there, without a sign of a crash, a committed one does not count if it surely
- * fails on this state, or if the member has started again since, and has thereby applied it.
+ * A database is the state after some entry. So the first write that it lacks is one that would
+ * change just this state. Each request is therefore tried on the store, without an effect. From the
+ * first write on, the state is unknown, and all requests count that can write.
+ *
+ * Some outcomes depend on more than the store shows, such as the order of alarms. These requests
+ * count as writes too. But after the position of etcd 3.4 they would count for ever. So if nothing
+ * shows a crash, a committed request there is ignored in two cases: it surely fails on this state,
+ * or the member has started again since, and has thereby applied it.
  */
 #ifndef DECREE_ETCD_ETCD_TAIL_H
 #define DECREE_ETCD_ETCD_TAIL_H
@@ -27,12 +30,12 @@ struct etcd_tail_options {
 };
 
 struct etcd_tail {
-    uint64_t first, last; /* indexes of the writes; 0: there is none */
+    uint64_t first, last; /* the Raft indexes of the first and last missing write, or 0 */
     uint64_t count;
     uint64_t committed; /* how many of them the member knew to be decided */
 };
 
-/* Errors: NOMEM, and those of the payloads. */
+/* Counts the missing writes. Errors: NOMEM, and those of payloads.read(). */
 int etcd_tail_count(const struct etcd_tail_options *options, struct etcd_tail *ret_tail);
 
 #endif

@@ -84,7 +84,8 @@ static int move_end(struct etcd_wal *wal, struct etcd_wal_point point)
     return etcd_wal_term(wal, point.index) == point.term ? 0 : points_add(&wal->terms, point);
 }
 
-/* Returns 0 for a payload that nobody needs. Only requests of the v3 API have a header. */
+/* Returns the kind of an entry from its payload, or 0 if nobody needs it. Only requests of the v3
+ * API have a header. */
 static enum etcd_entry_kind request_kind(struct etcd_wal *wal, uint64_t index,
                                          struct kv_bytes payload)
 {
@@ -127,7 +128,8 @@ static int take_entry(struct etcd_wal *wal, struct kv_bytes data)
     return 0;
 }
 
-/* A snapshot from the leader may be ahead of the log, or contradict its end. */
+/* Handles a snapshot record. A snapshot from the leader may be ahead of the log, or contradict its
+ * end. */
 static int take_snapshot(struct etcd_wal *wal, struct kv_bytes data)
 {
     struct etcd_wal_point point = {etcd_field_number(data, 1), etcd_field_number(data, 2)};
@@ -210,7 +212,8 @@ static bool record_is_whole(struct etcd_wal *wal, size_t size, struct wal_record
     return wal->crc.sum == record->crc;
 }
 
-/* Returns NOT_FOUND at the end of the file, and LOST for a frame that a crash may have torn. */
+/* Reads the next frame. Returns NOT_FOUND at the end of the file, and LOST for a frame that a crash
+ * may have torn. */
 static int read_frame(struct etcd_wal *wal, struct bolt_file file)
 {
     uint8_t head[FRAME_HEAD_BYTES];

@@ -81,7 +81,7 @@ int etcd_wal_add(struct etcd_wal *wal, struct bolt_file file, bool is_last);
 /* Returns the highest index of a committed snapshot, or 0 if there is no such snapshot. */
 uint64_t etcd_wal_snapshot(const struct etcd_wal *wal);
 
-/* Returns 0 for an index before the log. */
+/* Returns the term of the entry at this index, or 0 for an index before the log. */
 uint64_t etcd_wal_term(const struct etcd_wal *wal, uint64_t index);
 
 /* Through this port, the owner of the files reads a payload again. The bytes are valid until the

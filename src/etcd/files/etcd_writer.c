@@ -28,7 +28,7 @@ enum stage {
 };
 
 struct copied_lease {
-    uint64_t id; /* negative ones come last */
+    uint64_t id; /* unsigned, so that negative ids sort last */
     int64_t granted, remaining;
 };
 
@@ -50,7 +50,7 @@ struct etcd_writer {
     struct reader small_place;
     struct etcd_history history;
     size_t lease_place;
-    struct etcd_entry entry; /* in any stage */
+    struct etcd_entry entry; /* the entry that is being written, in any stage */
     size_t entry_left;       /* the remaining bytes of its value */
     size_t chunk_filled;
     uint8_t chunk[NUMBER_BYTES + CHUNK_BYTES]; /* a key, and its value */
@@ -87,7 +87,8 @@ static void sink_lease(struct copied_lease *heap, size_t count, size_t at)
     heap[at] = sinking;
 }
 
-/* Returns true when they are sorted. qsort() would hold the loop for 0.1 s with a million leases. */
+/* Does a slice of the heapsort of the leases, and returns true when they are sorted. With a million
+ * leases, qsort() would block the event loop for 0.1 s. */
 static bool sort_some_leases(struct etcd_writer *writer)
 {
     struct copied_lease *heap = writer->leases;
@@ -118,7 +119,7 @@ static void add_entry(struct etcd_writer *writer)
     writer->count++;
 }
 
-/* The bytes are the key and the value. */
+/* Adds an entry whose key and value follow each other in `bytes`. */
 static void add_plain_entry(struct etcd_writer *writer, struct kv_bytes bytes, size_t key_bytes)
 {
     writer->entry.parts[0] = bytes;
@@ -127,7 +128,8 @@ static void add_plain_entry(struct etcd_writer *writer, struct kv_bytes bytes, s
     add_entry(writer);
 }
 
-/* The value is in the chunk. A bucket of the annex begins with its first entry. */
+/* Adds an entry with this number as its key, and the value in writer->chunk. A bucket of the annex
+ * is begun only when it gets its first entry. */
 static void add_chunk(struct etcd_writer *writer, const char *own_bucket, uint64_t number,
                       size_t value_bytes)
 {
@@ -191,7 +193,8 @@ static void add_lease(struct etcd_writer *writer)
     }
 }
 
-/* Only the last chunk is short, so both passes have the same entries. Returns 0, ANNEX_WAITS or an error. */
+/* Reads the next bytes of an annex stream, and adds an entry when the chunk is full or the stream
+ * ends. So both passes have the same entries. Returns 0, ANNEX_WAITS or an error. */
 static int add_of_stream(struct etcd_writer *writer, enum annex_stream stream, const char *bucket)
 {
     size_t size = 0;
@@ -232,7 +235,7 @@ static void end_pass(struct etcd_writer *writer)
     begin_pass(writer);
 }
 
-/* Returns 0, ANNEX_WAITS or an error. */
+/* Takes the next step of the current stage. Returns 0, ANNEX_WAITS or an error. */
 static int add_next(struct etcd_writer *writer, unsigned *work)
 {
     *work += 1;
@@ -257,12 +260,12 @@ static int add_next(struct etcd_writer *writer, unsigned *work)
         end_pass(writer);
         break;
     case STAGE_OVER:
-        assert(false); /* the second pass is shorter than the first */
+        assert(false); /* the second pass has produced fewer bytes than the first */
     }
     return 0;
 }
 
-/* ---- the whole ---- */
+/* ---- the whole file ---- */
 
 struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct annex_source *annex)
 {
@@ -332,7 +335,7 @@ int etcd_writer_read(struct etcd_writer *writer, uint8_t *data, size_t size, siz
     assert(writer->is_measured);
     size = size < writer->left ? size : (size_t)writer->left;
     if (writer->entry_left > 0 &&
-        writer->stage == STAGE_HISTORY) /* its slab may have moved to a file */
+        writer->stage == STAGE_HISTORY) /* the entry's slab may have moved to a file */
         etcd_history_again(&writer->history, &writer->entry);
     for (unsigned work = 0; done < size && error == 0 && work < WORK_PER_CALL;) {
         if (bolt_writer_has_bytes(writer->bolt))

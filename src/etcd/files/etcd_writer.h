@@ -14,11 +14,13 @@
 
 struct etcd_writer;
 
-/* Both are borrowed until etcd_writer_free(); annex may be NULL. Returns NULL without memory. */
+/* Makes a writer. kv and annex are borrowed until etcd_writer_free(); annex may be NULL. Returns
+ * NULL without memory. */
 struct etcd_writer *etcd_writer_new(const struct kv *kv, const struct annex_source *annex);
 void etcd_writer_free(struct etcd_writer *writer); /* NULL is fine */
 
-/* Does a slice of the work. Returns ANNEX_MORE, ANNEX_WAITS, or 0 when the size is known. Errors: those of the annex. */
+/* Does a slice of the work of measuring the file. Returns ANNEX_MORE, ANNEX_WAITS, or 0 when the
+ * size is known. Errors: those of the annex. */
 int etcd_writer_measure(struct etcd_writer *writer);
 
 /* Returns the number of bytes that remain to be read. It is valid once measuring has finished. */

@@ -86,7 +86,7 @@ static bool write_part(struct answer_part *part, bool only_counts, struct byte_b
     return part->next_block != NULL && !out->failed;
 }
 
-/* ---- making ---- */
+/* ---- building ---- */
 
 /* Returns the heap for spools, or NULL if the member has no budget. Nothing is spooled then. */
 static const struct allocator *spools_of(const struct grpc_call *call)
@@ -143,7 +143,9 @@ static struct answer_part *add_part(struct answer *answer)
     return &parts[answer->part_count - 1];
 }
 
-/* Returns false if it has given up. Clients ask for many short ranges at a time, and only a few large answers are written at a time. */
+/* Tries to write a whole range at once. Returns false if it is too large for that. Short ranges
+ * must not become parts, because clients ask for many at a time, and only a few large answers are
+ * written at a time. */
 static bool write_short_range(struct range_reader *reader, bool is_deleted, struct byte_buffer *out)
 {
     for (size_t begin = out->size, before = begin; write_some(reader, is_deleted, out, NULL);
@@ -153,7 +155,8 @@ static bool write_short_range(struct range_reader *reader, bool is_deleted, stru
     return true;
 }
 
-/* Any other range becomes a part as a whole, so that out stays small. */
+/* Appends a range. A short one is written at once. Any other becomes a part as a whole, so that
+ * `out` stays small. */
 static enum kv_error add_range(struct answer *answer, const struct range_request *request,
                                uint64_t moment, bool is_deleted)
 {
@@ -186,7 +189,7 @@ static enum kv_error add_range(struct answer *answer, const struct range_request
     return KV_OK;
 }
 
-/* Pairs that follow each other share a part. */
+/* Appends an encoded pair to a part's spool. Consecutive pairs share a part. */
 static void spool_pair(struct answer *answer, const struct byte_buffer *bytes)
 {
     struct answer_part *part = answer->part_count > 0 ? &answer->parts[answer->part_count - 1]
@@ -244,7 +247,7 @@ static void add_length(struct answer *answer, size_t at, size_t end)
     lengths[answer->length_count++] = (struct answer_length){at, end};
 }
 
-/* Moves what was written from a place on, and notes that it has moved. */
+/* Moves the bytes of `out` after `from` forward, and adjusts the offsets of parts and lengths. */
 static void shift(struct answer *answer, size_t from, size_t by)
 {
     struct byte_buffer *out = answer->out;
@@ -310,8 +313,9 @@ struct large_answer {
     struct byte_buffer whole;
     size_t part, copied; /* the parts that are complete, and the copied bytes of the frame */
     const struct kv *kv;
-    bool is_measured;     /* it is too large: the first reading only counts its bytes */
-    struct spool spool;   /* while it is sent in pieces */
+    /* The answer is too large to keep in memory, so the first pass only counts its bytes. */
+    bool is_measured;
+    struct spool spool;   /* the unsent bytes, while the answer is sent in pieces */
     size_t size;          /* the size of the message while it is sent in pieces; else 0 */
     size_t counted_bytes; /* its share of large_answers.spooled_bytes */
     uint64_t read_ms;     /* when the client last took a piece */
@@ -324,7 +328,8 @@ static void copy_frame(struct large_answer *large, size_t end)
     large->copied = end;
 }
 
-/* Writes them to the whole answer, or to the frame of one that was only measured. */
+/* Fills in the lengths of the nested messages: in the whole answer, or in the frame if the answer
+ * was only measured. */
 static void write_lengths(struct large_answer *large)
 {
     uint8_t *bytes = large->is_measured ? large->frame.data : large->whole.data;
@@ -377,7 +382,9 @@ static void large_answer_free(struct large_answer *large)
 
 /* ---- sending in pieces ---- */
 
-/* The gateway converts pieces as its client reads them, but a whole answer at once. */
+/* Returns true if the answer should wait in a spool and be sent in pieces. That holds if many bytes
+ * are unsent, and for local calls: the gateway converts pieces as its client reads them, but a
+ * whole answer at once. */
 static bool needs_spool(const struct grpc_call *call, size_t size)
 {
     const struct member_memory *memory;
@@ -389,7 +396,8 @@ static bool needs_spool(const struct grpc_call *call, size_t size)
            (call->is_local || grpc_unsent_bytes(call) + size > memory->budget.answers / 2);
 }
 
-/* The request in the call's state is not needed any more when the sending begins. */
+/* Returns the place in the call's state that points to its large answer. It overwrites the request,
+ * which is not needed once the sending begins. */
 static struct large_answer **large_answer_of(struct grpc_call *call)
 {
     return (struct large_answer **)(void *)call->state;
@@ -404,7 +412,7 @@ static void on_room(struct grpc_call *call)
         tasks_add(call_tasks(call), task);
 }
 
-/* The next slice, or with no parts left the rest of the answer, moves from whole to the spool. */
+/* Moves the bytes of large->whole to the spool, without the first `skipped` ones. */
 static void spool_whole(struct large_answer *large, size_t skipped)
 {
     if (large->whole.size > skipped)
@@ -413,7 +421,8 @@ static void spool_whole(struct large_answer *large, size_t skipped)
     byte_buffer_release(&large->whole);
 }
 
-/* Returns as spool_send(), for all of the answer. */
+/* Produces and sends the next pieces. Returns 0 when the whole answer is sent, 1 if more can be
+ * sent at once, or an error of spool_send(). */
 static int send_some(struct large_answer *large)
 {
     int result;
@@ -472,7 +481,8 @@ static enum deferred_state sending_step(struct deferred_call *deferred, bool sto
     return DEFERRED_DONE;
 }
 
-/* Like a snapshot, an answer that is read again holds up compaction, but no other answers. */
+/* Begins the second pass, which sends the answer that the first one has measured. Like a snapshot,
+ * it holds up compaction, but no other answers. */
 static void begin_second_reading(struct large_answer *large)
 {
     large->size = large->frame.size - GRPC_ROOM_BYTES;
@@ -509,7 +519,7 @@ static void begin_sending(struct large_answer *large)
     call->answer = on_room;
 }
 
-/* ---- the first reading ---- */
+/* ---- the first pass ---- */
 
 static bool read_some(struct large_answer *large)
 {
@@ -594,7 +604,7 @@ static void answer_later(struct answer *answer)
 
 /* ---- waiting for room ---- */
 
-/* The late answer of a kept call. */
+/* A kept call that waits until there is room for its answer. */
 struct late_answer {
     struct deferred_call deferred;
     void (*again)(struct grpc_call *call);
@@ -606,7 +616,7 @@ struct late_answer {
 static bool compaction_is_first(struct large_answers *answers, const struct kv *kv, uint64_t now_ms)
 {
     if (kv_is_tidy(kv) ||
-        kv_pins(kv) > answers->pins) /* nothing waits, or it waits for others too */
+        kv_pins(kv) > answers->pins) /* no compaction waits, or it waits for other readers too */
         answers->compaction_first = false;
     else if (answers->count > 0 && now_ms - answers->waits_since_ms > COMPACTION_WAITS_MS)
         answers->compaction_first = true;
@@ -615,7 +625,8 @@ static bool compaction_is_first(struct large_answers *answers, const struct kv *
     return answers->compaction_first;
 }
 
-/* A read that can wait does so, instead of filling the spools' files. */
+/* Returns true if the call may be answered now. Otherwise a read waits, instead of filling the
+ * spools' files. */
 static bool has_room(struct grpc_call *call, bool has_parts)
 {
     struct large_answers *answers = call_services(call)->large_answers;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* answer.h -- answers that have ranges in them, however large these are.
+/* answer.h -- builds and sends answers that contain ranges of any size.
  *
  *     answer_begin -> append to answer.out, answer_range(), answer_deleted() -> answer_end
  *
- * A range of up to about 1 MiB is written at once, and mostly that is all. The rest of a large range is a
- * part: it is written later, in slices as a task, and the call is kept until then.
- * Parts pin the store, so they show it as it is now.
+ * A range of up to about 1 MiB is written at once, and mostly that is all. A larger range becomes a
+ * "part" of the answer. A task writes it later, in slices, and the call is kept until then. Parts
+ * pin the store, so they show it as it is now.
  *
  * An answer that is too large for the budget of memory is read twice: once for its size, and again while
  * the client takes it. What the client has not taken yet waits in a spool, as do whole answers while too
@@ -30,7 +30,8 @@ struct large_answers {       /* one for each member; all zero at first */
     struct page_counts page_counts;
 };
 
-/* The length of a message that contains parts. It has five bytes, which are written at the end. */
+/* The length prefix of a nested message that contains parts. It has five bytes, which are filled in
+ * at the end. */
 struct answer_length {
     size_t at, end; /* the offsets in `out` of these bytes, and of the message's end */
 };
@@ -41,7 +42,7 @@ struct answer {
     struct answer_part *parts;
     struct answer_length *lengths;
     size_t part_count, length_count;
-    uint32_t counted_pins; /* in large_answers.pins */
+    uint32_t counted_pins; /* this answer's share of large_answers.pins */
 };
 
 /* Begins the response of a call of KV with its header. */

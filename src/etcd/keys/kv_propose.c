@@ -71,7 +71,8 @@ static bool would_meet_damage(struct backend *backend, const struct command *com
     return roster != NULL && kv_files_spoil(backend->ops->kv(backend), command, roster->count == 1);
 }
 
-/* Takes the reference to value, which is NULL when out of memory. */
+/* Checks the limits, and proposes the encoded command. Takes over the reference to `value`, which
+ * is NULL if memory has run out. */
 static int offer_value(struct backend *backend, const struct command *command,
                        struct decree_value *value, decree_done *done, void *argument)
 {
@@ -109,7 +110,8 @@ struct decree_value *command_value_of_call(const struct grpc_call *call,
     return command_value(&named);
 }
 
-/* has_proposed is set before the offer, because a backend may answer at once. */
+/* Keeps the call and proposes its command. has_proposed is set first, because a backend may answer
+ * at once. */
 static int offer_for_call(struct grpc_call *call, const struct command *command,
                           struct decree_value *value, decree_done *done)
 {
@@ -163,7 +165,8 @@ int kv_propose(struct grpc_call *call, const struct command *command, kv_applied
     return kept_call_offered(call, kv_ask(call, command, kv_on_applied));
 }
 
-/* The results of a nested txn's ops follow its own. */
+/* The loop's bound grows, because the results of a nested txn's ops follow that txn's own
+ * result. */
 void kv_report_deletion(const struct grpc_call *call, int error, const struct kv_result *result)
 {
     uint64_t keys;

@@ -11,7 +11,7 @@
 /* Returns the encoded command, with one reference; NULL when out of memory. */
 struct decree_value *command_value(const struct command *command);
 
-/* Does the same, with the call's user as the caller. */
+/* Works like command_value(), with the call's user as the caller. */
 struct decree_value *command_value_of_call(const struct grpc_call *call,
                                            const struct command *command);
 
@@ -31,7 +31,8 @@ int kv_ask(struct grpc_call *call, const struct command *command, decree_done *d
 typedef void kv_applied(struct grpc_call *call, const struct kv_result *outcome);
 int kv_propose(struct grpc_call *call, const struct command *command, kv_applied *then);
 
-/* Does the same for a command that deletes keys, which it reports with kv_report_deletion(). */
+/* Works like kv_propose(), for a command that deletes keys, which it reports with
+ * kv_report_deletion(). */
 int kv_propose_deletion(struct grpc_call *call, const struct command *command, kv_applied *then);
 
 /* Call this from the done() of kv_ask(), before kv_proposed(). It passes the deletions of the

@@ -139,7 +139,7 @@ static void range_done(struct grpc_call *call)
     grpc_answer_in_turn(call, reply_range);
 }
 
-/* Returns false if the call is refused. */
+/* Decodes and checks the request. Returns false if the call is refused. */
 static bool range_take_request(struct grpc_call *call, const uint8_t *message, size_t size)
 {
     enum etcd_error error;

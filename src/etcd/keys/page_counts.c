@@ -52,9 +52,9 @@ void page_counts_note(struct page_counts *counts, uint64_t store,
     memcpy(page->bytes + key_size, request->range_end.data, end_size);
 }
 
-/* As the end of a range, a key of one zero byte means "all further keys", and an empty key means
- * "only the first". But no key sorts before those two, so in that case both pages begin at the same
- * key, and the gap is not read. */
+/* The gap between the two pages is a range that ends at the requested key. As a range_end, an empty
+ * key and a single zero byte have special meanings. That does no harm: no key sorts before them, so
+ * both pages then begin at the same key, and the gap is not read. */
 bool page_counts_find(struct page_counts *counts, uint64_t store, const struct kv *kv,
                       const struct kv_range_request *request, uint64_t *ret_count)
 {

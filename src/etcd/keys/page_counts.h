@@ -30,12 +30,13 @@ struct page_counts { /* all zero at first */
     uint32_t next; /* the place that a new list takes */
 };
 
-/* store is a number that changes whenever another store takes the place of the member's. Of the request, only the two
- * ends and the revision matter. */
+/* Remembers a page's count. `store` is a number that changes whenever the member's store is
+ * replaced. Of the request, only the two ends and the revision matter. */
 void page_counts_note(struct page_counts *counts, uint64_t store,
                       const struct kv_range_request *request, uint64_t count);
 
-/* Returns false if no earlier page is known, or none is near enough to count from it in a few milliseconds. */
+/* Derives a page's count from an earlier page. Returns false if no earlier page is known, or none
+ * is near enough to count from it in a few milliseconds. */
 bool page_counts_find(struct page_counts *counts, uint64_t store, const struct kv *kv,
                       const struct kv_range_request *request, uint64_t *ret_count);
 

@@ -7,8 +7,8 @@
 
 /* One step visits at most this many sorted pairs, so that it does not hold up the loop. */
 #define VISITS_PER_STEP 1024u
-/* A step is kept this small because a write waits for one at each of its passes through the
- * loop. */
+/* One step reads about this many bytes. It is small because a write waits for a step each time that
+ * it passes through the event loop. */
 #define BYTES_PER_STEP ((size_t)128 << 10)
 #define SHORT_BYTES ((size_t)1 << 20)
 

@@ -23,8 +23,8 @@ struct range_reader {
     uint64_t count;
 };
 
-/* request, and its bytes, are borrowed. moment is that of kv_range_request, or 0. Errors: as
- * kv_range(). */
+/* Prepares a reader. request, and its bytes, are borrowed. moment is that of kv_range_request, or
+ * 0. Errors: as kv_range(). */
 enum kv_error range_reader_init(struct range_reader *reader, const struct kv *kv,
                                 const struct range_request *request, uint64_t moment);
 
@@ -41,11 +41,11 @@ void range_reader_rewind(struct range_reader *reader);
 /* Call this when the request has moved to another address. */
 void range_reader_move(struct range_reader *reader, const struct range_request *request);
 
-/* Returns true if there is more to do. The pairs have their values even if the request asks only
- * for keys. */
+/* Visits the next slice of pairs. Returns true if there is more to do. The pairs have their values
+ * even if the request asks only for keys. */
 bool range_reader_step(struct range_reader *reader, kv_visit *visit, void *context);
 
-/* Call this after the last step. Returns false if there was no memory. */
+/* Gets the count and the flag `more`, after the last step. Returns false if there was no memory. */
 bool range_reader_result(const struct range_reader *reader, struct kv_range_result *ret_result);
 void range_reader_release(struct range_reader *reader);
 

@@ -63,7 +63,8 @@ static uint64_t first_bytes_of(struct kv_bytes value)
     return bytes;
 }
 
-/* Versions and revisions are never negative. */
+/* Returns the number by which a pair is sorted. The casts are safe, because versions and revisions
+ * are never negative. */
 static uint64_t rank_of(const struct kv_pair *pair, enum sort_target target, uint64_t number)
 {
     switch (target) {
@@ -164,7 +165,7 @@ static size_t smaller(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-/* Returns true when there is one run only. */
+/* Begins a pass of merges. Returns true if only one run is left, so the sort is done. */
 static bool begin_pass(struct range_sort *sort)
 {
     sort->at = sort->end = 0;
@@ -191,7 +192,7 @@ static void merge_one(struct range_sort *sort)
     sort->merged[sort->at++] = items[from_left ? sort->left++ : sort->right++];
 }
 
-/* Returns true if there is more to do. */
+/* Merges a slice of the pairs. Returns true if there is more to do. */
 static bool merge_some(struct range_sort *sort)
 {
     struct range_item *items = sort->items;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* range_sort.h -- ranges in another order than that of keys, and ranges with bounds on revisions.
+/* range_sort.h -- sorts and filters the pairs of a range, for requests that want another order than
+ * by key, or that have bounds on revisions.
  *
  *     range_sort_begin -> range_sort_add x N -> range_sort_step until it returns false -> items, count
  *
@@ -27,12 +28,12 @@ struct range_source {
 struct range_sort {
     const struct range_request *request;
     struct range_source source;
-    struct range_item *items; /* after the last step: those that the request wants, in order */
+    struct range_item *items; /* after the last step, the requested items in their order */
     size_t count;
     bool more;   /* the limit has left some out */
     bool failed; /* out of memory: there may be no pairs */
 
-    /* For range_sort.c alone: */
+    /* The remaining fields are private to range_sort.c. */
     size_t capacity, keep;
     uint64_t added;
     struct range_item *merged; /* while merging: where the pairs go */
@@ -52,10 +53,10 @@ uint64_t range_fetch_limit(const struct range_request *request);
 void range_sort_begin(struct range_sort *sort, const struct range_request *request,
                       struct range_source source);
 
-/* Pairs come in the order of their keys. */
+/* Adds a pair. Pairs must come in the order of their keys. */
 void range_sort_add(struct range_sort *sort, const struct kv_pair *pair, uint64_t place);
 
-/* Returns true if there is more to do. */
+/* Does a slice of the sorting. Returns true if there is more to do. */
 bool range_sort_step(struct range_sort *sort);
 void range_sort_release(struct range_sort *sort);
 

@@ -23,7 +23,7 @@ struct range_stream {
     struct byte_buffer key, range_end; /* the part of the range that is not read yet */
     int64_t revision, header_revision;
     uint64_t left;  /* pairs that the limit still allows */
-    uint64_t count; /* keys before that part */
+    uint64_t count; /* the number of keys read so far */
     uint64_t shown; /* pairs in all chunks so far */
     bool keys_only, count_only, has_begun, is_read;
     struct spool chunk; /* the rest of the last chunk, which the client has not taken yet */
@@ -70,7 +70,7 @@ static size_t chunk_bytes_max(const struct grpc_call *call)
                : CHUNK_BYTES_MAX;
 }
 
-/* Reads one slice. Behind the limit, slices only count. */
+/* Reads one slice. Once the limit is reached, slices only count the keys. */
 static enum kv_error range_stream_read(struct range_stream *stream, struct chunk *chunk)
 {
     const struct grpc_call *call = stream->deferred.call;
@@ -112,7 +112,8 @@ static void chunk_add_totals(struct chunk *chunk, const struct range_stream *str
     number_write(&chunk->out, FIELD_COUNT, stream->count);
 }
 
-/* A slice without pairs makes no message, unless it is the last. */
+/* Reads a slice, and makes the next message of it. A slice without pairs makes no message, unless
+ * it is the last. */
 static enum etcd_error range_stream_fill(struct range_stream *stream)
 {
     struct chunk chunk = {.keys_only = stream->keys_only};
@@ -182,7 +183,8 @@ static enum deferred_state range_stream_step(struct deferred_call *deferred, boo
     return DEFERRED_WORKS;
 }
 
-/* The request in the call's state is not needed any more when the stream begins. */
+/* Returns the place in the call's state that points to its stream. It overwrites the request, which
+ * is not needed once the stream begins. */
 static struct range_stream **range_stream_of(struct grpc_call *call)
 {
     return (struct range_stream **)(void *)call->state;
@@ -199,7 +201,8 @@ static void range_stream_on_room(struct grpc_call *call)
 
 /* ---- beginning ---- */
 
-/* etcd admits a target without an order, which Range sorts. No part of that answer is known before its end. */
+/* Answers with a single message, for a request with a sort target but no sort order. etcd accepts
+ * that, and sorts the range. So no part of the answer is known before the whole range is read. */
 static void range_stream_answer_whole(struct grpc_call *call, const struct range_request *request,
                                       void (*again)(struct grpc_call *call))
 {

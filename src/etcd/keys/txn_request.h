@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* txn_request.h -- an etcdserverpb.TxnRequest, read, checked, and turned into a command.
+/* txn_request.h -- decodes an etcdserverpb.TxnRequest, checks it, and turns it into a command.
  *
  * The tree lies in an arena; bytes are borrowed from the message. The limits on depth and on ops
  * are checked before anything is allocated. As in etcd, the limit for a nested txn is reduced by
@@ -21,14 +21,14 @@ struct txn_request;
 
 /* The details of an op that its command does not carry. */
 struct txn_op {
-    struct range_request range; /* of a range */
+    struct range_request range; /* the whole request, if the op is a range */
     /* This is the nested txn, if the op is one. */
     struct txn_request *txn;
 };
 
 struct txn_request {
     struct command command;
-    struct txn_op *success, *failure; /* those of the command's txn */
+    struct txn_op *success, *failure; /* one for each op in the branches of `command` */
     bool read_only;                   /* Both branches have nothing but ranges. */
     bool serializable;                /* These ranges may show an old state. */
 };

@@ -189,7 +189,7 @@ static void txn_pending_free(struct pending *pending)
     *pending = (struct pending){0};
 }
 
-/* answer_end() explains `again`. */
+/* Sends the response of a txn. answer_end() explains `again`. */
 static void txn_reply(struct grpc_call *call, const struct txn_request *txn,
                       const struct kv_result *result, void (*again)(struct grpc_call *call))
 {
@@ -216,7 +216,8 @@ static void txn_done(void *argument, int error, decree_slot slot, void *result)
 
 static void answer_query(struct grpc_call *call);
 
-/* A txn that writes nothing needs no slot. The store judges its rights. */
+/* Answers a txn that writes nothing, without putting it into the log. The store checks its
+ * rights. */
 static void txn_query(struct grpc_call *call, const struct txn_request *txn)
 {
     struct backend *backend = call_backend(call);
@@ -241,8 +242,8 @@ static struct request *request_of(struct grpc_call *call)
     return (struct request *)(void *)call->state;
 }
 
-/* Decodes the request again: it is known to be valid, and so the call had to keep nothing but its
- * place. */
+/* Answers a read-only txn after its wait. The call has kept only a pointer to the request, so it is
+ * decoded again. It is known to be valid. */
 static void answer_query(struct grpc_call *call)
 {
     const struct request *request = request_of(call);
@@ -275,7 +276,8 @@ static int ask_query(struct grpc_call *call, const struct txn_request *txn)
     return 0;
 }
 
-/* Keeps the decoded request only if the backend has taken the command. */
+/* Proposes a txn that writes. Keeps the decoded request only if the backend has taken the
+ * command. */
 static int ask_change(struct grpc_call *call, struct pending *pending)
 {
     int error, status;
@@ -365,8 +367,9 @@ int kv_compact_call(struct grpc_call *call, const uint8_t *message, size_t size)
         grpc_fail_malformed(call);
         return 0;
     }
-    if (request.revision <
-        0) { /* the log has no negative ones; these are given up from the first */
+    /* A command cannot hold a negative revision, so such a revision is refused here, as
+     * compacted. */
+    if (request.revision < 0) {
         etcd_fail(call, ETCD_COMPACTED);
         return 0;
     }

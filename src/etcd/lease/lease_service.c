@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_service.c -- etcdserverpb.Lease. */
+/* lease_service.c -- the handlers of etcdserverpb.Lease: grant, revoke, time to live, listing and
+ * keep-alive. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -13,7 +14,8 @@
 
 /* ---- LeaseGrant ---- */
 
-struct grant { /* in the state of the call */
+/* The call keeps this in its state. */
+struct grant {
     int64_t id, seconds;
 };
 
@@ -111,7 +113,7 @@ static void reply_time_to_live(struct grpc_call *call, int64_t seconds)
     grpc_reply_end(call);
 }
 
-/* Returns false if the call was refused. */
+/* Checks the caller's rights for LeaseTimeToLive. Returns false if the call was refused. */
 static bool question_is_permitted(struct grpc_call *call)
 {
     const struct question *question = question_of(call);
@@ -138,8 +140,8 @@ static void on_told(struct lease_question *question, int error, int64_t seconds)
     free(asked);
 }
 
-/* The store shows all that was decided when the call came. Only the leader knows how much time is
- * left, so the lessor is asked. */
+/* Continues LeaseTimeToLive after its linearizable read. Only the leader knows how much time is
+ * left, so this asks the lessor. */
 static void time_to_live_done(struct grpc_call *call)
 {
     struct asked *asked;
@@ -190,7 +192,7 @@ static int compare_listed(const void *a, const void *b)
     return (one->stamp > other->stamp) - (one->stamp < other->stamp);
 }
 
-/* Returns NULL when out of memory. */
+/* Returns the store's leases in a new array, or NULL when out of memory. */
 static struct listed *list_leases(struct grpc_call *call, size_t *ret_count)
 {
     const struct kv *kv = call_kv(call);
@@ -232,7 +234,8 @@ struct listing {
     size_t count, judged, permitted;
 };
 
-/* A lease that has ended meanwhile is left out, because its keys cannot be judged. */
+/* Checks the caller's rights on the next lease. A lease that has ended meanwhile is left out,
+ * because its keys cannot be checked. */
 static enum etcd_error listing_judge_next(struct listing *listing)
 {
     const struct grpc_call *call = listing->deferred.call;
@@ -261,7 +264,7 @@ static enum deferred_state listing_step(struct deferred_call *deferred, bool sto
     return DEFERRED_DONE;
 }
 
-/* Takes the list. */
+/* Begins to check the leases in slices. Takes ownership of `list`. */
 static void listing_begin(struct grpc_call *call, struct listed *list, size_t count)
 {
     struct listing *listing = (struct listing *)(void *)call->state;
@@ -359,7 +362,7 @@ static enum etcd_error keep_alive_judge(struct grpc_call *call, int64_t id)
     return verdict;
 }
 
-/* Returns false if the request waits, or the stream was ended. */
+/* Checks the rights for a renewal. Returns false if the request waits, or the stream was ended. */
 static bool keep_alive_admit(struct grpc_call *call, int64_t id)
 {
     struct lease_stream *stream = lease_stream_of(call);
@@ -503,7 +506,8 @@ static void keep_alive_writable(struct grpc_call *call)
     send_answers(call);
 }
 
-/* The renewals under way complete later, and are freed then. */
+/* Cleans up when the stream has ended. Renewals that are under way complete later, and are freed
+ * then. */
 static void keep_alive_gone(struct grpc_call *call)
 {
     struct lease_stream *stream = lease_stream_of(call);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* lease_table.h -- what the lessor knows of each lease, by id: a hash table without an order.
+/* lease_table.h -- a hash table with the lessor's entry for each lease, by id.
  *
- * An entry does not move until it is removed, so its deadline may be on a wheel.
+ * An entry does not move until it is removed, so its deadline may be linked into a timer wheel.
  */
 #ifndef DECREE_ETCD_LEASE_TABLE_H
 #define DECREE_ETCD_LEASE_TABLE_H
@@ -27,7 +27,7 @@ struct lease_entry {
 };
 
 struct lease_table { /* empty if all but the seed is zero */
-    uint64_t seed;   /* of the hash, see random_seed.h; set before the first entry */
+    uint64_t seed;   /* the seed of the hash (random_seed.h); set it before the first entry */
     struct lease_entry **buckets;
     size_t bucket_count, count; /* bucket_count is a power of two, or 0 */
 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lessor.c -- see lessor.h; lessor_inside.h has the map of the lessor's files. */
+/* lessor.c -- the lessor's states, the work of a leader, and its turns. lessor.h explains the
+ * design, and lessor_inside.h lists the lessor's files. */
 #include "lessor.h"
 
 #include <assert.h>
@@ -24,7 +25,8 @@
  *     BEGINS, ARMS, LEADS --> FOLLOWS   has_ended(): it leads no more, or has to begin again
  */
 
-/* While commands wait for a repair, the store may show a lease that is revoked, or lack one that is granted. */
+/* Returns true if this member leads, and has applied all decided commands. While commands wait for
+ * a repair, the store may show a lease that is revoked, or lack one that is granted. */
 static bool is_leader(const struct lessor *lessor, uint64_t *ret_term)
 {
     struct backend_status status;
@@ -34,8 +36,8 @@ static bool is_leader(const struct lessor *lessor, uint64_t *ret_term)
     return status.leader_id == lessor->backend->member_id && status.applied >= status.decided;
 }
 
-/* Returns true if another member has begun to lead after this one did. Then it leads, though this
- * member may not have heard of it yet. */
+/* Returns true if another member has begun to lead after this one did. The store can show that
+ * before this member hears of the new leader. */
 static bool lessor_is_overtaken(const struct lessor *lessor)
 {
     return lessor_has_begun(lessor) && kv_leases_begun(lessor_kv(lessor)) != lessor->stamp;
@@ -49,7 +51,7 @@ static bool has_ended(const struct lessor *lessor, bool leads, uint64_t term)
 
 /* ---- FOLLOWS to BEGINS, BEGINS to ARMS ---- */
 
-/* Returns false when out of memory. */
+/* Gives each lease of the store an entry in the table. Returns false when out of memory. */
 static bool add_missing_entries(struct lessor *lessor)
 {
     struct kv_lease lease;
@@ -62,8 +64,9 @@ static bool add_missing_entries(struct lessor *lessor)
     return true;
 }
 
-/* The command may belong to an earlier time that this member began to lead. That makes no
- * difference, because what counts is that the store shows all that was in the log before it. */
+/* Completes the command with which this member begins to lead. The command may be from an earlier
+ * time that it led. That makes no difference, because what counts is that the store shows all that
+ * was in the log before it. */
 static void on_begun(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;
@@ -99,9 +102,10 @@ static void begin_to_lead(struct lessor *lessor, uint64_t term)
 
 /* ---- ARMS to LEADS ---- */
 
-/* An earlier leader may have renewed leases with a proof of leadership from before this member
- * began. So each lease gets LESSOR_PROOF_MS_MAX of extra time. The first checks are spread, so that
- * no tick has more checkpoints to write than it may. */
+/* Gives a lease its deadline at a new leader. An earlier leader may have renewed leases with a
+ * proof of leadership from before this member began. So each lease gets LESSOR_PROOF_MS_MAX of
+ * extra time. The first checks are spread, so that no tick has more checkpoints to write than it
+ * may. */
 static void arm_lease(struct lessor *lessor, struct lease_entry *entry)
 {
     struct kv_lease lease;
@@ -133,8 +137,8 @@ static void arm_some_leases(struct lessor *lessor)
         lessor->state = LESSOR_LEADS;
 }
 
-/* Another store may have other leases. Leases that it lacks lose their entries when this member
- * arms all. */
+/* Makes the lessor begin again if the store was replaced, because the new store may have other
+ * leases. Entries of leases that it lacks are removed when all leases get their deadlines. */
 static void check_store(struct lessor *lessor)
 {
     if (lessor->store_changes == lessor->backend->store_changes)
@@ -182,7 +186,7 @@ static void lessor_update_state(struct lessor *lessor)
 
 /* ---- the wheel ---- */
 
-/* The lease may need a checkpoint. Then it is checked again. */
+/* Requests a checkpoint of the lease, and schedules its next check. */
 static void checkpoint_lease(struct lessor *lessor, struct lease_entry *entry)
 {
     uint64_t check_ms;
@@ -212,7 +216,8 @@ static void check_lease(void *context, struct deadline *deadline)
 
 /* ---- expiries ---- */
 
-/* If the store refuses the command, the lessor's view is wrong, so it begins to lead again. */
+/* Completes the expiry of a lease. If the store has refused the command, the lessor's view is
+ * wrong, so it begins to lead again. */
 static void on_expired(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;
@@ -254,7 +259,8 @@ static void expire_ended(struct lessor *lessor)
 
 /* ---- proofs ---- */
 
-/* The error is LOST: the member stops, or its commands wait. The next turn sees both. */
+/* Completes the read that proves leadership. The error can be ignored. It can only be LOST, because
+ * the member stops or its commands wait, and the next turn notices both. */
 static void on_proof(void *argument, int error, decree_slot slot, void *result)
 {
     struct lessor *lessor = argument;
@@ -266,7 +272,8 @@ static void on_proof(void *argument, int error, decree_slot slot, void *result)
     lessor_wake(lessor);
 }
 
-/* A proof may take no time, so an expiry that has found no room does not ask for the next one at once. */
+/* Starts a linearizable read as the proof of leadership, if renewals or expiries need one. A proof
+ * may take no time, so an expiry for which the backend had no room waits before it asks again. */
 static void ask_for_proof(struct lessor *lessor)
 {
     bool expires = can_expire(lessor) && !task_is_queued(&lessor->room);
@@ -280,8 +287,9 @@ static void ask_for_proof(struct lessor *lessor)
     list_move_all(&lessor->unproven_renewals, &lessor->new_renewals);
 }
 
-/* This member led when the proof was asked for. If that is long ago another one may lead by now,
- * and may have counted the leases' time without these renewals; so they go through the log. */
+/* Renews and expires the leases that have waited for the proof. It shows that this member led when
+ * the proof was asked for. If that is long ago, another member may lead by now, and not know of
+ * these renewals. They then go through the log. */
 static void use_proof(struct lessor *lessor)
 {
     lessor->proof = LESSOR_PROOF_NONE;
@@ -333,7 +341,7 @@ static void note_event(struct lessor *lessor, struct lease_entry *entry)
     entry->has_question = false;
 }
 
-/* The lease was granted, renewed or revoked. */
+/* Updates a lease's entry after it was granted, renewed or revoked. */
 static void update_entry(struct lessor *lessor, int64_t id, struct lease_entry *entry,
                          enum lease_event event)
 {
@@ -483,7 +491,7 @@ struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t
 
 /* ---- closing ---- */
 
-/* A leader waits until all checkpoints are in the log, but not for long. */
+/* Continues closing. A leader waits until all checkpoints are in the log, or until close_by_ms. */
 static void continue_closing(struct lessor *lessor)
 {
     bool waits = !lessor->is_closed && lessor_clock_ms(lessor) < lessor->close_by_ms &&

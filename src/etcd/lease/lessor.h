@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lessor.h -- keeps the time of leases: the leader's lessor decides that a lease has ended, and has
- * the log revoke it.
+/* lessor.h -- keeps the time of leases. The leader's lessor decides that a lease has ended, and
+ * proposes a command that revokes it.
  *
  *     applied commands --> granted, renewed, revoked       on every member
  *     keep-alive       --> lessor_renew() --> done()       on any member
@@ -80,38 +80,41 @@ struct lease_question {
     void (*done)(struct lease_question *question, int error, int64_t seconds);
 };
 
-/* The backend and the tasks are borrowed, and the backend reports leases to the lessor from now on.
- * seed is for its hash table, and late_ms is how long a request may take. Returns NULL when out of
- * memory. */
+/* Makes a lessor. The backend and the tasks are borrowed, and the backend reports leases to the
+ * lessor from now on. seed is for its hash table, and late_ms is how long a request may take.
+ * Returns NULL when out of memory. */
 struct lessor *lessor_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
                           uint32_t late_ms);
 
 /* Does what is due. To be called after a turn of the backend, not in its completions. */
 void lessor_turn(struct lessor *lessor);
 
-/* The caller has set id, done and late. */
+/* Begins to renew a lease. The caller has set id, done and late. */
 void lessor_renew(struct lessor *lessor, struct lease_renewal *renewal);
 
-/* The caller has set id and done. If the lessor is closing, done is called at once. */
+/* Asks how much time a lease has left. The caller has set id and done. If the lessor is closing,
+ * done is called at once. */
 void lessor_ask(struct lessor *lessor, struct lease_question *question);
 
 /* Begins to write checkpoints of all leases, before another member is to lead. Does nothing unless
  * this member leads. */
 void lessor_checkpoint_all(struct lessor *lessor);
 
-/* Does the same for a snapshot. Leases whose record is only a second too high are left out, so that
- * snapshots in quick succession are equal. */
+/* Works like lessor_checkpoint_all(), before a snapshot. It skips leases whose recorded time is
+ * only a second too high, so that snapshots in quick succession are equal. */
 void lessor_checkpoint_stale(struct lessor *lessor);
 
-/* Returns true if all these checkpoints are in the log. */
+/* Returns true if the checkpoints that one of the two functions above has begun are all in the
+ * log. */
 bool lessor_has_checkpointed_all(const struct lessor *lessor);
 
 /* Returns when the lease ends, by this member's own clock. The result is only good for comparing
  * leases. */
 uint64_t lessor_ends_ms(const struct lessor *lessor, int64_t id);
 
-/* Renewals end with LOST; those that the backend works on end when it completes them. If it may wait, a
- * leader writes checkpoints of all leases, and is closed after half a second at most. May be called again. */
+/* Begins to close the lessor. Waiting renewals end with LOST, and those that the backend has end
+ * when it completes them. With may_wait, a leader first writes checkpoints of all leases, for half
+ * a second at most. May be called again. */
 void lessor_close(struct lessor *lessor, bool may_wait);
 bool lessor_is_closed(const struct lessor *lessor);
 

@@ -120,7 +120,8 @@ static void on_checkpoint(void *argument, int error, decree_slot slot, void *res
         lessor_wake(lessor);
 }
 
-/* Returns false if the backend did not take the command. */
+/* Proposes one command with the remaining times of these leases. Returns false if the backend did
+ * not take the command. */
 static bool propose_checkpoint(struct lessor *lessor, const struct command_lease_grant *leases,
                                size_t count)
 {
@@ -193,8 +194,8 @@ static bool needs_checkpoint(const struct lessor *lessor, const struct lease_ent
                (lease.remaining > 0 ? lease.remaining : lease.granted);
 }
 
-/* Continues where the last turn ended. A bucket that does not fit is visited again, so its first
- * leases may be added twice. */
+/* Adds checkpoints for the next slice of all leases. If the command fills up within a bucket, that
+ * bucket is visited again, so its first leases may be added twice. */
 static void add_some_of_all(struct lessor *lessor)
 {
     size_t end = lessor->next_bucket + LESSOR_BUCKETS_PER_TURN;

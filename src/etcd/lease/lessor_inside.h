@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lessor_inside.h -- the lessor's state, and what its files have for each other. Only they include
+/* lessor_inside.h -- the state and the functions that the lessor's files share. Only they include
  * it.
  *
  *     lessor.c              whether this member decides about leases; what a leader does; turns
@@ -29,7 +29,7 @@
 /* A lease that nobody renews gets a checkpoint at least this often. */
 #define LESSOR_CHECKPOINT_EVERY_MS 60000u
 
-/* See lessor.c. */
+/* The states of a lessor, which lessor.c explains. */
 enum lessor_state { LESSOR_FOLLOWS, LESSOR_BEGINS, LESSOR_ARMS, LESSOR_LEADS };
 
 /* The state of the proof that this member leads: it was not asked for, its read is under way, or
@@ -42,18 +42,19 @@ struct lessor {
     struct task room;       /* queued after the backend had no room for an expiry */
     struct backend *backend;
     bool has_work;     /* The lessor has work other than new renewals. */
-    uint64_t clock_ms; /* the machine's clock */
+    uint64_t clock_ms; /* the host's monotonic clock */
     uint64_t now_ms;   /* the clock of leases, see lessor_advance_clock() */
     uint32_t late_ms;
 
     /* ---- the state ---- */
     enum lessor_state state;
     uint64_t term; /* the term in which this member begins or leads */
-    /* This is the stamp of its beginning. The store has a later one if another member has begun
-     * since. */
+    /* The lease stamp at which this member began to lead. The store has a later one if another
+     * member has begun since. */
     uint64_t stamp;
-    uint64_t led_since_ms; /* by the clock of leases */
-    /* the bucket of the table at which arming, or checkpointing all leases, continues */
+    uint64_t led_since_ms; /* when it began to lead, by the clock of leases */
+    /* The bucket of the table at which the lessor continues to give all leases deadlines, or
+     * checkpoints. */
     size_t next_bucket;
     bool must_begin_again; /* a step that may not fail has failed */
     /* Some leases have no entry, because the store was restored or memory was short. */
@@ -66,14 +67,14 @@ struct lessor {
     struct list_link ended;      /* entries whose time is up, the oldest first */
     unsigned expiries_open;      /* proposed, and not yet applied */
 
-    /* ---- the proof that this member leads; times by the machine's clock ---- */
+    /* ---- the proof that this member leads; times are by clock_ms ---- */
     enum lessor_proof proof;
     uint64_t proof_asked_ms;
     uint64_t proven_ms; /* when the last proof that has arrived was asked for; 0: none has */
 
     /* ---- renewals; each is in one of the first three lists, or in a batch ---- */
     struct list_link new_renewals;
-    struct list_link unproven_renewals; /* wait for the proof under way */
+    struct list_link unproven_renewals; /* these wait for the proof that is under way */
     struct list_link log_renewals;      /* these wait for the next batch */
     bool has_batch;                     /* A batch is under way. */
     struct list_link renewals_by_age;   /* all renewals that are not late, oldest first */
@@ -85,8 +86,8 @@ struct lessor {
     unsigned checkpoints_under_way; /* the commands that are under way */
     size_t postponed_count;         /* leases of this turn that found no room in checkpoint_ids */
     bool checkpointing_all;
-    /* While checkpointing_all is set, a lease needs no checkpoint if its record is at most this
-     * much too high. */
+    /* While checkpointing_all is set, a lease needs no checkpoint if its recorded time is at most
+     * this many seconds too high. */
     int64_t slack_seconds;
 
     /* ---- questions ---- */
@@ -95,7 +96,7 @@ struct lessor {
 
     /* ---- closing ---- */
     bool is_closing, is_closed;
-    uint64_t close_by_ms; /* by the machine's clock */
+    uint64_t close_by_ms; /* the end of the wait for checkpoints, by clock_ms */
 };
 
 static inline const struct kv *lessor_kv(const struct lessor *lessor)
@@ -138,18 +139,21 @@ void lessor_renew_by_log(struct lessor *lessor, struct list_link *renewals);
 void lessor_propose_renewals(struct lessor *lessor);
 
 void lessor_report_late_renewals(struct lessor *lessor);
-void lessor_drop_renewals(struct lessor *lessor); /* they end with LOST */
+/* Ends the waiting renewals with LOST. */
+void lessor_drop_renewals(struct lessor *lessor);
 
 /* Answers the questions that it can, and puts others into the log. */
 void lessor_answer_questions(struct lessor *lessor);
-void lessor_drop_questions(struct lessor *lessor); /* they end with LOST */
+/* Ends the waiting questions with LOST. */
+void lessor_drop_questions(struct lessor *lessor);
 
 /* ---- lessor_deadlines.c ---- */
 
-/* Adds the lease to the next command. Returns false if that is full. */
+/* Adds the lease to the next checkpoint command. Returns false if that is full. */
 bool lessor_add_checkpoint(struct lessor *lessor, int64_t id);
 
-/* Does the same, but proposes the command if it is full. Do not call it from a completion. */
+/* Works like lessor_add_checkpoint(), but proposes the command if it is full. Do not call it from a
+ * completion. */
 bool lessor_want_checkpoint(struct lessor *lessor, int64_t id);
 
 /* Proposes the checkpoints that were added, and goes on with those of all leases. */
@@ -170,11 +174,11 @@ void lessor_advance_clock(struct lessor *lessor);
 void lessor_set_deadline(struct lessor *lessor, struct lease_entry *entry,
                          const struct kv_lease *lease, uint64_t extra_ms, uint64_t check_ms);
 
-/* Does the same for a lease that was renewed just now. */
+/* Works like lessor_set_deadline(), for a lease that was renewed just now. */
 void lessor_restart_deadline(struct lessor *lessor, struct lease_entry *entry,
                              const struct kv_lease *lease);
 
-/* The lease is not checked any more. */
+/* Cancels the lease's next check. */
 void lessor_clear_deadline(struct lessor *lessor, struct lease_entry *entry);
 
 /* Returns when to check a lease that ends at ends_ms. That is after check_ms, but no later than at

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* lessor_requests.c -- what clients ask of the lessor. A lease is renewed here, when this member is proven
- * to lead, or through the log, many with one command. */
+/* lessor_requests.c -- renewals of leases, and questions for their remaining time. A member that is
+ * proven to lead renews leases by itself. Otherwise they are renewed through the log, many with one
+ * command. */
 #include <stdlib.h>
 
 #include "kv_propose.h"
@@ -40,7 +41,8 @@ struct renewal_batch {
     int64_t ids[];
 };
 
-/* The store shows what the command did: each lease that exists was renewed. */
+/* Completes a batch's renewals. The command has renewed each lease that exists, so the store shows
+ * their results. */
 static void finish_batch(struct renewal_batch *batch, int error)
 {
     struct lessor *lessor = batch->lessor;
@@ -135,9 +137,10 @@ void lessor_renew_by_log(struct lessor *lessor, struct list_link *renewals)
         renew_one_by_log(lessor, first_renewal(&taken));
 }
 
-/* ---- here ---- */
+/* ---- at the leader, without the log ---- */
 
-/* A checkpoint, also one that is under way, has to be voided by a renewal in the log. */
+/* Returns true if the renewal must go through the log. Only such a renewal voids a checkpoint,
+ * including one that is still under way. */
 static bool needs_log(const struct lessor *lessor, const struct lease_entry *entry,
                       const struct kv_lease *lease)
 {
@@ -145,8 +148,9 @@ static bool needs_log(const struct lessor *lessor, const struct lease_entry *ent
            lessor->checkpoints_under_way > 0;
 }
 
-/* A proof that is older than the renewal does not show that a lease is missing: the next leader may have granted it
- * since. Such a renewal stays among the new ones, and gets a proof of its own. */
+/* Renews a lease at the leader. A proof that is older than the renewal cannot show that a lease is
+ * missing, because the next leader may have granted it since. Such a renewal stays among the new
+ * ones, and gets a proof of its own. */
 static void renew_one_here(struct lessor *lessor, struct lease_renewal *renewal, bool is_new)
 {
     struct lease_entry *entry = lease_table_find(&lessor->table, renewal->id);
@@ -248,9 +252,9 @@ static bool has_news(const struct lessor *lessor, const struct lease_question *q
     return question->asked_ms != 0 && entry != NULL && entry->last_event > question->event_count;
 }
 
-/* The answer is in whole seconds that are surely left. A checkpoint has them rounded up; a lease
- * without a checkpoint had its full time when the event came. Returns false if there is no answer
- * yet. */
+/* Answers a question if it can, and returns true then. The answer is the whole seconds that are
+ * surely left. That is one less than a checkpoint has, which rounds up, or than the full time of a
+ * lease without a checkpoint. */
 static bool answer_question(struct lessor *lessor, struct lease_question *question)
 {
     struct kv_lease lease;
@@ -270,7 +274,7 @@ static bool answer_question(struct lessor *lessor, struct lease_question *questi
 
 /* ---- questions to the leader ---- */
 
-/* The answer is the leader's checkpoint, not this completion. */
+/* This does nothing, because the answer comes with the leader's checkpoint. */
 static void on_question_applied(void *argument, int error, decree_slot slot, void *result)
 {
     (void)argument;
@@ -289,7 +293,8 @@ static void propose_questions(struct lessor *lessor, const int64_t *ids, size_t 
         (void)kv_offer(lessor->backend, &command, on_question_applied, lessor);
 }
 
-/* The entry receives the next event. A lease that has no entry gets one here. */
+/* Marks the question as asked, so that the lease's next event wakes the lessor. A lease that has no
+ * entry gets one here. */
 static void note_asked(struct lessor *lessor, struct lease_question *question)
 {
     struct lease_entry *entry = lease_table_find(&lessor->table, question->id);

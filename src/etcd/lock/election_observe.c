@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* election_observe.c -- v3electionpb.Election.Observe: what leaders proclaim, one after the other.
+/* election_observe.c -- v3electionpb.Election.Observe, which streams the values that an election's
+ * leaders proclaim.
  *
  *     READING    a linearizable read is under way ------------------------> SEARCHING
  *     SEARCHING  a leader has a key -> sends it --------------------------> FOLLOWING
@@ -32,8 +33,8 @@ struct observer {
     bool was_permitted;
     bool is_reading;        /* The backend has a read of this observer. */
     bool is_watching;       /* the watch stream is open */
-    bool ignores_watch;     /* the next step comes from its task */
-    int64_t sent_revision;  /* of the value that was sent last */
+    bool ignores_watch;     /* responses are ignored until the task opens the next watch */
+    int64_t sent_revision;  /* the revision of the value that was sent last */
     struct byte_buffer key; /* the leader's key, while FOLLOWING */
     int64_t from;           /* the revision from which that key is watched */
     bool has_no_key;        /* Memory ran out for that key. */
@@ -89,8 +90,9 @@ static void observer_schedule(struct observer *observer, enum observer_state sta
     tasks_add(observer->services->tasks, &observer->task);
 }
 
-/* Returns false if the call was ended. Without a watch the observer hears of no change of rights, so it
- * asks before it reads the store or begins to watch. */
+/* Checks the caller's rights, and ends the call and returns false if they are lacking. Without a
+ * watch the observer learns of no change of rights, so it checks before it reads the store or
+ * begins to watch. */
 static bool observer_is_permitted(struct observer *observer)
 {
     struct grpc_call *call = observer->call;
@@ -108,7 +110,8 @@ static bool observer_is_permitted(struct observer *observer)
 
 /* ---- responses to the client ---- */
 
-/* kv is the bytes of an mvccpb.KeyValue. Errors: as of grpc_stream_send(). */
+/* Sends a value to the client. kv is an encoded mvccpb.KeyValue. Errors: those of
+ * grpc_stream_send(). */
 static int observer_send(struct observer *observer, int64_t revision, struct kv_bytes kv,
                          int64_t modified)
 {
@@ -136,7 +139,7 @@ struct event {
     struct kv_bytes kv, key;
 };
 
-/* The bytes come from the hub, so they are well-formed. */
+/* Decodes an event. The bytes come from the watch hub, so they are well-formed. */
 static struct event read_event(struct kv_bytes bytes)
 {
     struct event event = {0};
@@ -201,8 +204,9 @@ static int64_t read_revision(struct kv_bytes header)
     return revision;
 }
 
-/* The hub cancels a watch whose history was compacted. The client may have those values already, because a response
- * that was sent in part comes again as a whole. Otherwise the observer begins again. */
+/* Handles a watch that was cancelled because its history is compacted. The client may have those
+ * values already, because a response that was sent in part comes again as a whole. The observer
+ * then resumes after them. Otherwise it begins again. */
 static void observer_on_compacted(struct observer *observer)
 {
     bool has_all = observer->state == FOLLOWING &&
@@ -293,7 +297,7 @@ static void observer_read(struct observer *observer)
         observer_fail(observer, etcd_error_of_backend(error));
 }
 
-/* Sends what the leader has proclaimed so far. FULL: observe_writable() begins again. */
+/* Sends the leader's current value. After the error FULL, observe_writable() begins again. */
 static int observer_send_leader(struct observer *observer, const struct kv_pair *pair)
 {
     struct byte_buffer kv = {0};

@@ -169,8 +169,8 @@ static bool asks_for_login(enum etcd_error error)
     return error == ETCD_USER_EMPTY || error == ETCD_OLD_AUTH_REVISION;
 }
 
-/* A client repeats its call after a new login, so the error asks for a login only if nothing was
- * changed. */
+/* Reports the loss, and gives up. A client repeats its call after a new login, so the error asks
+ * for a login only if nothing was changed. */
 static void contender_lose(struct lock_contender *contender, enum etcd_error error)
 {
     if (asks_for_login(error) && (contender->granted || contender->entered))
@@ -179,7 +179,7 @@ static void contender_lose(struct lock_contender *contender, enum etcd_error err
     contender_give_up(contender);
 }
 
-/* Returns false if the contender has lost; it may be freed then. */
+/* Checks the user's rights again. Returns false if the contender has lost; it may be freed then. */
 static bool contender_keeps_rights(struct lock_contender *contender)
 {
     enum etcd_error verdict = lock_contender_judge(contender);
@@ -214,7 +214,7 @@ static bool contender_completed(struct lock_contender *contender, int error)
     return false;
 }
 
-/* To be called with what the backend returned for an operation. */
+/* Handles the backend's result for an operation of the contender. */
 static void contender_offered(struct lock_contender *contender, int error)
 {
     contender->under_way = error == 0;
@@ -271,8 +271,8 @@ static void contender_grant(struct lock_contender *contender)
 
 /* ---- waiting ---- */
 
-/* Any event means that the key before its own was deleted. When the watch was cancelled the
- * contender has to check for itself, too. */
+/* Wakes the contender. Any event means that the key before its own was deleted. It also has to
+ * check for itself if the watch was cancelled. */
 static int contender_on_response(struct watch_stream *stream, const uint8_t *response, size_t size)
 {
     struct lock_contender *contender = list_owner(stream, struct lock_contender, stream);
@@ -410,7 +410,8 @@ static void on_left(void *argument, int error, decree_slot slot, void *result)
         contender_free(contender);
 }
 
-/* Revoking a lease deletes its key too. */
+/* Revokes the lease that the contender was granted, which deletes its key too. Otherwise it deletes
+ * the key, unless another call shares it. */
 static void contender_take_back(struct lock_contender *contender)
 {
     struct command revoke = {.op = COMMAND_LEASE_REVOKE, .u.lease_revoke = contender->lease};

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* lock_keys.h -- the keys of a lock or an election, and what is done with them.
+/* lock_keys.h -- reads the keys of a lock or an election, and builds the commands that change them.
  *
  *     name/         the prefix under which all who want it have a key
- *     name/7e3f     one of them: his lease, in hex, with a minus sign if it is negative
+ *     name/7e3f     one of them: its lease, in hex, with a minus sign if it is negative
  *
  * The contender whose key was made first holds the lock. Keys that are older than a given key can
  * only be deleted, never added. So a contender that reads the store as of its own key's creation, or
@@ -48,7 +48,8 @@ bool lock_is_alone(const struct kv *kv, const struct lock_prefix *prefix);
 /* Returns true if the key exists, and was made at this revision. */
 bool lock_is_there(const struct kv *kv, struct kv_bytes key, int64_t revision);
 
-/* Commands. Each function fills the parts, and returns the command in them, without a caller. */
+/* Holds the parts of a command. Each function below fills it, and returns the command in it, which
+ * has no caller yet. */
 
 struct lock_command {
     struct command txn, change, otherwise[2];

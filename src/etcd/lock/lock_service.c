@@ -20,7 +20,8 @@
 
 /* ---- a call that has a contender: what Lock and Campaign share ---- */
 
-struct lock_call {                    /* in the state of the call */
+/* The call keeps this in its state. */
+struct lock_call {
     struct lock_contender *contender; /* NULL: not made yet, or freed */
     bool begun;
 };
@@ -274,7 +275,8 @@ int election_resign_call(struct grpc_call *call, const uint8_t *message, size_t 
 
 /* ---- Leader ---- */
 
-struct question { /* in the state of the call; the name is borrowed from the request */
+/* The call keeps this in its state. The name is borrowed from the request. */
+struct question {
     struct kv_bytes name;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_service.c -- etcdserverpb.Auth.
+/* auth_service.c -- the handlers of etcdserverpb.Auth: logins, users and roles.
  *
  *     request -> a linearizable read -> the method's steps -> the answer, and its line in the audit log
  *                                       Authenticate:  password -> token
@@ -30,8 +30,8 @@ typedef enum deferred_state auth_step(struct auth_task *task);
 #define AUTH_REQUEST_FIELDS_MAX 4u
 
 struct auth_method {
-    auth_step *begin;                                  /* called when the store is current */
-    enum auth_action action;                           /* 0 for a method that only reads */
+    auth_step *begin;        /* the first step, which runs after the linearizable read */
+    enum auth_action action; /* 0 for a method that only reads */
     struct wire_field fields[AUTH_REQUEST_FIELDS_MAX]; /* the fields of struct auth_request */
 };
 
@@ -61,7 +61,8 @@ struct auth_task {
     uint64_t began_ms;
     struct password_work password;
     struct {
-        /* `since` of the user whose password is checked. If it is 0, no password can be right. */
+        /* The kv_user.since of the user whose password is checked. If it is 0, no password can be
+         * right. */
         uint64_t since;
         bool is_correct;
         bool is_alone; /* the member has no leader, and judges by the users that it knows */
@@ -78,7 +79,7 @@ static const struct kv *auth_task_kv(const struct auth_task *task)
     return task->auth->backend->ops->kv(task->auth->backend);
 }
 
-/* ---- ends: each frees the task ---- */
+/* ---- ending a task, which frees it ---- */
 
 static void auth_task_audit(const struct auth_task *task, enum audit_outcome outcome,
                             const char *reason)
@@ -139,7 +140,8 @@ static void auth_task_fail_job(struct auth_task *task, enum auth_job_outcome out
     (void)auth_task_fail(task, is_over ? ETCD_STOPPED : ETCD_NO_MEMORY);
 }
 
-/* write_fields appends the fields after the header; it may be NULL. */
+/* Answers the call, and ends the task. write_fields appends the fields after the header; it may be
+ * NULL. */
 static enum deferred_state auth_task_reply(struct auth_task *task,
                                            void (*write_fields)(const struct auth_task *task,
                                                                 struct byte_buffer *out))
@@ -247,7 +249,7 @@ static struct auth_task *auth_task_new(struct grpc_call *call, const struct auth
     return task;
 }
 
-/* Checks the proof again, and whether the caller is root. */
+/* Checks the caller's token or certificate again, and whether the caller is root. */
 static enum etcd_error auth_task_judge_root(struct auth_task *task)
 {
     enum etcd_error error = call_check_proof(task->deferred.call);
@@ -297,8 +299,9 @@ static enum deferred_state auth_task_hash(struct auth_task *task)
  *
  *     begin -> the cache, or a hasher -> issue -> the log (simple), or the signer (JWT) -> answer
  *
- * The login begins again if its user changes on the way. With LOGIN_ALSO_ALONE, a member without a leader
- * skips the read and the log. It may lack a new password then, so its token opens little (enum method_alone).
+ * The login begins again if its user changes on the way. With LOGIN_ALSO_ALONE, a member without a
+ * leader skips the read and the log. It may lack a new password then, so its token is accepted for
+ * few methods (enum method_alone).
  */
 
 /* ---- the token ---- */
@@ -413,7 +416,8 @@ static enum deferred_state login_issue(struct auth_task *task)
 
 /* ---- the password ---- */
 
-/* Asked again at the head of the queue: an equal login may have been hashed meanwhile. */
+/* Returns true if the password must still be hashed. This is asked when the job's turn comes,
+ * because an equal login may have been hashed meanwhile. */
 static bool login_needs_hashing(struct auth_job *job)
 {
     struct auth_task *task = auth_task_of_job(job);
@@ -444,7 +448,8 @@ static void login_on_hashed(struct auth_job *job, enum auth_job_outcome outcome)
         auth_task_fail_job(task, outcome);
 }
 
-/* The password of an unknown name is hashed at the cost of a real user, so the time reveals no names. */
+/* Returns the cost at which the password of an unknown user is hashed. It is that of a real user,
+ * so the time of a login does not reveal which names exist. */
 static uint32_t login_decoy_cost(const struct auth_task *task)
 {
     struct kv_user root = {0};
@@ -487,7 +492,9 @@ static enum deferred_state auth_login_begin(struct auth_task *task)
  * judges the command; the checks here keep strangers from causing hashes and log entries.
  */
 
-#define IMPORTED_COST_MAX 14u /* At this cost, each login takes about a second. */
+/* An imported hash may have this cost, or --bcrypt-cost if that is higher. At this cost, each login
+ * takes about a second. */
+#define IMPORTED_COST_MAX 14u
 #define ADMINISTRATORS_LANE 0u
 
 static void change_on_applied(void *argument, int error, decree_slot slot, void *result)
@@ -505,7 +512,8 @@ static void change_on_applied(void *argument, int error, decree_slot slot, void 
         (void)auth_task_reply(task, NULL);
 }
 
-/* Members of a new cluster need a short time to greet each other. */
+/* Waits for the members to show that their releases support users, and refuses the change after
+ * half of the request timeout. Members of a new cluster need a short time to greet each other. */
 static enum deferred_state change_wait_for_members(struct auth_task *task, const char *old_member)
 {
     uint64_t waited_ms = tasks_now_ms(task->auth->tasks) - task->began_ms;
@@ -587,7 +595,8 @@ static enum deferred_state change_take_password(struct auth_task *task)
 
 /* ---- checks ---- */
 
-/* Clients could not decode a list with any other name. */
+/* Returns true if the name is UTF-8 without a zero byte. Clients could not decode a list with any
+ * other name. */
 static bool change_name_is_text(struct kv_bytes name)
 {
     return name.size == 0 ||
@@ -750,7 +759,8 @@ static enum deferred_state auth_list_role(struct auth_task *task)
 
 /* ---- the methods, and the fields of their requests ---- */
 
-/* A task keeps its request after the client has gone, where the port's limits do not count it. */
+/* This limits the size of a request. A task keeps its copy after the client has gone, and the
+ * limits of the client port do not count that. */
 #define AUTH_REQUEST_BYTES_MAX 32768u
 
 #define FIELD(kind, member)                         \
@@ -817,7 +827,8 @@ static int auth_handle(struct grpc_call *call, const struct auth_method *method,
     return 0;
 }
 
-/* The last arguments are the request's fields in the order of their numbers. */
+/* Defines a method's handler. The last arguments are the request's fields in the order of their
+ * numbers. */
 #define AUTH_HANDLER(name, first_step, action, ...)                                   \
     int name(struct grpc_call *call, const uint8_t *message, size_t size)             \
     {                                                                                 \

@@ -23,8 +23,8 @@
 
 /* ---- peer URLs ----
  *
- * Between the peer URLs of etcd's API and the contact of a member. Its host and port are
- * those of the first URL; members try the others when that fails.
+ * These functions convert between the peer URLs of etcd's API and a member's roster_contact. The
+ * contact's host and port are those of the first URL; members try the others when that fails.
  */
 
 #define PEER_URLS_MAX 16u
@@ -71,7 +71,8 @@ static enum peer_urls_verdict peer_urls_append(struct roster_contact *contact, c
     return PEER_URLS_VALID;
 }
 
-/* Input is untrusted. The contact gets no name; it is undefined unless the URLs are valid. */
+/* Fills a contact, but not its name, from untrusted URLs. The contact is undefined unless they are
+ * valid. */
 static enum peer_urls_verdict peer_urls_parse(char *const *urls, size_t count,
                                               struct roster_contact *contact)
 {
@@ -127,8 +128,8 @@ static void listed_member_add_client_url(struct listed_member *listed, const voi
         listed->client_urls[listed->message.n_clienturls++] = (char *)(uintptr_t)url;
 }
 
-/* Both results point into themselves, and borrow from the arguments until the next turn.
- * Clients take a member without a name for one that has not started. */
+/* Describes a member for etcd's API. The result points into itself, and borrows from the arguments
+ * until the next turn. Clients take a member without a name for one that has not started. */
 static void listed_member_init(struct listed_member *listed, struct backend *backend,
                                const struct roster_member *member)
 {
@@ -143,7 +144,9 @@ static void listed_member_init(struct listed_member *listed, struct backend *bac
     message->peerurls = listed->peer_urls.list;
     message->n_peerurls = listed->peer_urls.count;
     message->clienturls = listed->client_urls;
-    if (published != NULL) /* the roster names founders from the DNS by their addresses */
+    /* The published name is preferred, because the roster names founders from the DNS by their
+     * addresses. */
+    if (published != NULL)
         message->name = (char *)(uintptr_t)published->name.data;
     else if (roster_added_in(member->id) == 0 || (member->flags & ROSTER_STARTED) != 0)
         message->name = (char *)(uintptr_t)member->contact.name;
@@ -161,8 +164,8 @@ static int cluster_listing_compare(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-/* Both results point into themselves, and borrow from the arguments until the next turn.
- * Founders stay in the order of their settings until the members change. */
+/* Lists all members. The result points into itself, and borrows from the backend until the next
+ * turn. Founders stay in the order of their settings until the members change. */
 static void cluster_listing_init(struct cluster_listing *listing, struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
@@ -187,10 +190,12 @@ static void cluster_listing_init(struct cluster_listing *listing, struct backend
 #define ANSWER_MARGIN_MS 100u
 #define MS_NS UINT64_C(1000000)
 
-/* The responses to remove, update and promote have the same fields as this one. */
+/* Answers with the list of members. The responses to remove, update and promote have the same
+ * fields, so they use this too. */
 static void reply_members(struct grpc_call *call)
 {
-    Etcdserverpb__ResponseHeader header = kv_header_message(call, 0); /* as in etcd */
+    /* The revision is 0, as in etcd. */
+    Etcdserverpb__ResponseHeader header = kv_header_message(call, 0);
     Etcdserverpb__MemberListResponse response = ETCDSERVERPB__MEMBER_LIST_RESPONSE__INIT;
     struct cluster_listing listing;
 
@@ -247,7 +252,7 @@ struct change_call {
     struct roster_member added;
 };
 
-/* Returns ETCD_OK if etcd has no such refusal. */
+/* Returns etcd's error for a refused change, or ETCD_OK if etcd has no such error. */
 static enum etcd_error etcd_error_of_refusal(enum roster_refusal refusal)
 {
     static const enum etcd_error errors[] = {
@@ -265,7 +270,7 @@ static enum etcd_error etcd_error_of_refusal(enum roster_refusal refusal)
     return refusal < sizeof(errors) / sizeof(errors[0]) ? errors[refusal] : ETCD_OK;
 }
 
-/* outcome is NULL if the outcome is unknown. */
+/* Answers a change that has failed. outcome is NULL if the outcome is unknown. */
 static void change_fail(struct grpc_call *call, const struct roster_outcome *outcome)
 {
     char text[ROSTER_TEXT_BYTES + 16];
@@ -303,7 +308,8 @@ static enum deferred_state change_await_leader(struct deferred_call *deferred, b
     return DEFERRED_DONE;
 }
 
-/* A member may hear of its removal from a peer, and stop before it has applied it. */
+/* Returns true if the change was this member's own removal, and has taken effect. A member may hear
+ * of its removal from a peer, and stop before it has applied it. */
 static bool change_has_removed_self(const struct change_call *pending)
 {
     struct backend *backend = pending->services->backend;
@@ -365,7 +371,7 @@ static int change_begin(struct grpc_call *call, struct roster_change *change)
     return kept_call_offered_change(call, error);
 }
 
-/* Returns false if the call is answered with an error. */
+/* Parses the peer URLs of a change. Returns false if the call is answered with an error. */
 static bool change_read_urls(struct grpc_call *call, char *const *urls, size_t count,
                              struct roster_change *change)
 {

@@ -32,7 +32,8 @@ static Etcdserverpb__ResponseHeader maintenance_header(struct grpc_call *call)
 
 /* ---- Status ---- */
 
-/* The texts are etcd's, and end with a space there too. */
+/* Formats the raised alarms for Status, and returns their number. The texts are etcd's, and end
+ * with a space there too. */
 static size_t alarm_texts(struct backend *backend, char texts[STATUS_ALARMS_MAX][ALARM_TEXT_BYTES])
 {
     size_t count;
@@ -98,7 +99,8 @@ int maintenance_status_call(struct grpc_call *call, const uint8_t *message, size
 
 /* ---- Alarm ---- */
 
-struct pending { /* in the state of a call */
+/* The call keeps this in its state. */
+struct pending {
     uint64_t member;
     uint32_t type; /* for GET; 0 means any type */
 };
@@ -220,7 +222,7 @@ struct hashing {
     struct kv_hasher *native; /* A call uses this hasher or the next one. */
     struct etcd_hasher *as_etcd;
     int64_t revision, compacted; /* the revisions of the store that is hashed */
-    bool all;                    /* Hash, not HashKV */
+    bool all;                    /* the call is Hash, and not HashKV */
 };
 
 static void hash_reply(const struct hashing *hashing)
@@ -254,7 +256,7 @@ static enum deferred_state hash_step(struct deferred_call *deferred, bool stop)
     return DEFERRED_DONE;
 }
 
-/* Revision 0 means the newest. */
+/* Begins to hash the store up to a revision; 0 means the newest. */
 static void hash_begin(struct grpc_call *call, int64_t revision, bool all, bool is_native)
 {
     const struct kv *kv = call_kv(call);
@@ -311,7 +313,8 @@ int maintenance_hash_kv_call(struct grpc_call *call, const uint8_t *message, siz
 #define WRITE_STEPS_MAX 100u
 #define ASK_AGAIN_STEPS 50u
 
-struct move { /* in the state of the call */
+/* The call keeps this in its state. */
+struct move {
     struct deferred_call deferred;
     struct backend *backend;
     struct lessor *lessor;
@@ -405,8 +408,8 @@ int maintenance_move_leader_call(struct grpc_call *call, const uint8_t *message,
 
 /* ---- Downgrade ----
  *
- * There is one version of what is stored, and none before it: whatever version is asked for, nobody
- * can go back to it, and no downgrade is ever under way. The checks come in etcd's order.
+ * decree reports only one storage version. So a downgrade to any version is refused, and none is
+ * ever under way. The checks come in etcd's order.
  */
 
 /* Returns the text after a number, or NULL if the text does not begin with one. */

@@ -127,8 +127,9 @@ static void report_mark_awaited(struct report *report)
         report->rows[i].message.awaited = (awaited >> i & 1) != 0;
 }
 
-/* Suggests a port for clients. If all members have theirs at the same distance from the port for peers, so
- * has the new one. Otherwise it is the default, or any free port on a host that has a member already. */
+/* Suggests a client port for a new member. If each member's client port has the same distance from
+ * its peer port, the new one gets that distance too. Otherwise it gets the default, or any free
+ * port if its host has a member already. */
 static long report_client_port(const struct report *report, const struct roster_contact *contact)
 {
     bool agree = true, shares_host = false;
@@ -181,7 +182,8 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
             (report->roster->members[i].flags & (ROSTER_VOTER | ROSTER_REPLACED)) != ROSTER_VOTER ||
             !cluster_name_is_valid(peer->message.name))
             continue;
-        /* A list has no name twice, and a member that joins needs only the addresses of the others. */
+        /* --cluster may not have a name twice, so a peer with the new member's name gets another
+         * one. A member that joins needs only the addresses of the others. */
         if (strcmp(peer->message.name, name) != 0)
             command_add(row, "%s=%s,", peer->message.name, peer->address);
         else
@@ -201,7 +203,8 @@ static void report_fill_command(struct report *report, uint32_t index, const cha
         command_add(row, "%s", name);
 }
 
-/* The report borrows from the backend until the next turn; free() releases it. NULL without memory. */
+/* Builds a report, or returns NULL without memory. It borrows from the backend until the next turn,
+ * and free() releases it. */
 static Decree__V1__MembersReport *members_report_new(const struct services *services,
                                                      const struct roster *roster)
 {
@@ -396,7 +399,8 @@ int members_settle_call(struct grpc_call *call, const uint8_t *message, size_t s
 
 /* ---- Observe ---- */
 
-/* A client without room misses this report, and gets a later one. */
+/* Sends a report to these observers. A client whose stream is full misses it, and gets a later
+ * one. */
 static void observers_send(const struct services *services, const struct roster *roster,
                            struct grpc_call *const *calls, size_t count)
 {

@@ -68,8 +68,8 @@ static void on_published(void *argument, int error, decree_slot slot, void *resu
         schedule_check(publisher, 0);
 }
 
-/* Scripts, and etcd's own tests, wait for these words of etcd's log: "published", and either half
- * of the second line. */
+/* Logs that the member serves. Scripts, and etcd's own tests, wait for these words of etcd's log:
+ * "published", and either half of the second message. */
 static void log_serving(struct publisher *publisher)
 {
     publisher->is_serving = true;
@@ -93,8 +93,9 @@ static void on_store_read(void *argument, int error, decree_slot slot, void *res
         log_serving(publisher);
 }
 
-/* A member publishes only after the log has added it, so an id that the roster lacks was removed. Without
- * an identity the cluster may have members of a release that cannot forget. */
+/* At the leader, proposes to drop a removed member from the store. A member publishes only after
+ * the log has added it, so an id that the roster lacks was removed. A cluster without an identity
+ * is left alone, because it may have members of a release that lacks this command. */
 static void forget_removed_member(struct publisher *publisher)
 {
     struct backend *backend = publisher->backend;

@@ -28,11 +28,11 @@ struct publisher {
     const struct logger *logger;
     bool is_open;
     bool under_way;  /* The backend has a command or a read of the publisher. */
-    bool is_serving; /* The line that the member serves requests was logged. */
+    bool is_serving; /* the line "serving" was logged */
 };
 
-/* `urls` has url_count consecutive strings. All arguments are borrowed until the publisher is
- * closed and the backend has completed all that it was asked. */
+/* Starts the publisher. `urls` has url_count consecutive strings. All arguments are borrowed until
+ * the publisher is closed and the backend has completed all that it was asked. */
 void publisher_open(struct publisher *publisher, struct tasks *tasks, struct backend *backend,
                     const char *name, const char *urls, size_t url_count,
                     const struct logger *logger);

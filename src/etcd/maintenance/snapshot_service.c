@@ -4,8 +4,9 @@
  *     SnapshotResponse{remaining_bytes, blob of 32 KiB, version} ... the last blob may be shorter
  *     SnapshotResponse{0, SHA-256 of all blobs}
  *
- * The blobs are a database of etcd (etcd_writer.h), or a native snapshot (machines/kv/snapshot.h). Releases before 0.3.0 read
- * only the second, and do not name a format. So their program gets it by its user-agent.
+ * The blobs are a database of etcd (etcd_writer.h), or a native snapshot (machines/kv/snapshot.h).
+ * Releases before 0.3.0 read only native snapshots, and do not ask for a format. So their program
+ * is recognized by its user-agent.
  *
  * As in etcd, a snapshot needs no quorum, so it can be taken of the last member that is left.
  * Clients check that the total size modulo 512 is 32, the size of the sum.
@@ -27,7 +28,7 @@
 #define SNAPSHOT_BLOB_BYTES (32u << 10)
 #define STREAMS_MAX 8u
 #define TIMEOUT_MS (2u * 60 * 1000)
-/* A snapshot may take one more timeout for each this many bytes. */
+/* A snapshot may take one more timeout period for each piece of this size. */
 #define BYTES_PER_TIMEOUT ((uint64_t)8 << 20)
 #define GROWTH_BYTES_MIN ((uint64_t)256 << 20)
 #define CHECK_MS_MAX 1000u
@@ -38,7 +39,8 @@
 
 /* ---- a stream ---- */
 
-struct snapshot_stream { /* the state of its call */
+/* The call keeps this in its state. */
+struct snapshot_stream {
     struct list_link link;
     struct snapshot_pump *pump; /* NULL: it has ended, or has not begun */
     /* A stream has this writer or the next one. It has neither while the leases are being
@@ -112,7 +114,7 @@ static uint64_t stream_left(const struct snapshot_stream *stream)
                                   : etcd_writer_left(stream->writer);
 }
 
-/* Returns true when the blob is complete, or the last one. */
+/* Reads more bytes into the blob. Returns true when it is full, or is the last one. */
 static bool fill_blob(struct snapshot_stream *stream)
 {
     uint8_t *room = stream->blob + stream->blob_size;
@@ -173,8 +175,9 @@ static void make_sum(struct snapshot_stream *stream)
     stream->summed = true;
 }
 
-/* Only the leader knows how much time the leases have left. It puts that into the log first, so that all members keep giving
- * the same bytes. Returns as etcd_writer_measure(). */
+/* Makes the writer for etcd's format. A leader first waits until the log has the remaining times of
+ * the leases, which only it knows, so that all members give the same bytes. Returns as
+ * etcd_writer_measure() does. */
 static int stream_open_writer(struct snapshot_stream *stream)
 {
     const struct services *services = call_services(snapshot_call_of(stream));
@@ -237,9 +240,9 @@ static uint64_t pump_record_bytes(const struct snapshot_pump *pump)
     return stats.record_bytes;
 }
 
-/* Returns the bytes of records that were added since snapshots began to hold back compaction. They
- * count only while a compaction waits, though some of them may be needed after it. Another store
- * may have taken the place of the one that they read, and have less. */
+/* Returns how much the records have grown since snapshots began to hold back compaction. It is 0
+ * unless a compaction waits, and also if a smaller store has replaced the one that the snapshots
+ * read. Records count even if they would survive the compaction. */
 static uint64_t pump_growth(const struct snapshot_pump *pump)
 {
     uint64_t bytes = pump_record_bytes(pump);
@@ -249,7 +252,8 @@ static uint64_t pump_growth(const struct snapshot_pump *pump)
     return bytes - pump->pinned_bytes;
 }
 
-/* The streams take turns, one slice each. A write passes the loop several times, so it must not wait a whole turn at each. */
+/* Lets the streams take turns, one slice each. The slices are limited, because a write passes the
+ * event loop several times, and must not wait for a whole turn each time. */
 static void pump_work(struct task *task)
 {
     struct snapshot_pump *pump = list_owner(task, struct snapshot_pump, work);
@@ -287,7 +291,7 @@ static void pump_poll(struct task *task)
 
 /* ---- limits of time and memory ---- */
 
-/* Called for the first of the streams under way. */
+/* Sets the limit for the growth of the records, when the first snapshot begins. */
 static void pump_begin_to_pin(struct snapshot_pump *pump)
 {
     struct backend_status status;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* snapshot_service.h -- writes the snapshots that clients have asked for, in slices.
  *
- * All snapshots share the budget of a turn of the tasks. A snapshot whose
- * client does not read waits, and costs no work. While clients write, the snapshots rest:
- * their sums and sending would fill a core, and their client half of another.
+ * All snapshots share the budget of a turn of the tasks. A snapshot whose client does not read
+ * waits, and costs no work. While clients write, the snapshots rest: hashing and sending them would
+ * fill a core, and their client half of another.
  *
  * While a snapshot is under way compaction frees no memory: overwritten records stay, and count for
  * the quota. So a snapshot ends with an error
@@ -33,12 +33,13 @@ struct snapshot_pump {
     struct list_link pausing; /* streams that wait for other members, for some seconds at most */
     uint32_t count;
     uint64_t timeout_ms;
-    /* the size of the records when the first of the present snapshots began */
+    /* The size of the store's records when the first of the present snapshots began. */
     uint64_t pinned_bytes;
     uint64_t growth_max;
 };
 
-/* timeout_ms: 0 takes the default, two minutes. The services are borrowed. */
+/* Initializes the pump. A timeout_ms of 0 selects the default of two minutes. The services are
+ * borrowed. */
 void snapshot_pump_init(struct snapshot_pump *pump, const struct services *services,
                         uint32_t timeout_ms);
 

@@ -33,7 +33,8 @@ static const struct register_error {
     {0, GRPC_UNKNOWN, "unexpected error"},
 };
 
-/* All other errors are definite answers of the registers. */
+/* Returns true if a request that has ended with this error may still have taken effect. All other
+ * errors are definite answers of the registers. */
 static bool leaves_outcome_unknown(int error)
 {
     return error == DECREE_LOST || error == DECREE_CLOSED || error == DECREE_NOMEM ||

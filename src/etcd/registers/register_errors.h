@@ -20,10 +20,11 @@ bool register_waits_for_disk(struct grpc_call *call, uint32_t size);
  * Returns what the handler has to return. */
 int register_await_disk(struct grpc_call *call);
 
-/* Does what kept_call_offered() does, with these errors. A call waits only briefly for room. */
+/* Works like kept_call_offered(), but answers errors with register_fail(). A call waits only
+ * briefly for room. */
 int register_offered(struct grpc_call *call, int error);
 
-/* Does what kept_call_resume() does, with these errors. */
+/* Works like kept_call_resume(), but answers errors with register_fail(). */
 bool register_resume(struct grpc_call *call, int error, bool may_be_done);
 
 #endif

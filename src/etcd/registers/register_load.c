@@ -6,8 +6,7 @@
 
 #include "checksum.h"
 
-/* A round trip counts as this many parts, because a run of sets has up to 256 versions and 256
- * KiB. */
+/* A round trip counts as this many parts, because it can carry up to 256 sets, or 256 KiB. */
 #define ROUND_PARTS 256u
 #define PART_BYTES 1024u
 /* No further request is admitted for a bucket of keys that has this many rounds of work waiting. */

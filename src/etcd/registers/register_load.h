@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* register_load.h -- how much work this member has given to the registers, by key.
+/* register_load.h -- limits how much work this member gives to the registers, for each key.
  *
- * The requests of one key are served one round trip after the other. A request that the registers have taken cannot be
- * refused any more: if its time runs out, its outcome is unknown. So they get only as much as they finish soon, and
- * the other requests wait outside, where a refusal is still true.
+ * The requests of one key are served one round trip after the other. A request that the registers
+ * have taken cannot be refused any more: if its time runs out, its outcome is unknown. So they get
+ * only as much as they finish soon. The other requests wait before them, where a refusal still
+ * means that nothing was done.
  */
 #ifndef DECREE_ETCD_REGISTER_LOAD_H
 #define DECREE_ETCD_REGISTER_LOAD_H
@@ -16,12 +17,12 @@
 #define REGISTER_LOAD_BUCKETS 4096u
 
 struct register_load { /* all zero at first */
-    /* the load in parts of a round trip, by the hash of the key */
+    /* The waiting work for each bucket of keys, in 1/256 of a round trip. */
     uint32_t parts[REGISTER_LOAD_BUCKETS];
     uint64_t bytes; /* the size of all values */
 };
 
-/* The share of one request. */
+/* The load that one request adds. */
 struct register_work {
     uint32_t bucket, parts, bytes;
 };

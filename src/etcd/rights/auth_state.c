@@ -53,7 +53,7 @@ static int root_reset_propose(struct auth_state *auth)
     return error;
 }
 
-/* Proposes the change if the cluster can take it. */
+/* Proposes root's new password, if the cluster can take it now. */
 static void root_reset_try(struct auth_state *auth)
 {
     struct backend *backend = auth->backend;

@@ -25,7 +25,8 @@ struct auth_state {
     struct login_cache login_cache;
 };
 
-/* Release the state after an error too, and only after the tasks have stopped. Errors: NOMEM. */
+/* Initializes the state. Release the state after an error too, and only after the tasks have
+ * stopped. Errors: NOMEM. */
 int auth_state_init(struct auth_state *auth);
 void auth_state_release(struct auth_state *auth);
 

@@ -18,7 +18,8 @@ static uint64_t tokens_uptime_ms(const struct auth_tokens *tokens)
 
 /* ---- simple tokens ---- */
 
-/* A checkpoint does not show whether authentication was off in between. */
+/* Forgets all tokens if the store was replaced. A checkpoint does not show whether authentication
+ * was off in between, which would have ended them. */
 static void tokens_follow_store(struct auth_tokens *tokens)
 {
     if (tokens->store_changes != tokens->backend->store_changes)
@@ -117,7 +118,8 @@ struct known_token *auth_tokens_note_jwt(struct auth_tokens *tokens, struct kv_b
     return token;
 }
 
-/* Strangers can send signatures, and a check takes up to a millisecond of the loop's time. */
+/* Verifies a JWT, and caches it. The time spent on invalid ones is limited, because anybody can
+ * send them, and each check blocks the event loop for up to a millisecond. */
 static enum etcd_error tokens_learn_jwt(struct auth_tokens *tokens, struct kv_bytes text,
                                         struct known_token **ret_token)
 {
@@ -133,7 +135,8 @@ static enum etcd_error tokens_learn_jwt(struct auth_tokens *tokens, struct kv_by
                                    etcd_wall_ms(tokens->ports) / 1000, &claims)) {
         uint64_t spent_ns = etcd_now_ns(tokens->ports) - began_ns;
 
-        /* A longer time means that the process was not running. */
+        /* One check counts for a limited time, because a longer one means that the process was not
+         * running. */
         tokens->wasted_ns += spent_ns < WASTED_NS_MAX / 20 ? spent_ns : WASTED_NS_MAX / 20;
         return ETCD_INVALID_AUTH_TOKEN;
     }
@@ -156,7 +159,7 @@ static enum etcd_error tokens_find_jwt(struct auth_tokens *tokens, const struct 
     return ETCD_OK;
 }
 
-/* ---- both ---- */
+/* ---- both kinds of tokens ---- */
 
 enum etcd_error auth_tokens_verify(struct auth_tokens *tokens, struct kv_bytes text,
                                    struct caller *ret_caller)

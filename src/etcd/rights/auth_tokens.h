@@ -13,8 +13,9 @@
 
 struct auth_tokens {
     struct token_table table;
-    struct token_table
-        alone; /* simple tokens of logins without a quorum, which no other member knows */
+    /* The simple tokens of logins that were checked without a quorum. No other member knows
+     * them. */
+    struct token_table alone;
     const struct etcd_ports *ports;
     struct backend *backend;
     uint64_t life_ms; /* the lifetime of simple tokens */
@@ -33,7 +34,8 @@ static inline bool auth_tokens_are_jwts(const struct auth_tokens *tokens)
     return tokens->ports->jwt.keys != NULL;
 }
 
-/* Errors: INVALID_AUTH_TOKEN; NO_MEMORY, also if invalid tokens take too much time. */
+/* Finds the user of a token. Errors: INVALID_AUTH_TOKEN; NO_MEMORY, also if invalid tokens take too
+ * much time. */
 enum etcd_error auth_tokens_verify(struct auth_tokens *tokens, struct kv_bytes text,
                                    struct caller *ret_caller);
 
@@ -41,7 +43,8 @@ enum etcd_error auth_tokens_verify(struct auth_tokens *tokens, struct kv_bytes t
  * log. */
 void auth_tokens_note_alone(struct auth_tokens *tokens, const struct command *login);
 
-/* Returns true if the token is of such a login, and no user or role has changed since. */
+/* Returns true if auth_tokens_note_alone() has recorded the token, and no user or role has changed
+ * since. */
 bool auth_tokens_verify_alone(struct auth_tokens *tokens, struct kv_bytes text,
                               struct caller *ret_caller);
 

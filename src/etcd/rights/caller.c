@@ -181,7 +181,8 @@ static enum deferred_state call_step_read(struct deferred_call *deferred, bool s
     return DEFERRED_DONE;
 }
 
-/* The call's state is free, because no handler has the call now. */
+/* Makes the call wait for a linearizable read. It may use the call's state, because no handler has
+ * the call yet. */
 static void call_catch_up(struct grpc_call *call)
 {
     struct deferred_call *deferred = (struct deferred_call *)(void *)call->state;

@@ -37,7 +37,7 @@ enum etcd_error call_proof_error(const struct grpc_call *call);
  * a use of its token. Returns the new call_proof_error(); call_caller() changes only with ETCD_OK. */
 enum etcd_error call_check_proof(struct grpc_call *call);
 
-/* admit() calls this. Returns false if the call was answered, or waits. */
+/* Finds out who makes a call, for admit(). Returns false if the call was answered, or waits. */
 bool call_identify(struct grpc_call *call);
 void call_dismiss(struct grpc_call *call);
 
@@ -50,7 +50,8 @@ struct caller_proof {
     const char *common_name; /* of a verified certificate; NULL or empty: none */
 };
 
-/* ret_caller is always written. Errors: as call_proof_error(). */
+/* Finds the user of a token or a certificate. ret_caller is always written. Errors: as
+ * call_proof_error(). */
 enum etcd_error caller_identify(struct auth_state *auth, const struct caller_proof *proof,
                                 struct caller *ret_caller);
 

@@ -11,10 +11,11 @@
 /* Returns true if bcrypt takes the whole password into account. */
 bool password_is_usable(struct kv_bytes password);
 
-/* Returns 0 if this is not a bcrypt hash. */
+/* Returns the cost of a bcrypt hash, or 0 if the bytes are not such a hash. */
 uint32_t password_hash_cost(struct kv_bytes hash);
 
-/* The password must be usable. A malformed `known` hash is treated as if there were none. */
+/* Prepares the hashing of a password, which must be usable. A malformed `known` hash is treated as
+ * if there were none. */
 void password_work_init(struct password_work *work, struct kv_bytes password, struct kv_bytes known,
                         uint32_t cost);
 

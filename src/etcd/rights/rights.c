@@ -128,7 +128,8 @@ bool rights_pass(struct grpc_call *call, enum etcd_error verdict)
     return !rights_postpone(call, verdict) && rights_enforce(call, verdict);
 }
 
-/* A member that rebuilds its store passes through states in which authentication was still off. */
+/* Holds a call back while this member rebuilds its store, and returns true then. Such a store
+ * passes through old states in which authentication was still off. */
 static bool rights_postpone_until_built(struct grpc_call *call, const struct method *rule)
 {
     struct rights *rights = call_services(call)->rights;
@@ -142,8 +143,9 @@ static bool rights_postpone_until_built(struct grpc_call *call, const struct met
            rights_wait(call, RIGHTS_WAIT_OR_ALONE);
 }
 
-/* After etcd's error the Go client repeats a call at its next endpoint, but it gives up a watch. Clients
- * may still list the endpoint of a member that is repaired or replaced, so their streams must try again. */
+/* After ETCD_LEARNER the Go client repeats a call at its next endpoint, but it gives up a watch.
+ * Clients may still list a member that is being repaired or replaced, so its streams get an error
+ * that they retry. */
 bool learner_gate_refuses(struct grpc_call *call)
 {
     enum backend_role role = call_backend(call)->role;
@@ -163,7 +165,7 @@ bool rights_admit(struct grpc_call *call)
             ? !rights_pass(call, rights_on_arrival(call, rights_need_of(call)))
             : rights_postpone_until_built(call, rule))
         return false;
-    if (grpc_is_unopened_stream(call)) { /* each of its requests waits for itself */
+    if (grpc_is_unopened_stream(call)) { /* each of the stream's requests has a wait of its own */
         rights_barrier_reset(call);
         return true;
     }

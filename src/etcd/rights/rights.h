@@ -20,8 +20,9 @@ struct rights {    /* all zero before the barrier is started */
     struct rights_barrier barrier;
 };
 
-/* Returns false if the call was answered, or waits and is offered again. A stream with one request
- * calls it again for that message, which may come much later, and returns FULL on false. */
+/* Checks the right that the call's method needs. Returns false if the call was answered, or waits
+ * and is offered again. The handler of a stream with one request calls this again for that message,
+ * which may come much later, and returns FULL on false. */
 bool rights_admit(struct grpc_call *call);
 
 /* Returns true, after it has answered the call, if this member is a learner. Handlers call it too,
@@ -43,9 +44,9 @@ enum etcd_error rights_on_proof(struct grpc_call *call);
 
 /* ---- acting on a verdict ---- */
 
-/* Handlers call this before they have changed anything. Returns true if the verdict is a refusal
- * that may come from lagging. The request is then offered again; the handler of a stream returns
- * FULL. */
+/* Delays a refusal that may be due only to this member's lag, and returns true then. The request is
+ * offered again later; the handler of a stream returns FULL. Handlers call this before they have
+ * changed anything. */
 bool rights_postpone(struct grpc_call *call, enum etcd_error verdict);
 
 /* Returns true for ETCD_OK, and otherwise answers the call as etcd refuses its method. */

@@ -14,7 +14,8 @@
 /* The registers take no more requests than this, so further waiters are a flood. */
 #define REGISTER_WAITERS_MAX 4096u
 
-/* grpc_call.waits has a bit for each kind of wait that the request has passed, and this one. */
+/* grpc_call.waits has a bit for each kind of wait that the request has passed, and the bit
+ * IS_WAITING. */
 #define IS_WAITING 1u
 #define PASSED_ALL 0xfeu
 
@@ -36,7 +37,8 @@ struct barrier_view {
     bool may_lag;
 };
 
-/* A member that has joined has seen the log up to its first start once it has applied its own entry. */
+/* Returns true if this member is a founder, or has applied its own published entry. A member that
+ * has joined has then seen the log up to its first start. */
 static bool barrier_has_arrived(const struct kv *kv, const struct roster_member *self)
 {
     size_t count;
@@ -56,7 +58,8 @@ bool rights_barrier_is_rebuilding(struct backend *backend)
            !barrier_has_arrived(backend->ops->kv(backend), self);
 }
 
-/* A prepare quorum has a member of every quorum that has decided a slot. */
+/* Compares this member's progress with that of the others. It counts a prepare quorum, because that
+ * has a member of every quorum that has decided a slot. */
 static struct barrier_view barrier_survey(struct backend *backend)
 {
     const struct roster *roster = backend->ops->roster(backend);
@@ -82,8 +85,8 @@ static struct barrier_view barrier_survey(struct backend *backend)
     return (struct barrier_view){heard >= quorum, level >= quorum, may_lag};
 }
 
-/* Every call of a register needs this check, so a good result is cached for the current
- * millisecond. */
+/* Returns true if this member is up to date with a quorum. Every call of a register needs this
+ * check, so a good result is cached for the current millisecond. */
 static bool barrier_is_level(struct rights_barrier *barrier)
 {
     uint64_t now_ms = tasks_now_ms(barrier->tasks);
@@ -93,7 +96,8 @@ static bool barrier_is_level(struct rights_barrier *barrier)
     return barrier->level_ms == now_ms;
 }
 
-/* Proposers of paxoskv gather their own quorums, so its acceptors need not hear each other. */
+/* Returns true if a call with RIGHTS_WAIT_VOTE need not wait. Proposers of paxoskv gather their own
+ * quorums, so its acceptors need not hear each other. */
 static bool barrier_may_vote(struct rights_barrier *barrier)
 {
     struct backend *backend = barrier->backend;
@@ -128,7 +132,8 @@ static void waiter_release(struct rights_waiter *waiter, unsigned passed)
         grpc_offer_again(call);
 }
 
-/* A member that knows that authentication is on has seen root's proof, so it may serve an old state. */
+/* Returns true if a waiting call may continue without its read. A member that knows that
+ * authentication is on has checked root's proof, so it may serve an old state. */
 static bool waiter_may_go_on(const struct rights_waiter *waiter, const struct barrier_view *view,
                              uint64_t waited_ms)
 {
@@ -222,7 +227,8 @@ static void barrier_on_read(void *argument, int error, decree_slot slot, void *r
     tasks_add(barrier->tasks, &barrier->turn);
 }
 
-/* If the backend takes no read now, the next check brings another turn. */
+/* Releases the calls whose read has completed, and starts the next read. If the backend takes no
+ * read now, the next check brings another turn. */
 static void barrier_turn(struct task *task)
 {
     struct rights_barrier *barrier = list_owner(task, struct rights_barrier, turn);

@@ -26,8 +26,8 @@ struct rights_barrier {
 void rights_barrier_init(struct rights_barrier *barrier, struct tasks *tasks,
                          struct backend *backend);
 
-/* Returns false if the request has waited already, or need not wait. Otherwise the call is offered
- * again later, or fails. */
+/* Makes a request wait at the barrier, and returns true. The call is then offered again later, or
+ * fails. Returns false if the request has waited already, or need not wait. */
 bool rights_barrier_holds(struct rights_barrier *barrier, struct grpc_call *call,
                           enum rights_wait wait);
 

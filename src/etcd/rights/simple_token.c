@@ -76,8 +76,8 @@ bool simple_token_has_form(struct kv_bytes text)
     return simple_token_key(text, &key);
 }
 
-/* The random digits of one of decree's own tokens would have that token's digest, but must not pass
- * as a token. */
+/* Returns true if a foreign token may have this text. The random part of one of decree's own tokens
+ * is refused: it would have that token's digest, but must not pass as a token. */
 static bool may_be_adopted(struct kv_bytes text)
 {
     return text.size > 0 && text.size != RANDOM_DIGITS;

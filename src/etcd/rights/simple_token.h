@@ -22,7 +22,7 @@ struct simple_token {
     uint8_t record[SIMPLE_TOKEN_RECORD_BYTES];
 };
 
-/* Errors: NOMEM. */
+/* Makes a random token and its record. Errors: NOMEM. */
 int simple_token_make(const struct etcd_ports *ports, struct simple_token *ret_token);
 
 bool simple_token_has_form(struct kv_bytes text);
@@ -32,7 +32,7 @@ bool simple_token_has_form(struct kv_bytes text);
 void simple_token_note(struct token_table *table, const struct command *login, uint64_t wall_ms,
                        uint64_t uptime_ms, uint64_t life_ms);
 
-/* Returns NULL if the token is unknown or has expired. Otherwise its lifetime starts again. */
+/* Looks up a token, and restarts its lifetime. Returns NULL if it is unknown or has expired. */
 struct known_token *simple_token_use(struct token_table *table, const struct etcd_crypto *crypto,
                                      struct kv_bytes text, uint64_t uptime_ms, uint64_t life_ms);
 

@@ -98,7 +98,7 @@ struct known_token *token_table_add(struct token_table *table, uint64_t key, str
     struct known_token *token = account == NULL ? NULL : calloc(1, sizeof(*token) + text_room);
     struct known_token *same = token_table_find(table, key);
 
-    if (table->tokens == NULL) /* a member without users needs none */
+    if (table->tokens == NULL) /* allocated late, because a member without users needs no buckets */
         table->tokens = calloc(TOKEN_BUCKETS, sizeof(struct known_token *));
     if (token == NULL || table->tokens == NULL) {
         free(token);

@@ -25,7 +25,7 @@ struct known_token {
     struct known_token *next; /* in its bucket */
     struct list_link link;
     struct user_account *account;
-    uint64_t key;        /* evenly spread, and not chosen by clients */
+    uint64_t key;        /* the hash key; evenly spread, and not chosen by clients */
     uint64_t revision;   /* the auth revision at the login */
     uint64_t expires_ms; /* by the clock that token_table_sweep() is given */
     uint8_t digest[TOKEN_DIGEST_BYTES];
@@ -48,11 +48,11 @@ void token_table_release(struct token_table *table);
 /* Finds or makes the account of a name, which is not empty. Returns NULL if out of memory. */
 struct user_account *token_table_account(struct token_table *table, struct kv_bytes user);
 
-/* The caller sets the fields from revision on. Returns NULL if out of memory. */
+/* Adds a token, whose fields from `revision` on the caller sets. Returns NULL if out of memory. */
 struct known_token *token_table_add(struct token_table *table, uint64_t key, struct kv_bytes user,
                                     size_t text_room);
 
-/* Returns NULL if there is none. The token may have expired. */
+/* Returns the token with this key, or NULL. It may have expired. */
 struct known_token *token_table_find(const struct token_table *table, uint64_t key);
 
 void token_table_forget_tokens(struct token_table *table);

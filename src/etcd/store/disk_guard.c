@@ -59,7 +59,8 @@ static void guard_follow(struct disk_guard *guard, uint64_t headroom, uint64_t n
     guard->is_low = lacks_headroom && now_ns - guard->lacks_since_ns >= DISK_GUARD_WAIT_NS;
 }
 
-/* Returns true while the pause lasts. */
+/* Returns true while the commands of peers should pause, which is for DISK_GUARD_PAUSE_NS at
+ * most. */
 static bool guard_pause(struct disk_guard *guard, bool needs_pause, uint64_t now_ns)
 {
     if (needs_pause && !guard->needs_pause)

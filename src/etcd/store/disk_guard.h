@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_guard.h -- reserves the disk space that a member needs in order to free space. The guard is pure: its owner measures the
- * disk, and carries out the orders.
+/* disk_guard.h -- reserves the disk space that a member needs in order to free space. The guard
+ * does no I/O. Its owner measures the disk, and carries out the guard's disk_orders.
  *
  * Freeing the space of deleted keys takes space first. The deletion and the compaction need the journal's next segment. Only a
  * checkpoint frees anything, and it writes the slabs that are in memory to files. Small values are freed only by a rewrite of
@@ -36,7 +36,7 @@
 /* The spare file is smaller than any segment, so the journal cannot take its room from the checkpoint. */
 #define DISK_GUARD_SPARE_FILE_BYTES (UINT64_C(3) << 20)
 
-/* All sizes are in bytes. */
+/* The owner's measurements of the disk and of the member's files. All sizes are in bytes. */
 struct disk_facts {
     uint64_t room;         /* free on the disk of the data folder */
     uint64_t journal_room; /* free on the disk of the journal, which may be the same */

@@ -144,7 +144,8 @@ static void joint_take_end(void *context, void *take)
     free(stream);
 }
 
-/* store is the store's stream, and may be NULL. */
+/* Makes the receiver's state around `store`, the store's own stream. Returns NULL if that is NULL,
+ * or without memory. */
 static void *joint_take(void *context, void *store, enum joint_hint kind,
                         struct exchange_hint *hint)
 {

@@ -23,7 +23,7 @@ struct joint_exchange {
     void *owner;
 };
 
-/* joint is borrowed. */
+/* Returns the machine_exchange for both machines. joint is borrowed. */
 struct machine_exchange joint_exchange_port(struct joint_exchange *joint);
 
 #endif

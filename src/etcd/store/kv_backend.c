@@ -221,7 +221,8 @@ static bool room(struct backend *backend, size_t size)
     return kv_quota_room(&kv_backend_of(backend)->quota, size);
 }
 
-/* A single write may exceed the limit if no other write is undecided, unless the limit is 0. */
+/* Returns true if the undecided writes stay within undecided_bytes_max with this one. A single
+ * write may exceed the limit if no other write is undecided, unless the limit is 0. */
 static bool has_disk_room(struct backend *base, uint32_t size, uint64_t other_bytes)
 {
     const struct kv_backend *backend = kv_backend_of(base);
@@ -430,8 +431,8 @@ static bool can_be_mended(struct kv_backend *backend)
     return backend->stores.port.folder->has_lists || !kv_is_complete(backend->stores.kv);
 }
 
-/* Returns true if there is more to do at once. *ret_rest_ms is TASKS_NEVER unless a compaction
- * pauses. */
+/* Tidies a slice of the store, unless the compaction has to pause. Returns true if there is more to
+ * do at once. *ret_rest_ms is TASKS_NEVER unless a compaction pauses. */
 static bool tidy_at_pace(struct kv_backend *backend, uint64_t *ret_rest_ms)
 {
     const struct tasks *tasks = etcd_tasks(backend->etcd);
@@ -457,8 +458,9 @@ static bool tidy_at_pace(struct kv_backend *backend, uint64_t *ret_rest_ms)
     return has_more;
 }
 
-/* Watches come first, while the store still has the history that a compaction of this turn removes.
- * The quota is checked last, once everything that can be freed has been freed. */
+/* Tidies the store after a turn. Watches come first, while the store still has the history that a
+ * compaction of this turn removes. The quota is checked last, once everything that can be freed has
+ * been freed. */
 static void tidy_between_turns(struct task *task)
 {
     struct kv_backend *backend = list_owner(task, struct kv_backend, tidying);

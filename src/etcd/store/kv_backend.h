@@ -21,7 +21,7 @@
 
 struct kv_backend_rules {
     bool accepts_damage; /* applies only to a sole member; see kv_losses.h */
-    /* For changes of members: */
+    /* The next two fields apply to changes of members. */
     bool strict;
     uint32_t learners_max;
     uint32_t election_ms;

@@ -90,8 +90,9 @@ static bool has_damage_after(const struct kv *kv, int64_t revision)
     return false;
 }
 
-/* A delta or an ordinary image fails at a damaged value. So a damaged store does not even begin
- * such an image, which might fail only after a long time. */
+/* Chooses what to send to a peer: a slab's records, a delta or an image. A delta or an ordinary
+ * image fails at a damaged value. So a damaged store does not even begin such an image, which might
+ * fail only after a long time. */
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     const struct kv *kv = ((struct kv_backend *)context)->stores.kv;
@@ -231,7 +232,8 @@ static bool lacks_state(void *context)
     return ((struct kv_backend *)context)->mending.state_asks > 0;
 }
 
-/* The mender may be gone, because a whole checkpoint may have replaced the store meanwhile. */
+/* Passes a peer's records to the mender. That may be gone, because a whole checkpoint may have
+ * replaced the store meanwhile. */
 static int take_records(struct kv_mending *mending, const uint8_t *data, size_t size,
                         size_t *ret_taken)
 {
@@ -302,8 +304,8 @@ static int take_finish(void *context, void *take)
     return EXCHANGE_DONE;
 }
 
-/* After a delta, the services treat the store as a new one, because they have not seen the commands
- * that changed it. */
+/* Switches to the received state. After a delta too, the services treat the store as a new one,
+ * because they have not seen the commands that changed it. */
 static int take_switch(void *context, void *take, decree_slot slot)
 {
     struct kv_backend *backend = context;

@@ -138,8 +138,9 @@ int kv_stores_load_next(struct kv_stores *stores, struct kv_loading *loading, co
     return report_fault(stores, loading, image_loader_add(loading->loader, data, size));
 }
 
-/* Watches and other readers hold revisions of the present store, so no older one may replace it.
- * All readers have ended before a new era begins another copy. */
+/* Refuses a loaded store that is older than the present one, because watches and other readers hold
+ * revisions of that. A store of a later era (kv_custody) may be older, because all readers have
+ * ended before such a copy begins. */
 static int check_revision(const struct kv_stores *stores, const struct kv *kv)
 {
     if (kv_revision(kv) >= kv_revision(stores->kv) ||

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_batch.h -- some revisions' changes, and which watchers of a set each of them concerns.
+/* watch_batch.h -- collects the changes of some revisions, and finds the watchers that each of them
+ * concerns.
  *
  *     collect -> for each watcher touched: walk its hits, ask for their bytes
  *
@@ -36,7 +37,7 @@ struct watch_batch {
     size_t hit_count, hit_capacity;
     size_t seen_count; /* the changes that were examined */
     size_t seen_bytes; /* the size of those that some watcher gets */
-    size_t hit_bytes;  /* the same, counted once for each watcher */
+    size_t hit_bytes;  /* like seen_bytes, but counted once for each watcher */
     /* The owner sets this limit for seen_bytes. A few times as much of `bytes` is kept between
      * batches. */
     size_t bytes_max;

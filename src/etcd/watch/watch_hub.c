@@ -65,8 +65,9 @@ static int64_t choose_id(struct watch_stream *stream)
     return stream->next_id;
 }
 
-/* The store may be ahead of the watches while it writes a large deletion. A watch that begins now
- * gets none of its changes. */
+/* Returns the first revision that a new watch gets. It comes from the store, which may be ahead of
+ * the watches while it writes a large deletion. So a watch that begins now gets none of that
+ * deletion's changes. */
 static int64_t first_revision(const struct watch_stream *stream,
                               const struct watch_request *request)
 {
@@ -92,7 +93,7 @@ static void add_watcher(struct watch_stream *stream, const struct watch_request 
     hub_place(stream->hub, watcher);
 }
 
-/* The answer goes out first: it comes before the watch's events. */
+/* Creates a watch. The response is sent first, because it must come before the watch's events. */
 static int create(struct watch_stream *stream, const struct watch_request *request)
 {
     struct watch_request complete = *request;
@@ -255,7 +256,8 @@ static int send_written(struct watch_hub *hub, struct watch_stream *stream, stru
     return error;
 }
 
-/* After an error the watcher continues at the first event that was not sent. */
+/* Sends the watcher its events of the batch. After an error it continues at the first event that
+ * was not sent. */
 static int send_watcher_events(struct watch_hub *hub, struct watcher *watcher)
 {
     const struct watch_batch *batch = &hub->batch;
@@ -302,9 +304,9 @@ static void send_batch(struct watch_hub *hub, struct watcher *watcher)
         hub_fail_stream(watcher->stream, error);
 }
 
-/* A watcher has missed events when the batch had no memory for all of them. Other watchers may have
- * taken the memory, so it tries again later. The first watcher of a batch took its memory before
- * all others: if that is not enough, it will never be. */
+/* Sends the batch to a watcher, unless the batch had no memory for all its events. Other watchers
+ * may have taken the memory, so it then tries again later. But the first watcher of a batch took
+ * its memory before all others, so its stream fails. */
 static void serve_watcher(struct watch_hub *hub, struct watcher *watcher)
 {
     bool is_first = watcher == hub->batch.touched;
@@ -319,7 +321,7 @@ static void serve_watcher(struct watch_hub *hub, struct watcher *watcher)
 
 /* ---- changes to all watchers of a group ---- */
 
-/* The header is the same in all responses of the batch. */
+/* Encodes the header once, because it is the same in all responses of the batch. */
 static void write_head(struct watch_hub *hub)
 {
     struct response_header header = hub_header(hub, hub->batch.last);
@@ -328,7 +330,7 @@ static void write_head(struct watch_hub *hub)
     response_header_write(&hub->head, &header);
 }
 
-/* Sends some revisions up to the last, at least one, to the watchers that they concern. */
+/* Sends one batch of revisions, up to `last` at most, to the group's watchers that they concern. */
 static void serve_batch(struct watch_hub *hub, struct watch_group *group, int64_t last)
 {
     int64_t large = kv_next_large(hub_kv(hub), group->next, last);
@@ -348,7 +350,8 @@ static void serve_batch(struct watch_hub *hub, struct watch_group *group, int64_
     group->next = hub->batch.last + 1;
 }
 
-/* Every path that sends events passes here first, with no command applied in between. */
+/* Has all streams check their rights if users or roles have changed. Every path that sends events
+ * calls this first, with no command applied in between. */
 static void hub_follow_rights(struct watch_hub *hub)
 {
     uint64_t version = rights_version(hub_kv(hub));
@@ -421,7 +424,8 @@ static void cancel_compacted(struct watcher *watcher, int64_t compacted)
         hub_fail_stream(watcher->stream, error);
 }
 
-/* The revisions that come next may have been compacted. */
+/* Cancels the watchers whose next revision was compacted, and moves the group past the compacted
+ * revisions. */
 static void skip_compacted(struct watch_hub *hub)
 {
     struct watch_group *group = &hub->behind;
@@ -442,8 +446,9 @@ static void skip_compacted(struct watch_hub *hub)
     group->next = compacted;
 }
 
-/* Watchers that are behind never pass the synced watchers, which may wait at a large revision. The
- * search through such a revision may have brought them level already. */
+/* Sends a batch of history to the watchers that are behind. Watchers that are behind never pass the
+ * synced watchers, which may wait at a large revision. The search through such a revision may have
+ * brought them level already. */
 static void read_history(struct watch_hub *hub)
 {
     if (hub->large.group == &hub->behind)
@@ -473,7 +478,8 @@ static void continue_history(struct task *task)
 
 /* ---- progress ---- */
 
-/* Returns false if the stream has no room. */
+/* Sends a progress notification if the watcher is current and has had no events. Returns false if
+ * the stream has no room. */
 static bool send_progress(struct watch_hub *hub, struct watcher *watcher)
 {
     struct watch_response response = {.header = hub_header(hub, hub_revision(hub)),
@@ -488,7 +494,8 @@ static bool send_progress(struct watch_hub *hub, struct watcher *watcher)
     return error != DECREE_FULL;
 }
 
-/* The first watcher that finds no room comes first the next time, so each gets its turn. */
+/* Sends progress notifications to a stream's watchers. The first watcher that finds no room comes
+ * first the next time, so each gets its turn. */
 static void notify_stream(struct watch_stream *stream)
 {
     struct list_link *unserved = NULL;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_hub.h -- all watches of a member: which changes each of them gets, and when.
+/* watch_hub.h -- holds all watches of a member, and decides which changes each of them gets, and
+ * when. A watch is in one of these states:
  *
  *     synced    has all changes; gets new ones after the turn in which they were made
  *     behind    began in the past, or fell back; reads history, a slice in each round of tasks
@@ -50,15 +51,15 @@ struct watch_stream { /* the owner provides this memory */
     struct watch_hub *hub;
     const struct watch_sink *sink;
     struct list_link hub_link;
-    struct list_link watchers; /* all of them, by stream_link */
-    struct list_link blocked;  /* by place_link */
+    struct list_link watchers; /* all its watchers, linked by stream_link */
+    struct list_link blocked;  /* its blocked watchers, linked by place_link */
     struct watcher_ids ids;
     int64_t next_id;
     bool request_waits; /* The last request has returned FULL. */
 };
 
-/* seed is for the hub's hash tables. progress_ms is how often a watch without events gets a
- * progress notification, if it has asked for these. Returns NULL when out of memory. */
+/* Makes a hub. seed is for the hub's hash tables. progress_ms is how often a watch without events
+ * gets a progress notification, if it has asked for these. Returns NULL when out of memory. */
 struct watch_hub *watch_hub_new(struct backend *backend, struct tasks *tasks, uint64_t seed,
                                 uint32_t progress_ms);
 
@@ -70,7 +71,8 @@ void watch_hub_set_fragment_bytes(struct watch_hub *hub, size_t bytes);
  * covers. */
 void watch_hub_turn(struct watch_hub *hub);
 
-/* Gives up its long work, which pins the store; for the end, when the tasks have stopped. */
+/* Ends the work on a large revision, which pins the store. Call this at shutdown, when the tasks
+ * have stopped. */
 void watch_hub_stop(struct watch_hub *hub);
 
 /* All streams must be closed. NULL is fine. */
@@ -82,7 +84,7 @@ struct watch_stats {
     uint64_t events; /* sent so far, counted once for each watcher */
 };
 
-/* This walks over all streams. */
+/* Counts streams, watchers and events. It walks over all streams. */
 void watch_hub_stats(const struct watch_hub *hub, struct watch_stats *ret_stats);
 
 void watch_stream_open(struct watch_stream *stream, struct watch_hub *hub,

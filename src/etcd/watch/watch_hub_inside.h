@@ -17,7 +17,7 @@
 /* Watchers that get the same revisions at the same time. */
 struct watch_group {
     struct watch_set set;
-    struct list_link members; /* by place_link */
+    struct list_link members; /* the watchers, linked by place_link */
     int64_t next;             /* the next revision that they get */
 };
 
@@ -49,11 +49,11 @@ struct watch_hub {
     void *spare;                /* allocated before a set may need it, since a set cannot fail */
     size_t spare_size;
     struct watch_group synced, behind;
-    struct list_link waiting; /* by place_link */
+    struct list_link waiting; /* the waiting watchers, linked by place_link */
     struct watch_large large;
-    struct list_link streams; /* by hub_link */
+    struct list_link streams; /* all streams, linked by hub_link */
     uint64_t store_changes;   /* the backend's store_changes that the hub has seen */
-    uint64_t rights_version;  /* the version at which the streams were last checked */
+    uint64_t rights_version;  /* rights_version() when the streams were last checked */
     size_t fragment_bytes;
     struct watch_batch batch;
     struct byte_buffer out;  /* the response that is being written */
@@ -71,11 +71,11 @@ static inline int64_t hub_revision(const struct watch_hub *hub)
 
 void hub_places_init(struct watch_hub *hub, uint64_t seed);
 
-/* A watcher is in one place; a new one, and one that is about to be freed, is in
- * none. */
+/* Removes the watcher from its place, such as synced or blocked. Only a new watcher, and one that
+ * is about to be freed, has no place. */
 void hub_leave(struct watcher *watcher);
 
-/* Moves it to the place that follows from the next revision that it gets. */
+/* Moves the watcher to the place that suits the next revision that it gets. */
 void hub_place(struct watch_hub *hub, struct watcher *watcher);
 void hub_block(struct watcher *watcher);
 void hub_wait(struct watch_hub *hub, struct watcher *watcher);
@@ -100,7 +100,8 @@ bool hub_meets_large(struct watch_hub *hub, struct watch_group *group);
 bool hub_has_large(const struct watch_hub *hub);
 void hub_large_turn(struct watch_hub *hub);
 
-/* Gives up what it has begun; the watchers go on with the history of the present store. */
+/* Abandons the work on a large revision. Its watchers continue with the history of the present
+ * store. */
 void hub_stop_large(struct watch_hub *hub);
 
 /* If the response for this stream is too large for the memory, moves the bytes of out from

@@ -32,8 +32,8 @@ static void lag_offer(struct lag_search *search, const struct watcher *watcher, 
         .is_blocked = watcher->place == WATCHER_BLOCKED};
 }
 
-/* The watchers of a group advance with the group, so a watcher's own `next` may be older than the
- * group's. */
+/* Examines the first watchers of a list. They advance with their group, so a watcher's own `next`
+ * may be older than the group's. */
 static void lag_search_in(struct lag_search *search, const struct list_link *place, int64_t next,
                           size_t seen_max)
 {

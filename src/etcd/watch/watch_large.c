@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* watch_large.c -- revisions with very many changes, such as the deletion of a million keys.
+/* watch_large.c -- sends watchers the revisions with very many changes, such as the deletion of a
+ * million keys.
  *
  * All events of a revision belong into one response. So a batch cannot end within a revision, and a very
  * large one would block the loop. Instead, a group that reaches such a revision waits while the hub
@@ -144,7 +145,8 @@ static int send_out(struct watch_hub *hub, struct watch_stream *stream)
     return stream->sink->send(stream, out->data + GRPC_ROOM_BYTES, out->size - GRPC_ROOM_BYTES);
 }
 
-/* Returns false if the watcher was not served: it continues later with the events of this response. */
+/* Sends the collected response. Returns false if that fails; the watcher then gets these events
+ * later. */
 static bool send_response(struct watch_hub *hub, struct watcher *watcher)
 {
     struct watch_stream *stream = watcher->stream;

@@ -63,8 +63,8 @@ static bool add_slab(struct kv *kv, uint32_t number)
     uint64_t first = (uint64_t)number << 32;
     struct slab_item item;
 
-    for (uint32_t at = 0;
-         slab->filed == NULL && at < slab->used;) { /* a slab in memory is one that was mended */
+    /* A slab that is in memory here was mended. */
+    for (uint32_t at = 0; slab->filed == NULL && at < slab->used;) {
         const uint8_t *next = kv_record_read(slab->bytes + at, &item.record);
 
         key_merge_add(kv->reindex->merge, &item.record, first + at);
