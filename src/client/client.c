@@ -271,7 +271,7 @@ static bool connect_within(struct client *client, uint64_t timeout_ms)
 {
     struct grpc_client_sink sink = {.context = client, .ready = on_ready, .closed = on_closed};
 
-    uv_run(&client->loop, UV_RUN_NOWAIT); /* hear of a connection that has closed meanwhile */
+    uv_run(&client->loop, UV_RUN_NOWAIT); /* notice a connection that has closed */
     if (client->connection != NULL)
         return true;
     if (client->own_tls != NULL && client->has_connected) /* a watch may outlive its certificate */
@@ -307,7 +307,8 @@ uint64_t client_left_ms(uint64_t start_ns, uint64_t timeout_ms)
     return spent_ms < timeout_ms ? timeout_ms - spent_ms : 1;
 }
 
-/* A failed handshake ends the wait, because time does not cure it. */
+/* Tries the servers in turn until one is connected, or await_ms has passed. A failed TLS handshake
+ * ends the wait, because waiting would not cure it. */
 void client_await_server(struct client *client)
 {
     uint64_t start_ns = uv_hrtime(), left_ms = client->await_ms;
@@ -321,7 +322,8 @@ void client_await_server(struct client *client)
     client->await_ms = 0;
 }
 
-/* Both texts begin with the words of gRPC, for which scripts look. */
+/* Fails the call and returns false if its request is too large. The error text begins with gRPC's
+ * own words, because scripts look for them. */
 static bool client_may_send(const struct client *client, struct grpc_client_call *call)
 {
     size_t size = call->body_size > REPLY_HEAD_BYTES ? call->body_size - REPLY_HEAD_BYTES : 0;
@@ -450,10 +452,8 @@ static bool may_try_next(const struct client_method *method, const struct grpc_c
     return false;
 }
 
-/*
- * This is the failure to report. An answer, or else a failed TLS handshake, says more than a server
- * that cannot be reached.
- */
+/* This is the error to report when all servers have failed. A server's answer is preferred, then a
+ * failed TLS handshake, and last a server that cannot be reached. */
 struct failure {
     enum grpc_status code; /* OK: there was none */
     char text[REPLY_TEXT_BYTES];

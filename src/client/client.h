@@ -33,7 +33,8 @@ struct client_options {       /* A field that is 0 gets its default. */
     const char *endpoints;    /* "host:port,..."; default 127.0.0.1:2379 */
     uint64_t timeout_ms;      /* limits a call; default 5000 */
     uint64_t dial_timeout_ms; /* limits one attempt to connect; default 2000 */
-    /* These time the pings while a call waits. By default there are none. */
+    /* These are the interval and the timeout of the pings that the client sends while a call waits.
+     * By default it sends none. */
     uint64_t keepalive_ms, keepalive_timeout_ms;
     /*
      * Before its first call, the client tries to connect for this long, but at most for timeout_ms.
@@ -153,7 +154,7 @@ CLIENT_CALL(client_members_set, Decree__V1__MembersSetRequest, Decree__V1__Membe
 CLIENT_CALL(client_members_settle, Decree__V1__MembersSettleRequest, Decree__V1__MembersReport)
 
 /*
- * This also returns UNAVAILABLE while the node of `decree synod` knows of no chosen value; see
+ * This call also returns UNAVAILABLE while the node of `decree synod` knows of no chosen value; see
  * client_was_answered().
  */
 CLIENT_CALL(client_synod_value, Decree__V1__Empty, Decree__V1__ChosenValue)
@@ -165,7 +166,7 @@ enum grpc_status client_register_set(struct client *client,
                                      const Decree__V1__RegisterSetRequest *request,
                                      Decree__V1__RegisterSetResponse **ret_response);
 
-/* There is no response, because it would have no contents. */
+/* Calls Defragment. The caller gets no response, because it would have no contents. */
 enum grpc_status client_defragment(struct client *client);
 
 /* Takes ownership of the report. Returns false to end the stream. */

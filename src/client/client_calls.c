@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_calls.c -- the methods with one request and one answer, a row each, and the streams of reports and snapshots. */
+/* client_calls.c -- the table of the client's unary methods, and the calls that stream member
+ * reports and snapshots. */
 #include <assert.h>
 
 #include "client_inside.h"
@@ -104,7 +105,7 @@ enum grpc_status client_defragment(struct client *client)
     return client_request_only(client, &request.base);
 }
 
-/* A set that names its version is safe to repeat. */
+/* The call is safe to repeat if the request names the register's version. */
 enum grpc_status client_register_set(struct client *client,
                                      const Decree__V1__RegisterSetRequest *request,
                                      Decree__V1__RegisterSetResponse **ret_response)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* client_contend.h -- waits for a lock or for leadership, with a key and a watch.
+/* client_contend.h -- waits for a lock or for leadership, using only a key and a watch.
  *
  * The keys are those of the Lock and Election services, so all contenders share one queue. The services themselves
  * are not used: a server deletes the key of a broken call, even if another server has granted the lock since.
@@ -10,8 +10,9 @@
 #include "client.h"
 
 struct client_claim {
-    char *key;        /* NAME/LEASE; the caller frees it */
-    int64_t revision; /* at which the key was the oldest; grows with each holder */
+    char *key; /* NAME/LEASE; the caller frees it */
+    /* The revision at which the key became the oldest one. It grows with each owner of the lock. */
+    int64_t revision;
 };
 
 /* Puts a key under NAME/ and waits until it is the oldest there, through any outage of servers. Returns ABORTED if the key

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* client_inside.h -- one call of any service, for the files of the client, and for the stream of a feature. */
+/* client_inside.h -- the client's struct, and its functions for calling any method. The client's
+ * own files use them, and so do features that have a stream. */
 #ifndef DECREE_CLIENT_CLIENT_INSIDE_H
 #define DECREE_CLIENT_CLIENT_INSIDE_H
 
@@ -14,10 +15,8 @@
 struct client {
     uv_loop_t loop;
     uv_timer_t timer, keepalive;
-    /*
-     * This makes the open stream of client_talk() call ask() at once. Its data is that stream, or
-     * NULL.
-     */
+    /* Another thread sends this wakeup to make the open stream of client_talk() call ask() at once.
+     * Its `data` points to that stream, or is NULL. */
     uv_async_t wakeup;
     atomic_uint progress_wanted;
     uint64_t await_ms;
@@ -25,7 +24,7 @@ struct client {
     struct endpoints endpoints;
     size_t at;    /* the index of the present endpoint */
     size_t about; /* the index of the endpoint that `text` is about */
-    bool reached; /* the last attempt found a server there */
+    bool reached; /* the last attempt could connect */
     uint64_t timeout_ms, dial_timeout_ms, keepalive_ms, keepalive_timeout_ms;
     uint64_t request_bytes_max, answer_bytes_max;
     bool time_is_up;
@@ -110,7 +109,7 @@ void client_wait_for(struct client *client, const bool *flag, uint64_t timeout_m
 
 void client_on_wakeup(uv_async_t *wakeup);
 
-/* See client_options.await_ms. */
+/* Waits for the first connection to a server; see client_options.await_ms. */
 void client_await_server(struct client *client);
 
 /* Connects to the present endpoint, logs in if needed, and gives the call its token. Returns false if the
@@ -124,7 +123,7 @@ void client_exchange(struct client *client, struct grpc_client_call *call, uint6
  * if the login fails. */
 bool client_find_token(struct client *client, uint64_t timeout_ms, struct reply *failure);
 
-/* The next call logs in, unless another client has a newer token. */
+/* Forgets the token. The next call logs in, unless another client has a newer token. */
 void client_drop_token(struct client *client);
 
 /* Returns true, and drops the token, if a new login may cure the error and the call has repeats left.

@@ -124,14 +124,16 @@ void client_drop_token(struct client *client)
     client->needs_no_token = false;
 }
 
-/* Only the text counts: etcd's locks, snapshots and watches report these errors with other codes and prefixes.
- * A denial without a token means that authentication is on by now, and that the certificate named the caller. */
+/* Returns true if a new login may cure this error. Only the text counts, because etcd's locks,
+ * snapshots and watches report these errors with other codes and prefixes. If a call without a
+ * token is denied, authentication has been switched on, and the server took the user from the
+ * certificate. */
 static bool login_may_cure(const struct client *client, const char *error_text)
 {
     static const char *const texts[] = {"user name is empty", "invalid auth token"};
 
     if (strstr(error_text, "revision of auth store is old") != NULL)
-        return true; /* etcd also tells this to a caller that a certificate names */
+        return true; /* etcd also says this to a user who is known by certificate */
     if (client->login == NULL)
         return false;
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)

@@ -85,11 +85,12 @@ enum grpc_status client_lease_keep_alive(struct client *client, int64_t lease, u
 struct observation {
     bool (*take)(void *context, const V3electionpb__LeaderResponse *response);
     void *context;
-    /* These identify the last proposal that was passed on. */
+    /* These revisions identify the last proclaimed value that was passed to take(). */
     int64_t create_revision, mod_revision;
 };
 
-/* A new stream begins with the present proposal. Later leaders have younger keys. */
+/* Returns true, and remembers the key, if it is newer than the last one passed on. A new stream
+ * repeats the present value, and later leaders have younger keys. */
 static bool observation_advance(struct observation *observation, const Mvccpb__KeyValue *pair)
 {
     if (pair->create_revision < observation->create_revision ||

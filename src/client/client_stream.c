@@ -44,7 +44,8 @@ static void on_stream_done(struct grpc_client_call *call)
     stream->client->call_is_done = true;
 }
 
-/* Returns true if ask() has given a request, and that is on its way. */
+/* Calls ask() after a silence, and sends its request. Returns false if there is none, or if it
+ * cannot be sent. */
 static bool ask_into_silence(struct client *client, struct stream *stream)
 {
     const ProtobufCMessage *question = stream->ask != NULL ? stream->ask(stream->context) : NULL;
@@ -90,7 +91,8 @@ static void run_stream(struct client *client, struct stream *stream, uint64_t fi
     client->wakeup.data = NULL;
 }
 
-/* A stream that has delivered messages is not repeated: its reader would get them twice. */
+/* Runs the stream at one endpoint, and again after a new login if its token is refused. A stream
+ * that has delivered messages is not repeated, because its reader would get them twice. */
 static void stream_attempt(struct client *client, struct stream *stream, uint64_t timeout_ms)
 {
     struct reply *reply = &stream->call.reply;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* client_watch.c -- one stream after another, each from where the last one ended.
+/* client_watch.c -- opens one stream after another, each from the revision where the last one
+ * ended.
  *
- *     next_revision    after            is
- *                      created          the revision asked for, or the one after the header's
- *                      events           the one after the last event's
- *                      progress         the one after the header's
+ *     last response    where the next stream starts
+ *     created          at the revision asked for, or after the header's revision
+ *     events           after the last event's revision
+ *     progress         after the header's revision
  */
 #include "client_watch.h"
 
@@ -15,9 +16,13 @@
 
 #include "client_inside.h"
 
-#define SILENCE_MS 4000u      /* then the server is asked whether it is there */
-#define SILENCE_MS_MAX 60000u /* for one that has a long past to look through */
-#define PAUSE_MS 200u         /* between one round through the servers and the next */
+/* After this much silence, the client asks the server for its progress. */
+#define SILENCE_MS 4000u
+/* The time doubles after each timeout until it reaches this, because a server may have a long
+ * history to search. */
+#define SILENCE_MS_MAX 60000u
+/* The client pauses this long after each round through all servers. */
+#define PAUSE_MS 200u
 
 struct watch {
     struct client *client;
@@ -28,13 +33,15 @@ struct watch {
     uint64_t silence_ms;
     bool has_stood, asked;
     bool needs_login;
-    unsigned login_repeats; /* since the watch was last created */
-    bool in_future; /* begins at a revision that was not there yet: no progress is told of it */
+    unsigned login_repeats; /* logins since the watch was last created */
+    /* The watch begins at a future revision, so the server reports no progress for it. */
+    bool in_future;
     enum grpc_status end; /* OK: it has not ended */
     char reason[256];
 };
 
-/* A refusal has its status in its text, as Go prints it. Returns that status, and skips it in the text. */
+/* Parses the prefix "rpc error: code = ... desc = " that Go puts before an error. Returns its
+ * status and moves *reason past it, or returns UNKNOWN. */
 static enum grpc_status watch_take_status(const char **reason)
 {
     for (enum grpc_status code = GRPC_UNKNOWN; code <= GRPC_UNAUTHENTICATED; code++) {
@@ -104,7 +111,8 @@ void client_watch_request_progress(struct client *client)
     uv_async_send(&client->wakeup);
 }
 
-/* Progress is hidden if it only answers the check of a silent server. */
+/* Returns true if the sink should get this response. It does not get progress that only answers the
+ * client's own check of a silent server. */
 static bool watch_admit(struct watch *watch, const Etcdserverpb__WatchResponse *response)
 {
     if (response->n_events > 0 || response->canceled)
@@ -117,7 +125,7 @@ static bool watch_admit(struct watch *watch, const Etcdserverpb__WatchResponse *
     return true;
 }
 
-/* Whether there is more to come. */
+/* Handles one response. Returns false if the stream should end. */
 static bool on_response(struct watch *watch, const Etcdserverpb__WatchResponse *response)
 {
     bool shown = watch_admit(watch, response);
@@ -166,7 +174,8 @@ static bool take(void *context, const uint8_t *message, size_t size)
     return more;
 }
 
-/* Asked once; if there is silence again, the server is not there any more. */
+/* Returns the progress request for a silent server. If the last one has got no answer, it returns
+ * NULL, which gives the server up. */
 static const ProtobufCMessage *ask(void *context)
 {
     struct watch *watch = context;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* client_watch.h -- a watch that outlives the server it was begun at.
+/* client_watch.h -- a watch that moves to another server when its server fails.
  *
- * When the server goes, has lost its leader, or says nothing for too long, the watch goes on at the
- * next of the client's servers, at the revision behind the last one that it has shown: nothing is
- * missed and nothing comes twice. A server that is silent is asked for its progress first.
+ * When the server stops, has lost its leader, or is silent for too long, the watch continues at the
+ * client's next server. It resumes after the last revision that it has delivered, so no event is
+ * missed or repeated. A silent server is first asked for its progress.
  */
 #ifndef DECREE_CLIENT_CLIENT_WATCH_H
 #define DECREE_CLIENT_CLIENT_WATCH_H
@@ -12,20 +12,24 @@
 
 struct client_watch_sink {
     void *context;
-    /* The watch stands, the first time; NULL: nobody cares. */
+    /* Is called when the watch has been created for the first time. May be NULL. */
     void (*created)(void *context);
-    /* What the server said of it, borrowed: events, or progress, which has none, or the end of the
-     * watch (canceled). False: it is not wanted any more. */
+    /* Gets each response, which is borrowed. It has events, or reports progress without events, or
+     * has `canceled` set. Returns false to end the watch. */
     bool (*take)(void *context, const Etcdserverpb__WatchResponse *response);
-    /* It goes on elsewhere. client_endpoint() and client_error_text() tell what was left and why.
-     * NULL: nobody cares. */
+    /* Is called when the watch moves to another server. client_endpoint() and client_error_text()
+     * name the server that it leaves, and the reason. May be NULL. */
     void (*moved)(void *context);
 };
 
-/* Watches until it is not wanted any more (CANCELLED), the server has canceled it (OUT_OF_RANGE: the
- * revision is compacted; else the status in its reason, or UNKNOWN), or refused it. While it never stood, each of the servers is
- * tried once, and then the code is UNAVAILABLE; once it stood it goes on until all servers refuse
- * the certificate. */
+/* Watches until take() returns false (CANCELLED), or a server refuses or cancels the watch. A
+ * cancelled watch returns OUT_OF_RANGE if its revision is compacted, and otherwise the status in
+ * the server's reason, or UNKNOWN.
+ *
+ * Until the watch is first created, each server is tried only once, and then the code is
+ * UNAVAILABLE or DEADLINE_EXCEEDED. After that it keeps trying, unless all servers refuse the
+ * certificate.
+ */
 enum grpc_status client_watch(struct client *client,
                               const Etcdserverpb__WatchCreateRequest *request,
                               const struct client_watch_sink *sink);

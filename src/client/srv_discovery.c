@@ -25,7 +25,9 @@ struct srv_search {
     bool resolver_failed;
 };
 
-/* The target "." says that the service does not exist. A comma in a target would add an endpoint. */
+/* Reads one SRV record, and returns false if it is unusable. That includes the target ".", which
+ * says that the service does not exist, and a target with a comma, which would add an endpoint to
+ * the list. */
 static bool srv_read_record(ns_msg *message, int index, struct srv_record *record)
 {
     const unsigned char *data;
