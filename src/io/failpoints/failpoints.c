@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* failpoints.c -- arming, dying, and the points of messages; see failpoints.h. */
+/* failpoints.c -- arms the points, kills the process, and wraps the transport; see failpoints.h. */
 #include <assert.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -87,7 +87,7 @@ static bool is_armed(const struct failpoints *failpoints, enum failpoint point)
     return !has(failpoints, point, FAILPOINT_NEVER);
 }
 
-/* As abrupt as a process can end: no handler, no buffer, no other thread gets a turn. */
+/* Ends the process as abruptly as possible: no handler runs, and no buffer is flushed. */
 static _Noreturn void kill_self(void)
 {
     kill(getpid(), SIGKILL);
@@ -129,14 +129,14 @@ void failpoints_crash(struct failpoints *failpoints)
     kill_self();
 }
 
-/* ---- what this node is up to ---- */
+/* ---- tracking this node's own proposals and votes ---- */
 
 static bool same(struct decree_ballot a, struct decree_ballot b)
 {
     return decree_ballot_compare(a, b) == 0;
 }
 
-/* This node proposed for the slot in a ballot that stands, as far as it knows. */
+/* Returns true if this node has proposed for the slot, and knows of no higher ballot. */
 static bool leads_to(const struct failpoints *failpoints, decree_slot slot)
 {
     struct decree_status status;
@@ -169,7 +169,8 @@ static void note_p2a(struct failpoints *failpoints, const struct decree_message 
     }
 }
 
-/* The node's own promise and vote, which it does not send. */
+/* Fires the points p1b and p2b for the node's own promise and vote, which are never sent as
+ * messages. */
 static void look_at_own(struct failpoints *failpoints, const struct decree_message *message)
 {
     if (message->type == DECREE_P1A && is_armed(failpoints, FAILPOINT_P1B))
@@ -192,7 +193,7 @@ static void look_at_own_vote(struct failpoints *failpoints)
         failpoints_die(failpoints, FAILPOINT_P2B, FAILPOINT_AFTER);
 }
 
-/* ---- the points of messages ---- */
+/* ---- outgoing messages ---- */
 
 static enum failpoint point_of(enum decree_message_type type)
 {
@@ -205,7 +206,7 @@ static enum failpoint point_of(enum decree_message_type type)
         return FAILPOINT_P2A;
     case DECREE_P2B:
         return FAILPOINT_P2B;
-    case DECREE_DECISION: /* it may also be an answer to who catches up */
+    case DECREE_DECISION: /* this may also answer a peer that catches up */
     case DECREE_CATCH_UP:
     case DECREE_PROPOSE:
     case DECREE_HEARTBEAT:
@@ -238,7 +239,7 @@ static bool names(const struct failpoints *failpoints, enum failpoint point, dec
            (receivers & receiver_bit(to)) != 0;
 }
 
-/* Whether the message may go out; before that, whether the node may live. */
+/* Returns true if the message may be sent. Kills the process first if an armed point demands it. */
 static bool passes(struct failpoints *failpoints, const struct decree_message *message)
 {
     enum failpoint point = point_of(message->type);
@@ -285,7 +286,8 @@ static void on_close(struct transport *port, void (*closed)(void *context), void
     failpoints->transport->ops->close(failpoints->transport, closed, context);
 }
 
-/* What the core would tell in a moment, on whatever message comes first. */
+/* Sends the decision to the receivers that the point names. The core would announce it only with
+ * its next message. */
 static void tell_named(struct failpoints *failpoints, decree_slot slot)
 {
     struct transport *transport = failpoints->transport;
@@ -311,10 +313,11 @@ void failpoints_on_decision(struct failpoints *failpoints, decree_slot slot)
     assert(slot > failpoints->delivered);
     failpoints->delivered = slot;
     if (failpoints->transport == NULL || atomic_load(&failpoints->dead))
-        return; /* restoring, or dead */
+        return; /* the journal is being replayed, or the node has died */
     look_at_own_vote(failpoints);
     if (failpoints->options.member_count == 1 && has(failpoints, FAILPOINT_P2B, FAILPOINT_AFTER))
-        failpoints_die(failpoints, FAILPOINT_P2B, FAILPOINT_AFTER); /* its own was all it took */
+        /* In a cluster of one, the node's own vote has decided the slot. */
+        failpoints_die(failpoints, FAILPOINT_P2B, FAILPOINT_AFTER);
     if (when == FAILPOINT_NEVER || !leads_to(failpoints, slot))
         return;
     if (when == FAILPOINT_AFTER)
@@ -322,7 +325,7 @@ void failpoints_on_decision(struct failpoints *failpoints, decree_slot slot)
     failpoints_die(failpoints, FAILPOINT_DECISION, when);
 }
 
-/* ---- what comes in ---- */
+/* ---- incoming messages ---- */
 
 static void on_message(void *context, const struct peer_message *message)
 {
@@ -358,7 +361,7 @@ bool failpoints_reaches(const struct failpoints *failpoints, uint32_t receivers)
     return (receivers & ~self & ~failpoints->answered) == 0;
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 struct transport *failpoints_transport(struct failpoints *failpoints, struct transport *transport,
                                        void (*status)(void *context,

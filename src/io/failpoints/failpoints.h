@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: MIT */
-/* failpoints.h -- places where a node can be made to stop as if its power was cut.
+/* failpoints.h -- points at which a node can be made to stop as if its power was cut.
  *
  *     core --> engine --> [failpoints] --> transport        p1a p1b p2a p2b decision
  *                         [failpoints] --> files            journal-write journal-sync
  *
- * A point is armed with before or after. The next time the node comes by, the process kills itself:
- * nothing is flushed, closed or answered. A point where messages are sent may name receivers: then
- * it is passed for these alone, what was for others is lost, and the process ends. So a message that
- * reached some and not others, the hard case of every proof, can be had at will.
+ * A point is armed to fire before or after its step. When the node next reaches it, the process
+ * kills itself, and nothing is flushed, closed or answered. A point that sends messages may name
+ * receivers. Then only those get their messages before the process ends. So a test can produce the
+ * hard case of every proof: a message that has reached some members and not others.
  *
- * Failpoints are put around what a node uses, so a node without them has nothing of them in it. A
- * node's messages to itself are never sent; its own promise counts as given when its first p1a is
- * about to leave, its own vote once it is on disk. A leader tells of decisions late and on the back
- * of other messages; the point named decision is where it knows, before its own client is answered,
- * and whoever is named is told there.
+ * Failpoints wrap the node's transport and files, so a node without them runs none of this code.
  *
- * All on the loop's thread, except where the journal's thread comes by a journal point.
+ * A node sends no messages to itself. Its own promise counts as given when its first p1a is about
+ * to leave, and its own vote once it is on disk. A leader usually announces decisions late, within
+ * other messages. The point "decision" fires as soon as it knows one, before its own client is
+ * answered, and sends the decision to the named receivers.
+ *
+ * Everything runs on the loop's thread, except that the journal's thread passes the journal's
+ * points.
  */
 #ifndef DECREE_NODE_FAILPOINTS_H
 #define DECREE_NODE_FAILPOINTS_H
@@ -24,7 +26,7 @@
 #include "logger.h"
 #include "transport.h"
 
-/* X(name, text, sends: it has receivers, help) */
+/* Each row is X(name, text, whether the point sends messages, help). */
 #define FAILPOINT_TABLE(X)                                                               \
     X(P1A, "p1a", true, "asks for promises: phase 1 of its own ballot")                  \
     X(P1B, "p1b", true, "answers a p1a with its promise")                                \
@@ -53,7 +55,8 @@ struct failpoints_options {
     uint32_t member_count;
     const char *name;            /* for log lines; borrowed */
     const struct logger *logger; /* borrowed; may be NULL */
-    /* Instead of SIGKILL, for tests; afterwards nothing is let through. On any thread. */
+    /* If set, this is called instead of SIGKILL, on any thread. It is for tests. Afterwards no
+     * message or write is let through. */
     void (*die)(void *context, enum failpoint point, enum failpoint_when when);
     void *die_context;
 };
@@ -61,58 +64,61 @@ struct failpoints_options {
 /* Errors: NOMEM. */
 int failpoints_new(struct failpoints **ret_failpoints, const struct failpoints_options *options);
 
-/* After the node is closed. NULL is fine. */
+/* Call this after the node is closed. NULL is fine. */
 void failpoints_free(struct failpoints *failpoints);
 
-/* receivers: a bit for each member, 1 << (id - 1); looked at with AFTER where messages are sent.
- * Arming a point again replaces what was said before. */
+/* Arms a point, and replaces its earlier setting. `receivers` has the bit 1 << (id - 1) for each
+ * member. It counts only with AFTER, at a point that sends messages. */
 void failpoints_arm(struct failpoints *failpoints, enum failpoint point, enum failpoint_when when,
                     uint32_t receivers);
 void failpoints_disarm(struct failpoints *failpoints, enum failpoint point);
 
-/* NEVER: it is not armed. ret_receivers may be NULL. */
+/* Returns when the point fires, or NEVER if it is not armed. ret_receivers may be NULL. */
 enum failpoint_when failpoints_armed(const struct failpoints *failpoints, enum failpoint point,
                                      uint32_t *ret_receivers);
 
-/* Whether all of these members, self aside, have answered this node since they could be reached
- * last: what is sent to them then does not wait in this process when it dies. */
+/* Returns true if each of these members, except this node, has answered a heartbeat since it was
+ * last unreachable. Then a message to them is not still waiting in this process when it dies. */
 bool failpoints_reaches(const struct failpoints *failpoints, uint32_t receivers);
 
 /* The fault for the store's next command, at this member only. */
 enum failpoint_harm {
-    FAILPOINT_SKIP = 1, /* it counts as an unknown one */
+    FAILPOINT_SKIP = 1, /* the command is treated as unknown */
     FAILPOINT_FLIP      /* a bit flips in the value that it has put */
 };
 
-/* The second returns the harm once, and else 0. */
+/* The first plans the fault. The second returns the planned fault once, and 0 afterwards. */
 void failpoints_plan_harm(struct failpoints *failpoints, enum failpoint_harm harm);
 enum failpoint_harm failpoints_take_harm(struct failpoints *failpoints);
 
-/* Here and now. */
+/* Logs a line, and kills the process at once. */
 void failpoints_crash(struct failpoints *failpoints);
 
-/* NONE for what is no point; static texts. */
+/* These look up the table of points. failpoint_find() returns NONE for an unknown name. The texts
+ * are static. */
 enum failpoint failpoint_find(const char *text);
 const char *failpoint_name(enum failpoint point);
 const char *failpoint_help(enum failpoint point);
 bool failpoint_sends(enum failpoint point);
 
-/* ---- for who puts a node together ---- */
+/* ---- for the host, which assembles a node ---- */
 
-/* The system's files with the journal's points; as long as failpoints live. */
+/* Returns the system's file operations with the journal's points added. They are valid until
+ * failpoints_free(). */
 struct fs *failpoints_fs(struct failpoints *failpoints);
 
-/* The transport with the points of messages in front; once. status tells how the core is. */
+/* Wraps a transport, so that outgoing messages pass the points. Call it only once. status() returns
+ * the state of the protocol core. */
 struct transport *failpoints_transport(struct failpoints *failpoints, struct transport *transport,
                                        void (*status)(void *context,
                                                       struct decree_status *ret_status),
                                        void *status_context);
 
-/* The sink for that transport: hears who answers, and hands on. sink is copied. */
+/* Wraps the sink for incoming messages, to note which peers answer. `sink` is copied. */
 struct transport_sink failpoints_sink(struct failpoints *failpoints,
                                       const struct transport_sink *sink);
 
-/* For the engine's hook of this name. */
+/* Call this from the engine's hook on_decision. */
 void failpoints_on_decision(struct failpoints *failpoints, decree_slot slot);
 
 #endif

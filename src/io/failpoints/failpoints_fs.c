@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* failpoints_fs.c -- the journal's two points, as a table of file operations.
+/* failpoints_fs.c -- wraps the file operations, to fire the points journal-write and journal-sync.
  *
- * The journal's thread writes batches to the one file that was opened for writing last; a file that
- * is made for later is opened in another way, and what is written before the first frame of a
- * segment is no batch.
+ * The points apply only to the segment in use, which is the file that was last opened with
+ * FS_OPEN_WRITE. Files that are prepared for later use are opened in another mode. Writes before
+ * the first frame of a segment do not count as a batch.
  */
 #include <assert.h>
 #include <errno.h>
@@ -73,8 +73,8 @@ static int on_sync(struct fs *fs, int file)
     return result;
 }
 
-/* The other operations stay the system's own, which never look at the table they are called
- * through. */
+/* Copies the system's table of file operations, and replaces some. The others can stay, because
+ * they ignore the `fs` through which they are called. */
 void failpoints_init_fs(struct failpoints *failpoints)
 {
     assert(system_ops()->write != NULL);
@@ -82,7 +82,8 @@ void failpoints_init_fs(struct failpoints *failpoints)
     failpoints->fs_ops.open = on_open;
     failpoints->fs_ops.write = on_write;
     failpoints->fs_ops.sync = on_sync;
-    failpoints->fs_ops.direct = NULL; /* a direct write has no moment before its sync */
+    /* Direct writes are switched off, because they have no moment between write and sync. */
+    failpoints->fs_ops.direct = NULL;
     failpoints->fs.ops = &failpoints->fs_ops;
     atomic_init(&failpoints->journal_file, -1);
 }

@@ -8,15 +8,15 @@
 #include "failpoints.h"
 
 struct failpoint_arm {
-    atomic_int when; /* enum failpoint_when; the journal's thread looks too */
+    atomic_int when; /* enum failpoint_when; the journal's thread reads it too */
     uint32_t receivers;
 };
 
 struct failpoints {
     struct transport port;
-    struct transport *transport; /* behind the port */
-    struct transport_sink sink;  /* behind ours */
-    uint32_t answered;           /* members, a bit each */
+    struct transport *transport; /* the real transport, which `port` wraps */
+    struct transport_sink sink;  /* the real sink */
+    uint32_t answered;           /* a bit for each peer that answers heartbeats */
     void (*status)(void *context, struct decree_status *ret_status);
     void *status_context;
 
@@ -24,13 +24,16 @@ struct failpoints {
     struct failpoint_arm arms[FAILPOINTS];
     atomic_bool dead;
     enum failpoint_harm harm;
-    enum failpoint reached; /* die when the messages of this turn are out */
-    decree_slot delivered;  /* decisions up to it were handed out */
+    /* The process dies at this point when the messages of this turn are flushed. */
+    enum failpoint reached;
+    decree_slot delivered; /* the last slot whose decision was reported */
 
-    /* What this node proposed, in the last ballot in which it did. */
+    /* The last ballot in which this node has proposed, and the range of slots that it proposed
+     * for. */
     struct decree_ballot ballot;
     decree_slot first, last;
-    decree_lsn vote_lsn; /* its own vote is on disk with this record; 0: nobody waits for it */
+    /* The node's own vote is on disk once this record is. It is 0 if no point waits for that. */
+    decree_lsn vote_lsn;
 
     struct fs fs;
     struct fs_ops fs_ops;

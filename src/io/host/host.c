@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* host.c -- the turn, and requests from other threads; host_open.c opens and closes a host. */
+/* host.c -- runs the host's turn, and takes requests from other threads. host_open.c opens and
+ * closes a host. */
 #include <assert.h>
 #include <string.h>
 
@@ -100,7 +101,8 @@ static void poll_journal(struct host *host)
         host_fail(host, failure->system_errno, failure->text);
 }
 
-/* Returns true if the engine had something to do. */
+/* Feeds requests to the engine and runs it, for a bounded number of rounds. Returns true if the
+ * engine had something to do. */
 static bool run_rounds(struct host *host)
 {
     uint32_t rounds = 0;
@@ -131,7 +133,7 @@ void host_turn(struct host *host)
     assert(host->common.is_running);
     loop_part_stay_awake(&host->common.part, false);
     if (host->has_ended) {
-        if (host->poll_transport != NULL) /* its messages are dropped */
+        if (host->poll_transport != NULL) /* the messages are dropped */
             (void)host->poll_transport(host->common.transport);
         host_lose_requests(host);
         return;

@@ -9,7 +9,7 @@
  *            status for other threads, timer, after_turn
  *
  * The turn runs from a uv_prepare handle, so it runs once, after all callbacks of an iteration and
- * just before the loop would sleep: many steps, one take, one write to the disk and one to each
+ * just before the loop would sleep: all their work shares one write to the disk and one to each
  * peer.
  *
  * All functions are for the loop's thread, unless their comment says otherwise. The loop's thread
@@ -65,7 +65,9 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct decree_hub *hub; /* if set, replaces the network with a hub in memory */
     struct decree_transport *transport; /* if set, replaces the network */
     struct decree_machine machine;
-    struct machine_exchange exchange; /* the machine's port; used if the members can change */
+    /* Says how peers get the machine's state (machine_exchange.h). It is used if the members can
+     * change. */
+    struct machine_exchange exchange;
     /* Replaces `machine`; see engine_copy_machine(). */
     const struct decree_disk_machine *disk_machine;
     /* The threads that run disk_machine, which are borrowed. If NULL, the loop runs it. */
@@ -90,8 +92,9 @@ struct host_options { /* copied, strings too; 0 and NULL take the defaults */
     struct host_carrier *carrier;  /* see host_carrier.h; borrowed; NULL: none */
     const struct pages *pages;     /* as in engine_config */
     struct failpoints *failpoints; /* borrowed; may be NULL; not allowed with a hub */
-    struct fs *fs;                 /* of the journal; borrowed; default: fs_system() */
-    const struct logger *logger;   /* borrowed; may be NULL */
+    /* The file system of the journal. It is borrowed, and the default is fs_system(). */
+    struct fs *fs;
+    const struct logger *logger; /* borrowed; may be NULL */
     /* Called on the journal's thread when the journal has failed, so that the owner can end its
      * process at once. May be NULL. If it returns, the host ends with ENGINE_FATE_FAILED. */
     void (*journal_failed)(void *context, const char *sentence);
@@ -145,8 +148,8 @@ uint32_t host_member_version(const struct host *host, decree_node_id member);
  * iteration of the loop. */
 uint64_t host_kept_register_bytes(const struct host *host);
 
-/* Call this after host_engine() if the engine had no room for the request. The loop then need not
- * stay awake for it. */
+/* Call this after host_engine() if the engine had no room for the request. It lets the loop sleep,
+ * unless the engine has other work due. */
 void host_not_taken(struct host *host);
 
 /* Copies the status as of the last turn. Any thread may call this. */
@@ -164,15 +167,15 @@ void host_unconnected_members(const struct host *host, char *ret_text, size_t si
  * otherwise. */
 bool host_catching_up(const struct host *host, char *ret_text, size_t size);
 
-/* Returns a text about the node's end, an error of the journal, a dispute, or a running repair. It
- * is NULL when all is well, and borrowed until the next turn. */
+/* Returns a text about the node's end, an error of the journal, a state that differs from the
+ * peers', or a running repair. It is NULL when all is well, and borrowed until the next turn. */
 const char *host_trouble(const struct host *host);
 
 /* Returns true if the journal waits for space, so that this member votes for nothing. */
 bool host_disk_is_full(const struct host *host);
 
-/* These serve the disk guard. All but the first only forward to journal_thread.h or engine.h, and
- * cause no turn. */
+/* The disk guard, which watches the free space, uses these functions. All but the first only
+ * forward to journal_thread.h or engine.h, and cause no turn. */
 uint64_t host_segment_bytes(const struct host *host);
 struct journal_growth host_journal_growth(const struct host *host);
 void host_trim_journal(struct host *host);
@@ -181,7 +184,8 @@ void host_refuse_peers(struct host *host, bool is_on);
 struct engine_shortage host_shortage(const struct host *host);
 void host_note_room(struct host *host, const struct shortage_room *room, uint64_t admitted);
 
-/* See engine_compare.h. */
+/* These return the result of comparing this member's state with its peers'; see
+ * engine_compare.h. */
 struct engine_comparison host_comparison(const struct host *host);
 bool host_is_disputed(const struct host *host);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* host_carrier.h -- a host without a loop, threads or sockets of its own. Its carrier supplies journal and transport, and runs its
- * turns, each on any thread; one carrier can do that for many hosts at once. The host needs a data directory, and members that can
- * change. host_open() gets no loop, and runs no turn. */
+/* host_carrier.h -- lets another component, the carrier, run a host that has no loop, threads or
+ * sockets of its own. The carrier supplies journal and transport, and runs its turns, each on any
+ * thread; one carrier can do that for many hosts at once. The host needs a data directory, and
+ * members that can change. host_open() gets no loop, and runs no turn. */
 #ifndef DECREE_NODE_HOST_CARRIER_H
 #define DECREE_NODE_HOST_CARRIER_H
 
@@ -45,7 +46,8 @@ struct host_owner_calls {                         /* the first three run on the 
 /* Returns NULL if the host has a loop of its own. */
 struct host_carrier *host_carrier(const struct host *host);
 
-/* Returns true if another turn is due at once. The carrier has set the engine's time, and has polled the journal. */
+/* Runs one turn, and returns true if another is due at once. Before the call, the carrier sets the
+ * engine's time and polls the journal. */
 bool host_carried_turn(struct host *host);
 
 /* Returns true while requests wait for the engine. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* host_common.c -- opening, errors as texts for people, closing. */
+/* host_common.c -- see host_common.h. */
 #include "host_common.h"
 
 #include <assert.h>
@@ -31,7 +31,7 @@ void host_common_wake(void *context)
     if (common->carrier != NULL)
         common->carrier->wake(common->carrier, false, true);
     else
-        waker_wake(&common->waker); /* the next turn looks for the reason */
+        waker_wake(&common->waker);
 }
 
 int host_common_start_journal(struct host_common *common,

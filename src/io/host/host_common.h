@@ -23,7 +23,8 @@
 
 struct host_common {
     uv_loop_t *loop;
-    struct host_carrier *carrier; /* replaces the loop; the owner sets it before init */
+    /* If this is set, it replaces the loop. The owner sets it before host_common_init(). */
+    struct host_carrier *carrier;
     struct loop_part part;
     struct waker waker;
     bool has_waker;
@@ -38,8 +39,9 @@ struct host_common {
     void *closed_context;
 };
 
-/* `common` must be all zero, and is a part of its owner. When everything else is closed,
- * free_owner() calls host_common_release() and frees the owner. Errors, each with a text: IO. */
+/* Initializes `common`, which must be all zero and a part of its owner. When everything else is
+ * closed, free_owner() calls host_common_release() and frees the owner. Errors, each with a text:
+ * IO. */
 int host_common_init(struct host_common *common, uv_loop_t *loop, void (*free_owner)(void *owner),
                      void *owner, char *sentence);
 
@@ -51,9 +53,9 @@ void host_common_wake(void *context);
 int host_common_start_journal(struct host_common *common,
                               const struct journal_thread_options *given, char *sentence);
 
-/* This must be the last step, because libuv calls the newest prepare handle first. The node's turn
- * then comes before those of its transport, which write in the same iteration what the node has
- * sent. */
+/* Starts the turns. This must be the last step of opening, because libuv calls the newest prepare
+ * handle first. The node's turn then comes before those of its transport, which write in the same
+ * iteration what the node has sent. */
 void host_common_start(struct host_common *common, const struct loop_part_calls *calls,
                        void *context);
 
@@ -66,7 +68,7 @@ void host_common_close(struct host_common *common, void (*closed)(void *context)
 /* Closes after an error, and runs the loop until that is done. */
 void host_common_abandon(struct host_common *common);
 
-/* Call it when no thread can call host_common_wake() again. */
+/* Frees what is left. Call it when no thread can call host_common_wake() again. */
 void host_common_release(struct host_common *common);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* host_engine.c -- derives the settings of the engine's two cores from the options of the host. */
+/* host_engine.c -- derives the settings of the engine, for its log and its registers, from the
+ * options of the host. */
 #include <stdio.h>
 
 #include "host_inside.h"
@@ -12,7 +13,8 @@
  * its memory. */
 #define VOLATILE_LOG_BYTES_MAX (64u << 20)
 #define REGISTER_VALUE_BYTES_MAX (1u << 20)
-/* The key and some numbers, which a register's records and messages have beside the value. */
+/* A register's records and messages need this many bytes beside the value, for the key and some
+ * numbers. */
 #define REGISTER_OVERHEAD_BYTES (DECREE_REGISTER_KEY_BYTES_MAX + 1024u)
 
 static uint32_t smaller(uint32_t a, uint32_t b)
@@ -46,8 +48,8 @@ uint32_t host_record_bytes_max(const struct host *host, const struct host_option
     return options->value_bytes_max > of_register ? options->value_bytes_max : of_register;
 }
 
-/* Offers the processor core to others, because the receiver of the messages may be waiting for this
- * very core. */
+/* Is called when messages were sent. It yields the CPU core, because their receiver may be waiting
+ * for this very core. */
 static void host_on_passed_on(void *context)
 {
     (void)spinner_offer(((struct host *)context)->spinner);

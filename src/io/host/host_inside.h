@@ -25,22 +25,24 @@ struct host_start {              /* needed only while the host opens */
     struct start run;
     struct roster_contact contact; /* this node's contact */
     uint64_t began_ns;             /* when the present step began */
-    /* The bytes or records that this step has done, and when they were last reported. */
+    /* `done` counts the bytes or records that this step has read. reported_ns is the time of the
+     * last progress report. */
     uint64_t done, reported_ns;
     struct roster answer;   /* a peer's answer */
     const char *other_kind; /* why the checkpoint is not for this kind of machine */
-    /* An answer that has the founders in another order. Its count is 0 if none came. */
+    /* The roster from a peer that lists the founders in another order. Its count is 0 if none
+     * came. */
     struct roster other_order;
     char tls_reason[PEER_LINKS_ERROR_BYTES];
 };
 
 struct host {
-    /* The loop stays awake while the engine has work from callers outside of turns. */
+    /* Its loop part stays awake while the engine has work that was submitted between turns. */
     struct host_common common;
     uint64_t timer_at_ns; /* when the timer will fire; UINT64_MAX: not set */
-    uv_thread_t thread;   /* the loop's */
+    uv_thread_t thread;   /* the thread that runs the loop */
 
-    bool is_feeding; /* the turn will still look for requests */
+    bool is_feeding; /* the running turn will still take new requests */
     bool writes_on_loop;
 
     struct engine *engine;
@@ -49,7 +51,8 @@ struct host {
     struct transport *peers;
     struct transport solo; /* for a cluster of one without an address */
     bool is_tls_only;
-    /* The links differ from the engine's peers, because memory was lacking. */
+    /* The links must be updated to match the engine's peers, because the last attempt ran out of
+     * memory. */
     bool links_due;
     bool (*poll_transport)(struct transport *transport); /* NULL if the transport needs no polls */
 
@@ -69,10 +72,11 @@ struct host {
     bool is_recovering;
     bool has_ended;            /* the owner has been notified of the fate */
     char fate[SENTENCE_BYTES]; /* the text of the fate; empty if there is none */
-    /* The progress of the repair. It is empty if no repair is needed. */
+    /* A text about the progress of the repair. It is empty if no repair is needed. */
     char repair[HOST_TROUBLE_BYTES];
-    char dispute[HOST_TROUBLE_BYTES]; /* see engine_compare.h; empty: none */
-    int failure;                      /* see host_failure() */
+    /* A text about a state that differs from the peers' (engine_compare.h), or empty. */
+    char dispute[HOST_TROUBLE_BYTES];
+    int failure; /* see host_failure() */
     struct fs *fs;
     const struct pages *pages;
     char *data_dir;     /* NULL: none */
@@ -96,7 +100,7 @@ struct host {
 /* Hooks that log events; context is the host. */
 void host_on_trace(void *context, const struct decree_trace *trace);
 void host_on_trouble(void *context, int system_errno, const char *what);
-/* This hook is set only with failpoints. */
+/* Reports a decision to the failpoints. Without them, this hook is not set. */
 void host_on_decision(void *context, decree_slot slot, const struct decree_command *command);
 
 /* host_metrics.c */
@@ -115,14 +119,15 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
 /* Locks and reads the data directory, and opens transport, engine and journal. */
 int host_start_parts(struct host *host, struct host_start *start, char *error_text);
 
-/* These reorder the founders in the options and in the host; see adopts_order. The first is called
- * before all other steps. The second returns true if the roster has the same founders in another
- * order, and the third takes that order. */
+/* These put the founders in the options and in the host into another order; see adopts_order in
+ * host_members.h. host_choose_order() is called before all other steps. host_has_other_order()
+ * returns true if the roster has the same founders in another order, and host_adopt_order() takes
+ * that order. */
 int host_choose_order(struct host *host, struct host_options *options);
 bool host_has_other_order(const struct host_options *options, const struct roster *roster);
 void host_adopt_order(struct host *host, struct host_options *options, const struct roster *roster);
 
-/* Takes over id and roster of the standing, and sets start->contact. */
+/* Copies this node's id and roster from the standing into the host, and sets start->contact. */
 void host_take_standing(struct host *host, struct host_start *start);
 
 int host_open_engine(struct host *host, const struct host_start *start); /* writes no error text */

@@ -22,7 +22,8 @@ static void contact_set_address(struct roster_contact *contact, const struct clu
     *contact = given;
 }
 
-/* The cache has the addresses that this node uses, which depend on its settings. */
+/* Copies the roster into the host's cache, and puts in the addresses that this node's settings
+ * prescribe. */
 static void cache_roster(const struct host *host, const struct roster *roster)
 {
     roster_copy(host->roster, roster);
@@ -38,7 +39,8 @@ static void cache_roster(const struct host *host, const struct roster *roster)
     }
 }
 
-/* The completion of a change comes before the engine's event, so the cache is checked at each use. */
+/* Each call checks that the cache is current, because a change's completion runs before the
+ * engine's event that reports the new roster. */
 const struct roster *host_roster(const struct host *host)
 {
     if (host->members.can_change && host->engine != NULL) {
@@ -98,7 +100,8 @@ const char *host_name_of(const struct host *host, decree_node_id id)
     return "?";
 }
 
-/* Without greetings, only the link shows how a peer is doing. */
+/* If the members cannot change, they exchange no greetings. Then only the link shows how a peer is
+ * doing. */
 struct engine_progress host_progress(const struct host *host, decree_node_id member)
 {
     struct peer_traffic traffic = {0};

@@ -21,8 +21,8 @@ struct host_member_options {
      * address. */
     bool join;
     bool join_exactly; /* host_options.cluster must list all present members, as etcd demands */
-    /* If not NULL, the owner has asked the peers already, and this is their answer. Its count is 0
-     * if none answered. It is borrowed while the host opens. */
+    /* If this is not NULL, the owner has asked the peers for the roster already, and this is their
+     * answer. Its count is 0 if none answered. It is borrowed while the host opens. */
     const struct roster *admission;
     /* On a hub or the user's own transport the peers cannot be asked for the roster. So
      * host_options.cluster has the founders, and a member that was added later has this id and name
@@ -33,8 +33,8 @@ struct host_member_options {
     bool force_new_cluster; /* makes a new cluster of this node alone, if it has data */
     /* This founder's machine begins with a state that is not in the log. */
     bool has_base;
-    /* With has_base, this says that the machine is empty, because a checkpoint has replaced
-     * that state. */
+    /* With has_base, this says that the machine starts empty, because a checkpoint has replaced the
+     * base. */
     bool lacks_base;
     /* The ids that clients see for the cluster and the founders. With 0, they see the internal
      * ids. */
@@ -42,19 +42,21 @@ struct host_member_options {
     bool saves_slots; /* see engine_members_config */
     enum engine_rank rank;
     enum refusal_wording wording;
-    /* The order of host_options.cluster gives the founders their ids. With adopts_order, that of
-     * the folder or of a running founder is used instead. If neither exists, sorts_founders orders
-     * the founders by name. These cannot be combined with public_ids. */
+    /* The order of host_options.cluster gives the founders their ids. With adopts_order, the order
+     * that the folder or a running founder has is used instead. If neither exists, sorts_founders
+     * orders the founders by name. These cannot be combined with public_ids. */
     bool adopts_order, sorts_founders;
 
     /* Both are called between turns, after host_open() has returned, and may be NULL. */
     void (*on_roster)(void *context);
-    /* The node takes no further part, and should be closed. text says why, and what to do; it is logged.
-     * Open requests have completed with LOST, new ones fail with CLOSED, and host_engine() returns NULL. */
+    /* Reports that the node has ended, and should be closed. `text` says why and what to do, and is
+     * logged too. Open requests have completed with LOST, new ones fail with CLOSED, and
+     * host_engine() returns NULL. */
     void (*on_fate)(void *context, enum engine_fate fate, const char *text);
-    /* As in engine_members.h; called during a turn. */
+    /* Decides whether a learner may become a voter, as in engine_members.h. It is called during a
+     * turn. */
     bool (*may_promote)(void *context, const struct roster_member *member);
-    /* As in value_source.h; may be NULL. */
+    /* Gets the query of a GET /roster, as in value_source.h. May be NULL. */
     void (*on_query)(void *context, const char *query, size_t size);
     void *context;
 };
@@ -64,7 +66,7 @@ struct host_member_options {
  * on disk. */
 void host_fail(struct host *host, int system_errno, const char *what);
 
-/* Returns the errno of that failure, or 0. */
+/* Returns the errno of the failure that has ended the node, or 0. */
 int host_failure(const struct host *host);
 
 /* Returns this node's id. It need not be its place in host_options.cluster. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* host_metrics.c -- counters of the loop's thread. */
+/* host_metrics.c -- see host_metrics.h. */
 #include "host_metrics.h"
 
 #include <stdio.h>

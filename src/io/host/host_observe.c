@@ -103,7 +103,7 @@ void host_on_trouble(void *context, int system_errno, const char *what)
 
     assert(what != NULL);
     host->trouble_errno = system_errno;
-    /* The journal logs this itself; the text is for the status. */
+    /* The journal has logged the error already. host_trouble() returns this text. */
     if (system_errno == 0)
         host->trouble[0] = '\0';
     else
@@ -220,7 +220,8 @@ void host_on_transfer(void *context, decree_node_id from, decree_slot slot, uint
                                .text = decree_error_text(error)});
 }
 
-/* A new member takes part when it has applied the slot that has added it. */
+/* Describes the progress of a new member that has not yet applied the slot that added it. Returns
+ * false for other members. */
 static bool describe_joining(const struct host *host, char *ret_text, size_t size)
 {
     struct engine_progress own;

@@ -88,7 +88,9 @@ static void complete_options(struct host_options *options)
         options->value_bytes_max = SENT_VALUE_BYTES_MAX;
     if (options->network == 0)
         options->network = PEER_NETWORK_TCP;
-    if (options->members.id != 0) /* a founder of the same name is another member */
+    /* The id decides whether this node is a founder. A founder of the same name may be another
+     * member. */
+    if (options->members.id != 0)
         options->self = roster_added_in(options->members.id) == 0 ? options->members.id : 0;
 }
 
@@ -155,7 +157,7 @@ static int check_options(const struct host_options *options, char *sentence)
 
 static int start_engine(struct host *host, char *sentence)
 {
-    host->erases_folder = false; /* the node may vote from here on */
+    host->erases_folder = false; /* keep the folder, because the node may vote from now on */
     host_metrics_init(host);
     engine_set_now(host->engine, uv_hrtime());
     engine_start(host->engine, host->common.journal, host->common.transport);
@@ -181,11 +183,13 @@ static bool look_at_journal(void *context)
     if (!journal_thread_poll(host->common.journal_thread))
         return false;
     on_turn(host);
-    loop_part_stay_awake(&host->common.part, true); /* the other parts follow in their own turns */
+    /* The loop stays awake, so that its other parts get a turn too. */
+    loop_part_stay_awake(&host->common.part, true);
     return true;
 }
 
-/* If memory runs out, the result is NULL, or its roster or data_dir is. */
+/* Allocates a host. If memory runs out, it returns NULL, or a host whose roster or data_dir is
+ * NULL. */
 static struct host *new_host(const struct host_options *options)
 {
     struct host *host = pages_take(options->pages, sizeof(*host));

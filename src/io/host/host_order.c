@@ -16,7 +16,8 @@ static uint64_t order_wire_id(const struct host_options *options,
                            options->vote_quorum);
 }
 
-/* Returns true if the settings, in the order of the roster's founders, yield its wire id. */
+/* Puts the members of the settings into the order of the roster's founders. Returns true if that
+ * order yields the roster's wire id. */
 static bool order_as_roster(const struct host_options *options, const struct roster *roster,
                             struct cluster_spec *ret_cluster)
 {
@@ -61,7 +62,8 @@ static int order_by_name(const void *a, const void *b)
                   ((const struct cluster_member *)b)->name);
 }
 
-/* A folder of release 0.1.0 has no standing, so only its identity shows the order. */
+/* Returns true if the folder was made with the order that the settings have. A folder of release
+ * 0.1.0 has no standing, so only its identity file shows that. */
 static bool folder_has_given_order(const struct host *host, const struct host_options *options)
 {
     char token[CLUSTER_IDENTITY_BYTES];

@@ -206,8 +206,8 @@ int host_try_recovery(struct fs *fs, const char *data_dir, const struct decree_m
     return error;
 }
 
-/* A real recovery learns only after it has set the damaged files aside whether enough is left. So a
- * trial run comes first. */
+/* Runs a trial, and then the real recovery. The real one sets damaged files aside before it knows
+ * whether enough is left. */
 static int try_and_recover(const struct survivor *survivor, struct host_recovery *recovery,
                            char *error_text)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* host_start.c -- the host's side of start.h: it asks the peers over the network, and logs the steps.
+/* host_start.c -- does the I/O for a member's start (start.h): it asks the peers over the network,
+ * and logs the steps.
  *
  * The node asks its peers before it listens, so founders that start together refuse each other's connections at once.
  */
@@ -16,14 +17,14 @@
 
 #define MS_NS UINT64_C(1000000)
 #define REPORT_EVERY_NS UINT64_C(1000000000)
-/* The clock is read once for this many records. */
+/* While the journal is read, the clock is checked once for this many records. */
 #define RECORDS_PER_CHECK 16384u
 /* A founder waits this long for its peers' rosters. */
 #define FOUNDER_TIMEOUT_MS 500u
-/* This is longer, to leave time for the round trips of a handshake. */
+/* With TLS a founder waits longer, to leave time for the round trips of a handshake. */
 #define FOUNDER_TLS_TIMEOUT_MS 1500u
-/* This is the timeout of the first attempt. Later ones wait longer, in case the resolver is
- * slow. */
+/* A joining node waits this long for its peers' rosters at first. Later attempts wait longer, in
+ * case the resolver is slow. */
 #define JOIN_TIMEOUT_MS 1000u
 /* A joining node asks its peers again after JOIN_AGAIN_MS, and gives up after JOIN_NS. */
 #define JOIN_AGAIN_MS 200u
@@ -47,8 +48,8 @@ static void on_peer_answer(void *context, const uint8_t *data, size_t size)
     start_hear(&start->run.settings, &start->answer, &start->run.facts.peers);
 }
 
-/* Adopts another order of the founders from a peer. An answer with this member's own order is
- * preferred, unless only the other peer's cluster has begun. */
+/* Adopts a peer's order of the founders if it differs from this member's. If another peer has
+ * answered with this member's order, that wins unless its roster is older. */
 static void follow_other_order(struct host_start *start, struct start_peers *peers)
 {
     if (start->other_order.count == 0 || start->options.members.join ||
@@ -147,8 +148,8 @@ static int host_begin_replay(void *context)
     return error;
 }
 
-/* The engine keeps all votes until the repair ends. These may be hundreds of MiB, so their values
- * go to the spill heap. */
+/* Gives the engine one record that was saved from a damaged journal. The engine keeps all votes
+ * until the repair ends. These may be hundreds of MiB, so their values go to the spill heap. */
 static int host_salvage(void *context, const struct decree_record *record)
 {
     const struct host_start *start = context;

@@ -22,14 +22,14 @@ struct request_blocks { /* begins as all zero */
         open; /* NULL if there is none, or while a thread takes a piece of it */
 };
 
-/* Returns NULL when out of memory. */
+/* Allocates a piece, and returns it and its block. Returns NULL when out of memory. */
 void *request_blocks_take(struct request_blocks *blocks, size_t size,
                           struct request_block **ret_block);
 
-/* Call this once for each piece. */
+/* Frees one piece of the block. Call this once for each piece. */
 void request_block_give_back(struct request_block *block);
 
-/* The pieces stay valid. */
+/* Closes the open block. Pieces that are still in use stay valid. */
 void request_blocks_release(struct request_blocks *blocks);
 
 #endif

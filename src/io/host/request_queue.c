@@ -2,8 +2,8 @@
 /* request_queue.c -- a stack that any thread pushes to and the loop empties at once.
  *
  * A push is one compare-and-swap; taking the whole stack is one exchange, so no element is ever
- * popped alone and the ABA problem cannot arise. Who pushes onto an empty stack wakes the loop; the
- * others know that somebody did. The loop turns the stack over to get the order of pushing.
+ * popped alone and the ABA problem cannot arise. Only the thread that pushes onto an empty stack
+ * wakes the loop. The loop reverses the stack to get the order of pushing.
  */
 #include "request_queue.h"
 
@@ -13,8 +13,11 @@
 
 #include "value.h"
 
-#define BURST_BYTES 1024u /* in the queue */
-#define PORTIONS 1024u    /* in which the room of a full queue is given back */
+/* Proposals are allocated in blocks once the queue holds this many bytes. */
+#define BURST_BYTES 1024u
+/* The room of popped requests is given back in portions, each this fraction of the queue's
+ * limit. */
+#define PORTIONS 1024u
 
 static size_t charge_of(const struct request *request)
 {
@@ -35,7 +38,7 @@ static void release_request(struct decree_value *value)
         free(request);
 }
 
-/* blocks may be NULL. */
+/* Allocates a request from the blocks, or with malloc() if `blocks` is NULL. */
 static struct request *allocate(struct request_blocks *blocks, enum request_kind kind, size_t size,
                                 uint32_t value_size)
 {
@@ -72,7 +75,9 @@ struct request *request_new(bool is_read, uint32_t size, decree_done *done, void
                          argument);
 }
 
-/* Only a burst gets blocks, so that a thousand quiet groups have none. A proposal that will be refused would leave a hole. */
+/* A proposal is allocated in a block only during a burst, so that a thousand idle groups keep no
+ * blocks. A nearly full queue uses none either, because a refused proposal would leave a hole in
+ * its block. */
 struct request *request_new_proposal(struct request_queue *queue, uint32_t size, decree_done *done,
                                      void *argument)
 {
@@ -144,7 +149,8 @@ void request_queue_release(struct request_queue *queue)
     request_blocks_release(&queue->blocks);
 }
 
-/* One request may always enter an empty queue, however large. */
+/* Adds the bytes to the queue's size, or returns false if they exceed its limit. An empty queue
+ * accepts a request of any size. */
 static bool charge(struct request_queue *queue, size_t bytes)
 {
     size_t before = atomic_fetch_add_explicit(&queue->bytes, bytes, memory_order_relaxed);

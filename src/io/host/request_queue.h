@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* request_queue.h -- proposals, reads and requests of registers on their way from any thread to the loop, in order.
+/* request_queue.h -- passes proposals, reads and register requests from any thread to the loop, in
+ * order.
  *
  *     threads --push--> [shared stack] --collect--> [list in order] --first, pop--> engine
  *     loop    ------------------append------------------^
  *
- * A request is one piece of memory with its bytes at the end; the value in it hands the same bytes to
- * journal, peers and machine. Bounded by bytes, headers counted; the bound is checked where
- * requests come in and freed when they leave for the engine, which has bounds of its own.
+ * A request is one allocation with its bytes at the end. Journal, peers and machine share these
+ * bytes through the request's value. The queue is limited in bytes, including the requests'
+ * headers. A request counts from its push until it leaves for the engine, which has limits of its
+ * own.
  */
 #ifndef DECREE_NODE_REQUEST_QUEUE_H
 #define DECREE_NODE_REQUEST_QUEUE_H
@@ -23,14 +25,15 @@ struct request {
     struct request *next;
     union {
         decree_done *done;
-        decree_register_done *answered; /* of a register */
+        decree_register_done *answered; /* for REQUEST_REGISTER */
     };
     void *argument;
-    /* A reference of it belongs to the request as long as it is queued. */
+    /* The request holds one reference to this value while it is queued. */
     struct decree_value value;
-    struct request_block *block; /* NULL: it is from malloc() */
+    struct request_block *block; /* NULL if the request is from malloc() */
     enum request_kind kind;
-    /* The value's. For a register: its struct, the value's, and the key's. */
+    /* The bytes of the value. A register's request has its struct first, then the value, then the
+     * key. */
     _Alignas(struct decree_register_request) uint8_t bytes[];
 };
 
@@ -42,51 +45,57 @@ static inline const struct decree_register_request *request_of_register(
 
 struct request_queue {
     _Atomic(struct request *) shared; /* newest first */
-    atomic_size_t bytes;              /* charged to what is in stack and list */
+    atomic_size_t bytes;              /* the size of the queued requests, for the limit */
     size_t bytes_max;
     struct request_blocks blocks;
-    uint8_t apart[64];                     /* so that the threads share no line of the cache */
-    struct request *first, **last;         /* the loop's list */
-    size_t popped_bytes, popped_bytes_max; /* still charged */
+    uint8_t apart[64];             /* keeps the threads' fields in separate cache lines */
+    struct request *first, **last; /* the loop's list */
+    /* Popped requests count in `bytes` until their total size, popped_bytes, reaches the
+     * maximum. */
+    size_t popped_bytes, popped_bytes_max;
     uint8_t apart_too[64];
 };
 
-/* A proposal with size bytes to be filled in, or a read with none; NULL when out of memory. */
+/* Makes a read, or a proposal whose `size` bytes the caller fills in. Returns NULL when out of
+ * memory. */
 struct request *request_new(bool is_read, uint32_t size, decree_done *done, void *argument);
 
-/* Any thread. A proposal for this queue, otherwise as above. */
+/* Works like request_new() for a proposal that will go into this queue. Any thread may call it. */
 struct request *request_new_proposal(struct request_queue *queue, uint32_t size, decree_done *done,
                                      void *argument);
 
-/* A copy of a register's request; NULL when out of memory. */
+/* Makes a request from a copy of a register's request. Returns NULL when out of memory. */
 struct request *request_new_register(const struct decree_register_request *request,
                                      decree_register_done *answered, void *argument);
 
-/* Tells who asked that nothing came of it. */
+/* Calls the request's completion with this error. */
 void request_fail(const struct request *request, int error);
 
-/* Drops the queue's reference; the bytes live on as long as others hold the value. */
+/* Drops the queue's reference to the request. Its bytes stay as long as others reference the
+ * value. */
 void request_drop(struct request *request);
 
 void request_queue_init(struct request_queue *queue, size_t bytes_max);
 
-/* The queue is empty. Values may outlive it. */
+/* The queue must be empty. The values of its requests may outlive it. */
 void request_queue_release(struct request_queue *queue);
 
-/* Any thread. Takes the request, or FULL. ret_wake: the loop must be woken, as nobody else has done
- * it. */
+/* Takes ownership of the request, or returns FULL. Any thread may call this. If *ret_wake is set,
+ * the caller must wake the loop. */
 int request_queue_push(struct request_queue *queue, struct request *request, bool *ret_wake);
 
-/* The loop's thread, like all below. Takes the request to the end of the list, or FULL. */
+/* Takes ownership of the request and appends it to the list, or returns FULL. This and the
+ * following functions are for the loop's thread. */
 int request_queue_append(struct request_queue *queue, struct request *request);
 
-/* Moves what was pushed to the list, in the order of pushing. */
+/* Moves the pushed requests to the list, in the order in which they were pushed. */
 void request_queue_collect(struct request_queue *queue);
 
-/* The oldest of the list, or NULL. */
+/* Returns the oldest request of the list, or NULL. */
 struct request *request_queue_first(const struct request_queue *queue);
 
-/* Takes the first off the list; the caller owns it. Room is given back in portions, and whenever the list is empty. */
+/* Removes the oldest request from the list, and the caller then owns it. Its bytes stop counting
+ * towards the limit a little later, or at once if the list is now empty. */
 struct request *request_queue_pop(struct request_queue *queue);
 
 #endif

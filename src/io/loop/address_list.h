@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* address_list.h -- addresses of IPv4 and IPv6: from text, from the resolver, and back to text for log
- * lines. */
+/* address_list.h -- parses and looks up IPv4 and IPv6 addresses, and formats them for log lines. */
 #ifndef DECREE_LOOP_ADDRESS_LIST_H
 #define DECREE_LOOP_ADDRESS_LIST_H
 

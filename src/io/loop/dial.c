@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* dial.c -- one attempt for each address, each with a socket of its own.
+/* dial.c -- makes one attempt to connect for each address, each with a socket of its own.
  *
  * libuv only watches the sockets, which belong to the dial until it hands the winner's to the caller. The
  * handles hold the dial, and done() is called when the last of them is closed.
@@ -37,7 +37,7 @@ struct dial {
     uint32_t holds;   /* handles that are not closed yet */
     bool is_over;
     int error;
-    uv_os_sock_t socket; /* the winner's; -1: none */
+    uv_os_sock_t socket; /* the connected socket, or -1 */
     dial_done *done;
     void *context;
 };
@@ -183,7 +183,8 @@ static int connect_error(uv_os_sock_t socket)
     return uv_translate_sys_error(error);
 }
 
-/* The socket is writable, or has an error, which status does not name. */
+/* Is called when an attempt has connected or failed. `status` does not name the error, so the
+ * socket is asked for it. */
 static void on_connected(uv_poll_t *handle, int status, int events)
 {
     struct attempt *attempt = handle->data;
@@ -259,7 +260,8 @@ struct dial *dial_start_unix(uv_loop_t *loop, const char *path, dial_done *done,
     return dial;
 }
 
-/* The winner's socket may be waiting for the other handles to close; nobody takes it now. */
+/* A dial that has connected may still be waiting for its handles to close. Then its socket is
+ * closed here. */
 void dial_cancel(struct dial *dial)
 {
     if (!dial->is_over)

@@ -18,7 +18,7 @@ struct guarded_file { /* inode 0: none */
 
 static atomic_bool is_started;
 static pthread_mutex_t guard_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct guarded_file *guarded; /* by descriptor */
+static struct guarded_file *guarded; /* indexed by descriptor */
 static size_t guarded_count;
 
 static void guard_take_lock(void)
@@ -40,8 +40,8 @@ static bool guard_has(int descriptor)
            status.st_ino == file->inode;
 }
 
-/* The descriptors stay in use, so that the structs inherited from the parent never refer to the
- * child's own files. */
+/* Runs in a forked child, and points each guarded descriptor at /dev/null. The descriptors stay in
+ * use, so that structs inherited from the parent never refer to the child's own files. */
 static void guard_in_child(void)
 {
     int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);

@@ -21,7 +21,7 @@ int listen_address_find(uv_loop_t *loop, const char *host, uint16_t port,
  * ADDRESS_TEXT_BYTES. Returns 0 or libuv's error, such as EADDRNOTAVAIL. */
 int listen_address_find_own(const char *host, uint16_t port, char *ret_numeric);
 
-/* Does the same for the addresses that a lookup has found. */
+/* Works like listen_address_find_own(), for addresses that are looked up already. */
 int listen_address_choose(const struct address_list *addresses, char *ret_numeric);
 
 /* Binds and listens. As in Go, 0.0.0.0 and :: both stand for all addresses of IPv4 and IPv6, or of

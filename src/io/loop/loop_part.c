@@ -27,7 +27,7 @@ static void on_awake(uv_idle_t *awake)
     (void)awake;
 }
 
-/* These calls of libuv cannot fail on a handle of their own. */
+/* The results of libuv are ignored, because these calls cannot fail on a new handle. */
 void loop_part_start(struct loop_part *part, uv_loop_t *loop, const struct loop_part_calls *calls,
                      void *context)
 {
@@ -50,7 +50,8 @@ static void note_part(uv_handle_t *handle, void *argument)
     *newest = part;
 }
 
-/* A part that a turn closes keeps its memory until the loop runs again. */
+/* A turn may close a part in the list. That is safe, because its memory stays until the loop runs
+ * again. */
 void loop_part_turn_all(uv_loop_t *loop)
 {
     struct loop_part *newest = NULL;

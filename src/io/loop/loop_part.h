@@ -37,7 +37,7 @@ struct loop_part { /* the owner keeps this memory until closed() is called */
     void *context;
     uint32_t holds; /* handles that are not closed yet, and the owner's holds */
     bool is_closing;
-    /* This replaces `awake` in a part that is all zero, which is on no loop. */
+    /* A part that is all zero is on no loop. loop_part_stay_awake() then only sets this flag. */
     bool wants_turn;
     void (*closed)(void *context);
     void *closed_context;

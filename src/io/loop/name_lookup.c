@@ -63,7 +63,8 @@ static void name_lookup_on_ended(uv_async_t *ended)
     lookup->done(lookup->context, lookup->error, &lookup->found);
 }
 
-/* The thread blocks all signals. Without a thread, the caller waits for the lookup. */
+/* Starts the lookup on a thread that blocks all signals. If no thread can be started, it looks the
+ * name up on the caller's thread. */
 static void name_lookup_begin(struct name_lookup *lookup)
 {
     sigset_t all, before;
@@ -89,7 +90,7 @@ struct name_lookup *name_lookup_start(uv_loop_t *loop, const char *host, uint16_
         return NULL;
     }
     error = uv_async_init(loop, &lookup->ended, name_lookup_on_ended);
-    assert(error == 0); /* it shares the descriptor that each loop has */
+    assert(error == 0); /* it needs no new descriptor */
     lookup->ended.data = lookup;
     atomic_init(&lookup->holders, 2);
     lookup->done = done;

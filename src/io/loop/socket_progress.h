@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* socket_progress.h -- whether what was written to a connection arrives, however little at a time. How long
- * a message takes does not tell a slow link from one that is cut.
+/* socket_progress.h -- shows whether the bytes written to a connection are arriving, however
+ * slowly.
  *
- * On the loop's thread. Of a connection that is being closed, both are 0. */
+ * The duration of a whole message cannot tell a slow link from a broken one. All functions are for
+ * the loop's thread. Both counts are 0 for a connection that is being closed.
+ */
 #ifndef DECREE_LOOP_SOCKET_PROGRESS_H
 #define DECREE_LOOP_SOCKET_PROGRESS_H
 
@@ -10,11 +12,11 @@
 
 #include <uv.h>
 
-/* Bytes that the other machine has acknowledged, since the connection began; 0 also when the system does not
- * tell. */
+/* Returns the bytes that the other machine has acknowledged since the connection began, or 0 if the
+ * system does not report them. */
 uint64_t socket_acked(const uv_tcp_t *socket);
 
-/* Bytes that the kernel has taken and the other machine has not acknowledged. */
+/* Returns the bytes that the kernel has taken and the other machine has not acknowledged. */
 uint64_t socket_waiting(const uv_tcp_t *socket);
 
 /* Probes an idle connection at this interval, and ends it after nine probes without an answer, as etcd does.

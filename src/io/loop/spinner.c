@@ -23,7 +23,8 @@ static uint64_t spinner_yield(struct spinner *spinner, uint64_t before_ns)
     return now_ns;
 }
 
-/* The loop's own descriptor is readable when one of its events is. */
+/* Polls until the loop has an event, or the limit has passed. The loop's own descriptor becomes
+ * readable with any event. */
 static void spinner_poll(struct spinner *spinner, uv_loop_t *loop, uint64_t limit_ns)
 {
     struct pollfd events = {.fd = uv_backend_fd(loop), .events = POLLIN};
@@ -53,7 +54,8 @@ static void spinner_before_wait(uv_prepare_t *handle)
         spinner_poll(spinner, handle->loop, limit_ns);
 }
 
-/* The callbacks of the events have run by now, so a loop with much work counts as one that has waited long. */
+/* Reports the length of the wait to the policy. It includes the events' callbacks, so a loop with
+ * much work counts as one that has waited long. */
 static void spinner_after_wait(uv_check_t *handle)
 {
     struct spinner *spinner = handle->data;

@@ -26,8 +26,8 @@ struct spinner { /* the owner keeps this memory until the loop has ended */
     void *look_context;
 };
 
-/* Call it before anything else is on the loop: libuv runs the oldest prepare handle last. The spinner does
- * not keep the loop alive. */
+/* Starts the spinner. Call it before anything else is on the loop, because libuv runs the oldest
+ * prepare handle last. The spinner does not keep the loop alive. */
 void spinner_start(struct spinner *spinner, uv_loop_t *loop);
 
 /* Sets the longest spin; at first it is 0, and the loop never polls. Any thread may call this. */

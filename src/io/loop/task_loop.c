@@ -17,7 +17,8 @@ static uint64_t task_loop_now_ns(void *context)
     return uv_hrtime();
 }
 
-/* A timer that is too early only causes an empty turn, so it is left as it is. */
+/* Keeps the loop awake or sets the timer, for the next task. A timer that is set too early stays,
+ * because it only causes an empty turn. */
 static void task_loop_schedule(void *context)
 {
     struct task_loop *task_loop = context;
@@ -37,7 +38,8 @@ static void task_loop_schedule(void *context)
     loop_part_set_timer(&task_loop->part, at_ms > now_ms ? at_ms - now_ms : 0, 0);
 }
 
-/* The scheduler may ignore a yield, but not a sleep. The timers of libuv are too coarse for it. */
+/* Runs a turn, after a short sleep if a task has asked for a pause. A yield would not do, because
+ * the scheduler may ignore it, and libuv's timers are too coarse. */
 static void task_loop_on_turn(void *context)
 {
     struct task_loop *task_loop = context;
@@ -48,7 +50,7 @@ static void task_loop_on_turn(void *context)
     task_loop_schedule(task_loop);
 }
 
-/* A turn follows before the loop waits again. */
+/* The due tasks run in the turn that follows before the loop waits again. */
 static void task_loop_on_timer(void *context)
 {
     ((struct task_loop *)context)->timer_ms = TASKS_NEVER;

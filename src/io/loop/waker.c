@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* waker.c -- an event that the loop polls; a flag keeps all but the first of many wakes off the
- * kernel.
+/* waker.c -- the loop polls an event. The flag `asked` saves the system call for all but the first
+ * of many wakes.
  *
- * The flag falls before the loop's turn looks for work, so what is handed over after that raises it
- * again and writes again: no wake is lost, at worst one comes for nothing.
+ * The flag is cleared before the loop's turn looks for work, so work that comes later sets it and
+ * raises the event again. No wake is lost, and at worst one is needless.
  */
 #include "waker.h"
 
@@ -17,8 +17,8 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     os_event_clear(&waker->event);
-    (void)atomic_exchange_explicit(&waker->asked, false,
-                                   memory_order_acq_rel); /* sees what the asker did before */
+    /* The exchange makes the earlier writes of the waking thread visible here. */
+    (void)atomic_exchange_explicit(&waker->asked, false, memory_order_acq_rel);
 }
 
 int waker_init(struct waker *waker, uv_loop_t *loop)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* peer_certificates_none.c -- peer_certificates.h for builds without TLS: options that ask for it are refused. */
+/* peer_certificates_none.c -- implements peer_certificates.h for builds without TLS: options that
+ * ask for it are refused. */
 #include <assert.h>
 
 #include "peer_certificates.h"

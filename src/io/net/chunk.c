@@ -54,7 +54,8 @@ void inbox_release(struct inbox *inbox)
     *inbox = (struct inbox){0};
 }
 
-/* The capacity for the frame at start: at least one chunk, and at most twice what the sender has shown. */
+/* Returns the capacity for the frame at `start`. It is at least CHUNK_BYTES, and at most twice the
+ * bytes that have arrived of this frame or of the largest earlier one. */
 static size_t capacity_wanted(const struct inbox *inbox)
 {
     size_t pending = inbox->used - inbox->start;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* codec.c -- frames, their headers and hellos; encode.c and decode.c have the messages. */
+/* codec.c -- reads and writes frame headers and hellos. encode.c and decode.c handle the
+ * messages. */
 #include "codec.h"
 
 #include <assert.h>

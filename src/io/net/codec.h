@@ -78,8 +78,8 @@
 #define FRAME_VERSION 1u
 #define FRAME_HEADER_BYTES 16u
 #define FRAME_HELLO 0u
-#define FRAME_SYNOD 32u    /* plus the type in its protocol */
-#define FRAME_REGISTER 64u /* likewise */
+#define FRAME_SYNOD 32u    /* add the synod's message type */
+#define FRAME_REGISTER 64u /* add the register's message type */
 #define HELLO_PAYLOAD_BYTES 24u
 #define HELLO_FRAME_BYTES (FRAME_HEADER_BYTES + HELLO_PAYLOAD_BYTES)
 #define FRAME_BYTES_MAX_DEFAULT (64u << 20)
@@ -103,10 +103,10 @@ struct hello {
 
 /* An encoded message: bytes of its own, and references on the larger values, which are not copied. */
 struct frame {
-    struct frame *next; /* for queues */
+    struct frame *next; /* links the frames of a queue */
     uint32_t size;      /* bytes on the wire */
     uint32_t piece_count, value_count;
-    struct decree_value **values; /* referenced */
+    struct decree_value **values; /* the frame holds a reference to each */
     struct iovec pieces[];        /* together, the bytes on the wire */
 };
 
@@ -115,13 +115,14 @@ struct encoder {
     uint8_t *fields; /* the bytes before the values */
     size_t fields_size_max;
     uint32_t frame_bytes_max;
-    bool omits_checksum; /* the frames travel inside of another one */
+    /* The checksum is left out if the frames travel inside another frame. */
+    bool omits_checksum;
 };
 
 struct decoder {
     struct decree_pvalue *pvalues;
-    uint32_t *sizes;      /* of their values */
-    uint32_t pvalues_max; /* allocated of both */
+    uint32_t *sizes;      /* the sizes of the pvalues' values */
+    uint32_t pvalues_max; /* the capacity of both arrays */
 };
 
 void encoder_init(struct encoder *encoder, uint32_t frame_bytes_max);
@@ -132,8 +133,8 @@ void encoder_release(struct encoder *encoder);
 int encoder_encode(struct encoder *encoder, const struct peer_message *message,
                    struct frame **ret_frame);
 
-/* A frame for an encoding other than this one: size bytes at ret_bytes, which the caller writes. NULL when out of
- * memory. */
+/* Allocates a frame for another encoding, such as JSON. The caller writes its `size` bytes at
+ * *ret_bytes. Returns NULL when out of memory. */
 struct frame *frame_new_raw(uint32_t size, uint8_t **ret_bytes);
 
 /* NULL is fine. */
@@ -147,15 +148,17 @@ void frame_copy(const struct frame *frame, uint8_t *data);
 int frame_header_read(struct frame_header *ret_header, const uint8_t *data,
                       uint32_t frame_bytes_max);
 
-/* Whether the payload has the header's checksum. */
+/* Returns true if the payload matches the header's checksum. */
 bool frame_is_sound(const struct frame_header *header, const uint8_t *payload);
 
 void decoder_init(struct decoder *decoder);
 void decoder_release(struct decoder *decoder);
 
-/* Decodes a sound payload in chunk; from and to become the message's. The pvalues belong to the decoder until its next
- * call, and a key stays in the payload. Each value has one reference, which decoder_drop() drops; its bytes stay in the
- * chunk, or are copied if they are small for it, or if chunk is NULL. Errors: CORRUPT, NOMEM. */
+/* Decodes a payload that lies in `chunk` and has passed frame_is_sound(). `from` and `to` become
+ * the message's sender and receiver. The pvalues belong to the decoder until its next call, and a
+ * key stays in the payload. Each value has one reference, which decoder_drop() drops; its bytes
+ * stay in the chunk, or are copied if they are small for it, or if chunk is NULL. Errors: CORRUPT,
+ * NOMEM. */
 int decoder_decode(struct decoder *decoder, const struct frame_header *header,
                    const uint8_t *payload, struct chunk *chunk, decree_node_id from,
                    decree_node_id to, struct peer_letter *ret_decoded);
@@ -164,7 +167,7 @@ void decoder_drop(struct decoder *decoder, const struct peer_letter *decoded);
 /* Writes a hello with its header: HELLO_FRAME_BYTES bytes. */
 void hello_write(const struct hello *hello, uint8_t *data);
 
-/* Reads the payload of a sound hello. Errors: CORRUPT. */
+/* Reads the payload of a hello that has passed frame_is_sound(). Errors: CORRUPT. */
 int hello_read(struct hello *ret_hello, const struct frame_header *header, const uint8_t *payload);
 
 #endif

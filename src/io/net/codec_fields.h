@@ -24,7 +24,7 @@ enum synod_bit { SYNOD_BALLOT = 1, SYNOD_VOTED = 2, SYNOD_VALUE = 4, SYNOD_BITS 
 enum register_bit {
     REGISTER_VERSION = 1,
     REGISTER_NUMBER = 2,
-    REGISTER_FIRST = 4, /* and next */
+    REGISTER_FIRST = 4, /* stands for both `first` and `next` */
     REGISTER_BALLOT = 8,
     REGISTER_VOTED = 16,
     REGISTER_MARK = 32,
@@ -60,7 +60,8 @@ static inline void run_expected_init(struct run_expected *expected, struct decre
     *expected = (struct run_expected){.ballot = ballot, .slot = slot};
 }
 
-/* Slots and sequences rise by one, but 0 means unset and stays 0. */
+/* Returns the step from one pvalue of a run to the next. Slots and sequences rise by one, but 0
+ * means unset and stays 0. */
 static inline uint64_t run_step(uint64_t slot)
 {
     return slot == 0 ? 0 : 1;
@@ -78,13 +79,13 @@ static inline uint64_t unzigzag(uint64_t number)
 
 /* ---- fields.c ---- */
 
-/* A failed reader reads nothing more. */
+/* These are the largest encoded sizes of the fields. */
 #define VARINTS_BYTES_MAX(count) ((count)*VARINT_BYTES_MAX)
 #define SYNOD_FIELDS_BYTES_MAX (1u + VARINTS_BYTES_MAX(4u))
 #define REGISTER_FIELDS_BYTES_MAX (1u + VARINTS_BYTES_MAX(12u) + DECREE_REGISTER_KEY_BYTES_MAX)
 
 bool field_ballot_is_set(struct decree_ballot ballot);
-void write_field(struct writer *writer, uint64_t number); /* unless it is 0 */
+void write_field(struct writer *writer, uint64_t number); /* writes nothing if the number is 0 */
 void write_ballot(struct writer *writer, struct decree_ballot ballot);
 uint32_t read_varint_u32(struct reader *reader);
 struct decree_ballot read_ballot(struct reader *reader);
@@ -92,11 +93,12 @@ struct decree_ballot read_ballot(struct reader *reader);
 void write_synod_fields(struct writer *writer, const struct decree_synod_message *message);
 void write_register_fields(struct writer *writer, const struct decree_register_message *message);
 
-/* Returns true if a value follows. */
+/* These read the fields of a message, and return true if a value follows. */
 bool read_synod_fields(struct reader *reader, struct decree_synod_message *message);
 bool read_register_fields(struct reader *reader, struct decree_register_message *message);
 
-/* Parts of a frame's header; data is where the frame begins. */
+/* These write a frame's header, derive the checksum's seed from it, and write the checksum. `data`
+ * points to the start of the frame. */
 void frame_header_write(uint8_t *data, uint8_t type, uint32_t payload_size);
 uint64_t frame_seed(const uint8_t *data);
 void frame_checksum_write(uint8_t *data, uint64_t sum);

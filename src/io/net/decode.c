@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* decode.c -- from a frame to a message. Frames come from the network and are not trusted.
+/* decode.c -- decodes a frame into a message. Frames come from the network and are not trusted.
  *
  * Runs are read first. The values are made only if all runs are complete and their sizes add up to the rest of the
  * payload; one block of memory holds all values of a message. If the values fill a large part of the chunk that they
@@ -15,9 +15,9 @@
 #include "value_block.h"
 
 #define PVALUES_FIRST 16u
-#define SIZE_NONE UINT32_MAX /* no value */
-#define BORROW_SHARE \
-    4u /* values stay in a chunk if they fill at least one part of it, of so many */
+#define SIZE_NONE UINT32_MAX /* the pvalue has no value */
+/* Values stay in their chunk if they fill at least 1/BORROW_SHARE of it. */
+#define BORROW_SHARE 4u
 
 void decoder_init(struct decoder *decoder)
 {
@@ -172,8 +172,8 @@ static uint32_t count_values(const struct decoder *decoder, uint32_t count, uint
     return values;
 }
 
-/* A block for value_count values with the size bytes at data, which lie in chunk. NULL when out of
- * memory. */
+/* Allocates a block for value_count values, whose `size` bytes are at `data` in the chunk. Returns
+ * NULL when out of memory. */
 static struct value_block *make_block(uint32_t value_count, struct chunk *chunk,
                                       const uint8_t *data, size_t size)
 {
@@ -186,7 +186,7 @@ static struct value_block *make_block(uint32_t value_count, struct chunk *chunk,
     return value_block_new(value_count, size, borrow ? chunk : NULL);
 }
 
-/* Makes the values from size bytes at data, which is the sum of the sizes. */
+/* Makes the values of the pvalues from the bytes at `data`. `size` is the sum of their sizes. */
 static int make_values(struct decoder *decoder, uint32_t pvalue_count, uint32_t value_count,
                        struct chunk *chunk, const uint8_t *data, size_t size)
 {
@@ -229,7 +229,7 @@ static int decode_paxos(struct decoder *decoder, struct reader *reader, struct c
     return 0;
 }
 
-/* The rest of the payload is the value, if the message has one. */
+/* Makes a value from the rest of the payload, if the message has one. */
 static int decode_value(struct reader *reader, bool with_value, struct chunk *chunk,
                         struct decree_value **ret_value)
 {

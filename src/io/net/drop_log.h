@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* drop_log.h -- tells the operator which frames a transport has dropped, and why.
+/* drop_log.h -- logs which frames a transport has dropped, and why.
  *
  * The first drop for a reason gets a line at once. Further ones are counted, and get one line in ten seconds.
  * A transport that notes drops on several threads has a lock for the log, and writes the lines outside of it.
@@ -26,7 +26,7 @@ struct drop_count {
     decree_node_id peer; /* the peer of the last frame; 0: unknown */
 };
 
-struct drop_lines { /* by reason */
+struct drop_lines { /* the arrays are indexed by reason */
     bool any;
     struct drop_count counts[DROP_REASONS];
 };
@@ -36,14 +36,15 @@ struct drop_log { /* begins as zero */
     uint64_t next_ns[DROP_REASONS]; /* the earliest time of the next line */
 };
 
-/* Returns true if these are the first frames since the last line for the reason. frames may be 0. */
+/* Counts dropped frames, and returns true if they are the first for this reason since its last log
+ * line. `frames` may be 0. */
 bool drop_log_note(struct drop_log *log, enum drop_reason reason, decree_node_id peer,
                    uint64_t frames);
 
 /* Moves the lines that are due to ret_lines. Returns false if there are none. */
 bool drop_log_take(struct drop_log *log, struct drop_lines *ret_lines);
 
-/* logger may be NULL. */
+/* Writes the lines to the log. `logger` may be NULL. */
 void drop_lines_write(const struct drop_lines *lines, const struct logger *logger);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* encode.c -- from a message to a frame.
+/* encode.c -- encodes a message as a frame.
  *
  * Fields and runs are written to the encoder's buffer first, because the size of the frame depends on their length.
  * Then one allocation holds the frame, its list of pieces, header, fields and small values. Larger values are pieces
@@ -18,7 +18,9 @@
 /* The sizes of the parts of a frame. */
 struct layout {
     size_t fields_size;
-    size_t copied_size, kept_size; /* bytes of values */
+    /* The total sizes of the values that are copied into the frame, and of those that it only
+     * references. */
+    size_t copied_size, kept_size;
     uint32_t kept_count;
 };
 
@@ -170,7 +172,8 @@ static void write_runs(struct writer *writer, const struct decree_message *messa
     }
 }
 
-/* One allocation: the frame, room for its pieces, its values, and its bytes, at ret_bytes. */
+/* Allocates a frame with room for its pieces, values and bytes, all in one block. *ret_bytes points
+ * to the bytes. */
 static struct frame *frame_new(const struct layout *layout, uint8_t **ret_bytes)
 {
     size_t pieces_max = 1 + 2 * (size_t)layout->kept_count;
@@ -192,7 +195,7 @@ static struct frame *frame_new(const struct layout *layout, uint8_t **ret_bytes)
 
 static void add_piece(struct frame *frame, const uint8_t *data, size_t size)
 {
-    /* The pieces are only read from. */
+    /* The cast drops const, which is safe because pieces are only read. */
     if (size > 0)
         frame->pieces[frame->piece_count++] = (struct iovec){(void *)(uintptr_t)data, size};
 }
@@ -202,7 +205,7 @@ static uint32_t value_count(const struct peer_message *message)
     return message->protocol == PEER_PAXOS ? message->u.paxos->pvalue_count : 1;
 }
 
-/* May be NULL. */
+/* Returns the message's value with this index, which may be NULL. */
 static struct decree_value *value_at(const struct peer_message *message, uint32_t index)
 {
     switch (message->protocol) {
@@ -276,7 +279,7 @@ static int write_paxos(struct encoder *encoder, const struct decree_message *mes
     return 0;
 }
 
-/* A message of a synod or of a register, with one value at most. */
+/* Writes the fields of a synod's or a register's message, which has at most one value. */
 static int write_small(struct encoder *encoder, const struct peer_message *message,
                        struct layout *layout)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* encoded_queue.c -- a linked list with a count of bytes. */
+/* encoded_queue.c -- see encoded_queue.h. */
 #include "encoded_queue.h"
 
 #include <assert.h>

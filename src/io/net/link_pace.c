@@ -7,7 +7,8 @@
 /* A link first expects a line of this speed, about 1 MB a second. */
 #define FAST_BYTES_PER_MS 1024u
 
-/* The time of a smaller call says more about the peer and the distance than about the line. */
+/* Only calls of at least this size count as large. The time of a smaller one says more about the
+ * peer and the distance than about the line. */
 #define LARGE_BYTES (32u << 10)
 
 /* After one timeout a link expects 64 KB a second, and after two 4 KB. */

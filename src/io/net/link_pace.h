@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* link_pace.h -- how long a link of the transports http and grpc waits for the answer to a large call. It is pure.
+/* link_pace.h -- decides how long a link of the transports http and grpc waits for the answer to a
+ * large call. It is pure.
  *
  * A proxy takes megabytes at once, and may pass them on slowly. The peer answers only when it has the whole call, so until then a
  * slow line looks like a dead one. A link therefore learns how slow its line may be:
@@ -31,7 +32,8 @@ void link_pace_restart(struct link_pace *pace, uint64_t now_ms);
 void link_pace_note_call(struct link_pace *pace, uint64_t bytes);
 void link_pace_note_answer(struct link_pace *pace, uint64_t bytes, uint64_t now_ms);
 
-/* In these two, pending_bytes is the size of all calls that have no answer yet. */
+/* Here and in link_pace_delay_ms(), pending_bytes is the size of all calls that have no answer
+ * yet. */
 void link_pace_note_timeout(struct link_pace *pace, uint64_t pending_bytes);
 
 /* Returns the time that the next answer may take beyond the usual timeout. It is 0 on a fast line. */

@@ -4,10 +4,12 @@
 
 #include "arithmetic.h"
 
-/* A busy connection gets a receipt within each half of a check, and an idle one after each probe. */
+/* A silence of at most this many checks counts as short. A busy connection gets a receipt twice
+ * between two checks, and an idle one after each probe. */
 #define SHORT_CHECKS_MAX 2u
 
-/* A peer that wakes up has the time between these checks to read its other connection too. */
+/* The ordinary link is replaced only after the peer has answered on the urgent link at this many
+ * checks in a row. That gives a peer that wakes up time to read both connections. */
 #define WITNESSED_CHECKS 3u
 
 /* A slow line carries this many bytes between two checks. With the default timeout, that is 64 KiB a second. */

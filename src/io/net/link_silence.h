@@ -20,11 +20,11 @@
 
 /* The owner sets it to all zero whenever something comes back on the connection. */
 struct link_silence {
-    /* The number of checks since then. */
+    /* The number of checks since something last came back. */
     uint32_t checks;
     /* The number of the latest checks in a row at which the peer was answering on the urgent link. */
     uint32_t witnessed;
-    /* The bytes that were sent since then. */
+    /* The bytes that were sent since something last came back. */
     uint64_t sent_bytes;
 };
 

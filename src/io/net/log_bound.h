@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_bound.h -- a bound on the number of log lines about faults of others, however many there are. */
+/* log_bound.h -- limits the rate of log lines about the faults of other programs. */
 #ifndef DECREE_NET_LOG_BOUND_H
 #define DECREE_NET_LOG_BOUND_H
 
@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #define LOG_BOUND_WINDOW_MS 1000u
-#define LOG_BOUND_LINES_MAX 5u /* in a window */
+#define LOG_BOUND_LINES_MAX 5u /* the limit for one window */
 
 struct log_bound { /* begins as zero */
     uint64_t window_ms;

@@ -43,7 +43,8 @@ static void set_link_host(struct peer_link *link, const char *host)
 
 /* ---- addresses ---- */
 
-/* `url` has the form "http://host:port" or "https://[host]:port", and ends at a comma. */
+/* Parses one URL of the form "http://host:port" or "https://[host]:port". It ends at a comma, or
+ * with the text. */
 static bool peer_url_read(const char *url, char *ret_host, struct peer_address *address)
 {
     const char *end = url + strcspn(url, ","), *host = strstr(url, "://"), *colon = end;
@@ -130,7 +131,8 @@ static void back_off(struct peer_link *link)
     set_link_timer(link, half_ms + prng_below(&link->links->prng, half_ms + 1));
 }
 
-/* Connecting has failed. Calls the sink last, because the sink may close the transport. */
+/* Handles a failed attempt to connect: drops the queued messages, and backs off. It calls the sink
+ * last, because the sink may close the transport. */
 static void give_up_connecting(struct peer_link *link, bool is_refused)
 {
     struct peer_links *links = link->links;
@@ -177,8 +179,8 @@ void peer_link_hurry(struct peer_link *link)
         set_link_timer(link, 0);
 }
 
-/* The next connection goes to the same address. This needs no lookup, and a refusal there means that the peer is gone,
- * whatever other addresses its name has. */
+/* Remembers the connection's numeric address for the next one. That needs no lookup, and a refusal
+ * there means that the peer is gone, whatever other addresses its name has. */
 static void remember_address(struct peer_link *link)
 {
     struct sockaddr_storage address;
@@ -205,7 +207,9 @@ void peer_link_ready(struct peer_link *link)
     set_link_timer(link, next_check_ms(links->config.delivery_timeout_ms));
     remember_address(link);
     if (!links->wire->has_answers && !link->has_receipts)
-        link->is_doubted = false; /* the hello is all the proof that this peer gives */
+        /* This peer sends neither answers nor receipts, so its hello has to do as proof of the
+         * connection. */
+        link->is_doubted = false;
     if (link->is_doubted)
         links->wire->probe(link);
     peer_link_send(link);
@@ -223,8 +227,8 @@ void peer_link_fail(struct peer_link *link, const char *reason)
     link->links->wire->disconnect(link, reason);
 }
 
-/* Only the urgent link logs its end, on behalf of both. A renewal counts as the end of a link only
- * if it fails. */
+/* Logs the end of a connection. Only the urgent link reports link_down, on behalf of both. A
+ * connection that is merely being renewed is reported only if that fails. */
 static void log_end(const struct peer_link *link, bool was_up, const char *reason)
 {
     const struct logger *logger = link->links->config.logger;
@@ -317,7 +321,8 @@ static uint64_t reading_ms(struct peer_link *link)
                : 0;
 }
 
-/* A connection on which the peer has never answered gets no time for a slow line, because it may lead nowhere. */
+/* Returns how long the link may go without progress. A connection on which the peer has never
+ * answered gets no extra time for a slow line, because it may lead nowhere. */
 static uint64_t patience_ms(struct peer_link *link)
 {
     const struct peer_links *links = link->links;
@@ -328,7 +333,8 @@ static uint64_t patience_ms(struct peer_link *link)
     return links->config.delivery_timeout_ms + reading_ms(link) + slow_ms;
 }
 
-/* A lookup may take longer than connecting: the resolver has a timeout of its own. */
+/* Returns true while the link looks up its peer's name. The timeout for connecting does not apply
+ * to that, because the resolver has its own. */
 static bool is_looking_up(const struct peer_link *link)
 {
     const struct peer_wire *wire = link->links->wire;
@@ -383,7 +389,8 @@ static enum link_verdict judge_connection(struct peer_link *link)
     return link->links->wire->has_answers ? LINK_STAYS : judge_silence(link);
 }
 
-/* No other line shows the loss of an ordinary link while the urgent one works. */
+/* Logs that the ordinary link's connection is replaced while the urgent link works. No other log
+ * line would show that. */
 static void log_replacement(struct peer_link *link)
 {
     const struct peer_link *urgent = peer_link_other(link);
@@ -425,7 +432,8 @@ static void check_connection(struct peer_link *link)
     }
 }
 
-/* A server that refuses calls keeps the connection, though the peer's name may have another address by now. */
+/* Returns true if the link should reconnect, because its calls are refused and the peer may have
+ * another address by now. The refusing server would not close the connection by itself. */
 static bool is_due_for_lookup(const struct peer_link *link)
 {
     const struct peer_links *links = link->links;
@@ -518,7 +526,7 @@ bool peer_link_note_silence(struct peer_link *link)
     return link->silences == SILENCES_MAX && other != NULL && other->silences < SILENCES_MAX;
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 void peer_link_fill_endpoint(struct endpoint *ret_endpoint, const char *host, uint16_t port)
 {

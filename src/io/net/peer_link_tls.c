@@ -17,7 +17,8 @@
 #define NO_CERTIFICATE \
     "this member has no peer certificate; restart this member with a certificate, its key and the members' CA"
 
-/* Each reason is logged once, by one of the two links, until the peer answers. */
+/* Logs why TLS has failed. Only the urgent link does that, and only once for each reason until the
+ * peer answers. */
 static void link_log_tls_failure(struct peer_link *link, const char *reason)
 {
     uint64_t sum = checksum(reason, strlen(reason), 0);
@@ -50,7 +51,8 @@ void peer_link_note_tls_failure(struct peer_link *link, const char *reason)
                        !link->is_https;
     link->is_unwelcome = true;
     if (!link->falls_back)
-        link->silences = 0; /* the reason is known, so no other line guesses at it */
+        /* The reason is known, so the log needs no warning about unanswered attempts. */
+        link->silences = 0;
     if (link->links->config.tls.context == NULL)
         reason = "it takes only TLS, but " NO_CERTIFICATE;
     link_log_tls_failure(link, reason);

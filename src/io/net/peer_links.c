@@ -13,7 +13,8 @@
 #define CONNECT_TIMEOUT_DEFAULT_MS 1500u
 #define DELIVERY_TIMEOUT_DEFAULT_MS 3000u
 #define STRANGERS_DEFAULT 64u
-/* This limit is higher, because a member counts as a stranger during its handshake. */
+/* With TLS, more connections without a hello are allowed, because a member counts as one of them
+ * during its handshake. */
 #define STRANGERS_WITH_TLS_DEFAULT 512u
 #define HELLO_TIMEOUT_DEFAULT_MS 3000u
 
@@ -78,7 +79,8 @@ void peer_links_deliver(struct peer_links *links, const struct peer_message *mes
 
     if (peer_links_is_probe(message))
         return;
-    if (greeter != NULL) { /* it may have just started and be waiting for the answer */
+    /* The peer that greets may have just started, and be waiting for the answer. */
+    if (greeter != NULL) {
         peer_link_hurry(greeter->ordinary);
         peer_link_hurry(greeter->urgent);
     }
@@ -294,7 +296,7 @@ void peer_links_counters(const struct transport *transport,
     *ret_counters = ((const struct peer_links *)transport)->counters;
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static void on_part_closed(void *context)
 {

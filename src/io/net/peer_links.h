@@ -50,7 +50,7 @@
 #include "transport.h"
 #include "value_source.h"
 
-/* Members, and nodes that are joining or have left. */
+/* The limit for peers leaves room for the members, and for nodes that are joining or have left. */
 #define PEER_LINKS_MAX (2 * DECREE_MEMBERS_MAX)
 #define PEER_LISTENERS_MAX 8u
 #define PEER_MORE_URLS_BYTES 512u
@@ -103,7 +103,8 @@ struct peer_links_config { /* 0 takes the default; strings are copied */
 };
 
 struct peer_links_counters {
-    /* Over tcp, these are written to the kernel. Over http and grpc, the peer has accepted them. */
+    /* Over tcp, a message counts as sent when the kernel has it. Over http and grpc, it counts when
+     * the peer has accepted it. */
     uint64_t messages_sent;
     uint64_t messages_received;
     uint64_t

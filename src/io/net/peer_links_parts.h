@@ -44,16 +44,16 @@ struct peer_link;
 struct peer_links;
 
 struct peer_wire {
-    const char *name; /* "tcp" */
+    const char *name; /* such as "tcp" */
     /* The size of the wire's own struct for a link, which begins with struct peer_link. */
     size_t link_bytes;
-    uint32_t message_bytes_max; /* the default */
+    uint32_t message_bytes_max; /* the default of peer_links_config.message_bytes_max */
     /* True if the peer answers each message. Then acknowledged bytes are a sign of life only while
      * at least 4 KiB are not acknowledged yet, because the kernel of a stopped process acknowledges
      * too, until its buffer is full. */
     bool has_answers;
 
-    /* Errors: NOMEM, TOO_LARGE. */
+    /* Encodes a message as a frame. Errors: NOMEM, TOO_LARGE. */
     int (*encode)(struct peer_links *links, const struct peer_message *message,
                   struct frame **ret_frame);
     /* Begins to connect to link->endpoint. The wire later calls peer_link_ready() if it succeeds,
@@ -109,7 +109,8 @@ struct peer_link {
     /* These are checksums of the reasons for TLS failures that were logged since the peer last
      * answered. They keep a reason from being logged twice. */
     uint64_t tls_reasons[PEER_LINK_TLS_REASONS_MAX];
-    /* Its host is the numeric address of the last connection, if there was one. */
+    /* The target of the next connection. Its host is the numeric address of the last one, if there
+     * was one. */
     struct endpoint endpoint;
     enum peer_link_state state;
     uv_timer_t timer; /* the next time to connect, or to check the connection */
@@ -123,14 +124,17 @@ struct peer_link {
     bool has_receipts; /* tcp: the peer sends receipts on this connection */
     /* A connection has timed out, and the peer has not answered on a later one yet. */
     bool is_doubted;
-    bool is_renewing;          /* an unproved connection is being replaced, which is no outage */
+    /* The connection is being replaced only because nothing has proved it lately. That is no
+     * outage. */
+    bool is_renewing;
     struct link_silence quiet; /* for tcp: how long the peer has been silent here */
     struct link_pace pace;     /* http and grpc: how slow the line may be */
     uint32_t silences;         /* unanswered attempts in a row; see peer_link_note_silence() */
-    uint64_t silence_ms;       /* the time of the last one */
+    uint64_t silence_ms;       /* the time of the last unanswered attempt */
     uint32_t backoff_ms;
     uint64_t up_since_ms;
-    uint64_t acked_bytes; /* the connection's acknowledged bytes at the last check */
+    /* The bytes that the other side had acknowledged at the last check. */
+    uint64_t acked_bytes;
     uint64_t progress_ms; /* the last time that something arrived, as far as known */
     struct send_queue queue;
     struct peer_traffic traffic;

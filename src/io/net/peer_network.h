@@ -18,7 +18,7 @@ enum peer_network { PEER_NETWORK_TCP = 1, PEER_NETWORK_HTTP, PEER_NETWORK_GRPC }
 /* Returns 0 if text is no name of a network. */
 enum peer_network peer_network_find(const char *text);
 
-struct peer_network_config { /* as in peer_links.h; the rest is default */
+struct peer_network_config { /* as in peer_links.h, whose other settings keep their defaults */
     enum peer_network network;
     decree_node_id self;
     uint64_t cluster_id;
@@ -38,12 +38,12 @@ struct peer_network_config { /* as in peer_links.h; the rest is default */
 /* Errors: INVALID, if the build lacks this network. */
 int peer_network_check(enum peer_network network, char *sentence);
 
-/* As peer_links_open in peer_links.h. */
+/* Opens the transport that config->network names; see peer_links_open in peer_links.h. */
 int peer_network_open(struct transport **ret_transport, uv_loop_t *loop,
                       const struct peer_network_config *config, const struct transport_sink *sink,
                       char *sentence);
 
-/* As peer_links_connect(). */
+/* Works like peer_links_connect(). */
 int peer_network_connect(struct transport *transport, enum peer_network network,
                          decree_node_id peer, const char *host, uint16_t port);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* peer_proto.c -- see peer_proto.h. The types have the same numbers on both sides. */
+/* peer_proto.c -- see peer_proto.h. Message types have the same numbers in C and in protobuf. */
 #include "peer_proto.h"
 
 #include <assert.h>
@@ -11,7 +11,7 @@ static const char no_memory[] = "needs too much memory";
 
 /* ---- wrapping ---- */
 
-/* A new message of the arena; NULL when out of memory. */
+/* Allocates an empty protobuf message in the arena. Returns NULL when out of memory. */
 static void *wrapped_new(struct arena *arena, const ProtobufCMessageDescriptor *descriptor)
 {
     ProtobufCMessage *message = arena_alloc(arena, descriptor->sizeof_message);
@@ -21,7 +21,8 @@ static void *wrapped_new(struct arena *arena, const ProtobufCMessageDescriptor *
     return message;
 }
 
-/* Returns false when out of memory. The bottom ballot is left out. */
+/* Converts a ballot to protobuf, and leaves it out if it is zero. Returns false when out of
+ * memory. */
 static bool wrap_ballot(struct arena *arena, struct decree_ballot ballot,
                         Decree__V1__Ballot **ret_ballot)
 {

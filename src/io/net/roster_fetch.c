@@ -22,7 +22,7 @@ struct fetch_call {
 struct fetch {
     uv_loop_t loop;
     struct roster_fetch_options options;
-    uint64_t until_ms; /* by the clock of the loop */
+    uint64_t until_ms; /* the deadline, by the loop's clock */
     uint32_t call_count;
     struct fetch_call calls[FETCH_CALLS_MAX];
 };
@@ -56,7 +56,8 @@ static void fetch_on_done(void *context, const struct http1_outcome *outcome)
         fetch_on_tls_failure(call, outcome->reason);
 }
 
-/* Without memory, the peer counts as one that does not answer. */
+/* Sends the request to one address. If memory runs out, the peer counts as one that does not
+ * answer. */
 static void fetch_begin_call(struct fetch_call *call, struct tls_context *tls)
 {
     struct fetch *fetch = call->fetch;

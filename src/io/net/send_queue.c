@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* send_queue.c -- a list of frames with a mark in the first one. */
+/* send_queue.c -- see send_queue.h. */
 #include "send_queue.h"
 
 #include <assert.h>
@@ -40,7 +40,7 @@ uint32_t send_queue_trim(struct send_queue *queue, uint64_t bytes_max)
 
     if (queue->bytes <= bytes_max || queue->first == queue->last)
         return 0;
-    if (written > 0) { /* set aside */
+    if (written > 0) { /* set the partly written frame aside */
         queue->bytes += written;
         queue->written = 0;
         partial = take_first(queue);

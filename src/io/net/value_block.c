@@ -7,15 +7,15 @@
 #include <string.h>
 
 struct block_value {
-    struct decree_value value; /* first: the two addresses are one */
+    struct decree_value value; /* must be first, so that pointers can be cast */
     struct value_block *block;
 };
 
 struct value_block {
     uint32_t refs;       /* values that are in use, or not made yet */
-    uint32_t made;       /* values */
+    uint32_t made;       /* the number of values made so far */
     struct chunk *chunk; /* NULL: the bytes are in the block */
-    uint8_t *next, *end; /* of the bytes in the block */
+    uint8_t *next, *end; /* the free room for copied bytes */
     struct block_value values[];
 };
 

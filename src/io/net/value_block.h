@@ -16,10 +16,11 @@
 
 struct value_block;
 
-/* For count values, at least 1. chunk may be NULL. Returns NULL when out of memory. */
+/* Allocates a block for `count` values, at least 1. `chunk` may be NULL. Returns NULL when out of
+ * memory. */
 struct value_block *value_block_new(uint32_t count, size_t size, struct chunk *chunk);
 
-/* The next value, with one reference. */
+/* Makes the next value of the block, and returns it with one reference. */
 struct decree_value *value_block_add(struct value_block *block, const uint8_t *data, uint32_t size);
 
 #endif

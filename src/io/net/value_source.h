@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* value_source.h -- bytes that programs other than members can get from a transport's port: the chosen value of a
- * synod, or the roster of a cluster whose members can change.
+/* value_source.h -- supplies the bytes that any program can request on a transport's port: the
+ * chosen value of a synod, or the roster of a cluster whose members can change.
  *
  *     all           GET /value, GET /roster       200 and the bytes, or 503
  *     http, grpc    decree.v1.Synod/GetValue      the value's bytes, or UNAVAILABLE

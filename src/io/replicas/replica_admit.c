@@ -43,7 +43,7 @@ static void admission_on_changed(void *argument, int error, const struct roster_
 {
     struct replica_admission *admission = argument;
 
-    if (error != 0) { /* the next query shows whether it has happened */
+    if (error != 0) { /* the replica's next query shows whether the change was made */
         admission_end(admission);
     } else if (outcome->refusal != ROSTER_ACCEPTED) {
         admission_refuse(admission, "the members cannot change now", outcome->text);
@@ -123,7 +123,7 @@ void replica_admitter_open(struct replica_admitter *admitter, uv_loop_t *loop, s
         admitter->admissions[i].admitter = admitter;
 }
 
-/* The host completes the changes that are under way. */
+/* Changes that are under way are not cancelled here, because the host completes them. */
 void replica_admitter_close(struct replica_admitter *admitter)
 {
     for (uint32_t i = 0; i < DECREE_MEMBERS_MAX; i++)

@@ -22,13 +22,14 @@ struct replica_admitter { /* all zero: it admits nobody */
     struct replica_admission admissions[DECREE_MEMBERS_MAX];
 };
 
-/* All arguments are borrowed. The struct must stay until the host has closed. */
+/* Starts to admit replicas. All arguments are borrowed, and the struct must stay until the host has
+ * closed. */
 void replica_admitter_open(struct replica_admitter *admitter, uv_loop_t *loop, struct host *host,
                            const struct replicas *replicas, struct tls_context *tls,
                            const struct logger *logger);
 void replica_admitter_close(struct replica_admitter *admitter);
 
-/* Takes the query of any GET /roster. */
+/* Gets the query of each GET /roster, in which a replica may ask to join. */
 void replica_admitter_on_query(struct replica_admitter *admitter, const char *query, size_t size);
 
 #endif

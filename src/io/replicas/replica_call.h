@@ -25,7 +25,8 @@ struct replica_caller { /* borrowed by its calls */
     struct replica_call calls[DECREE_MEMBERS_MAX];
 };
 
-/* The replica must have no open call. Without memory it returns false, and done() is not called. */
+/* Sends the request to a replica that has no open call. Returns false if memory runs out, and
+ * done() is then not called. */
 bool replica_call_begin(struct replica_caller *caller, uint32_t number, const char *path);
 
 /* Ends all open calls without done(). The loop must keep running until they have closed. */

@@ -64,8 +64,8 @@ static void waiting_end(struct waiting *waiting, enum replica_step step)
         uv_close((uv_handle_t *)&waiting->signals[i], NULL);
 }
 
-/* A handler is needed, because the first process of a container ignores a signal that it does not
- * handle. */
+/* Ends the wait on a signal. A handler is needed, because the first process of a container ignores
+ * a signal that it does not handle. */
 static void waiting_on_signal(uv_signal_t *handle, int number)
 {
     struct waiting *waiting = handle->data;
@@ -76,7 +76,8 @@ static void waiting_on_signal(uv_signal_t *handle, int number)
 
 static void waiting_on_timer(uv_timer_t *timer);
 
-/* A reason is logged when it is new, and as a warning when it lasts. */
+/* Pauses before the next round. The reason is logged when it is new, and as a warning when it
+ * lasts. */
 static void waiting_pause(struct waiting *waiting, const char *reason)
 {
     bool is_new = strcmp(reason, waiting->logged) != 0;
@@ -168,7 +169,8 @@ static void waiting_on_unreachable(void *context, decree_node_id peer)
     (void)context, (void)peer;
 }
 
-/* No cluster has the id 0, so the port refuses the messages of all members. */
+/* Opens the peer port, and begins to ask the others. The cluster id stays 0, which no cluster has,
+ * so the port refuses the messages of all members. */
 static void waiting_listen(struct waiting *waiting, const char *host)
 {
     const struct replica_wait_options *options = waiting->options;
@@ -188,7 +190,8 @@ static void waiting_listen(struct waiting *waiting, const char *host)
         waiting_ask(waiting);
 }
 
-/* If the machine has none of the addresses, the attempt to listen says so. */
+/* Listens on an address of the name that this machine has. If it has none, the first one is tried,
+ * so that the error of listening reports the problem. */
 static void waiting_on_looked_up(void *context, int error, const struct address_list *found)
 {
     struct waiting *waiting = context;

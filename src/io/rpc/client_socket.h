@@ -48,7 +48,8 @@ struct client_socket { /* the owner keeps this memory until closed() is called *
     struct endpoint endpoint;
     struct channel channel;
     uv_write_t write;
-    /* The owner fills this, and must not touch it between client_socket_write() and written(). */
+    /* The owner puts the bytes to send here. It must not touch them between client_socket_write()
+     * and written(). */
     struct byte_buffer out;
     bool has_received, has_ended;
     /* A failed handshake has ended the connection. This is also set if only the server wants

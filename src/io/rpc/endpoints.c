@@ -63,7 +63,8 @@ static bool split(const char *item, size_t size, struct endpoint *endpoint)
            copy_text(endpoint->port, sizeof(endpoint->port), colon + 1, (size_t)(end - colon - 1));
 }
 
-/* "unix:2379" is not a socket, but a host with a port. */
+/* Returns true if the item names a unix socket. "unix:2379" does not, because it is a host with a
+ * port. */
 static bool is_socket(const char *item, size_t size)
 {
     size_t scheme_size = strcspn(item, ":") + 1;
@@ -72,7 +73,8 @@ static bool is_socket(const char *item, size_t size)
            !is_port(item + scheme_size, size - scheme_size);
 }
 
-/* As in etcd, the file's name up to a colon is the host that a certificate must name. */
+/* Parses the address of a unix socket. As in etcd, the file's name up to a colon is the host that a
+ * certificate must name. */
 static int parse_socket(const char *item, size_t size, struct endpoint *endpoint,
                         const char **ret_reason)
 {

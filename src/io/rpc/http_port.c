@@ -251,8 +251,8 @@ static int listener_accept(struct http_port_listener *listener)
     return 0;
 }
 
-/* If accepting fails, the timer tries again, because libuv reports no other connection until this
- * one is accepted. */
+/* Accepts a connection. If memory is lacking, it tries again later, because libuv reports no other
+ * connection until this one is accepted. */
 static void accept_or_owe(struct http_port_listener *listener)
 {
     int error = listener_accept(listener);
@@ -281,7 +281,7 @@ static void listener_on_connection(uv_stream_t *stream, int status)
     accept_or_owe(listener);
 }
 
-/* The connections that had to wait for this turn are accepted, and libuv reports the next ones. */
+/* Renews the limits for this turn, and serves the connections that had to wait for it. */
 static void http_port_on_turn(void *context)
 {
     struct http_port *port = context;

@@ -26,7 +26,7 @@
 #include "refusal_log.h"
 #include "request_budget.h"
 
-/* This is small, because no memory budget counts a newcomer's bytes yet. */
+/* A new connection's first read is small, because no memory budget counts its bytes yet. */
 #define HTTP_PORT_READ_BYTES BUDGET_SMALL_BYTES
 #define HTTP_PORT_LISTENERS_MAX 16u
 #define HTTP_PORT_GRACES_MAX 5u
@@ -54,7 +54,8 @@ struct http_port_sink {
 
 struct http_port {
     uv_loop_t *loop;
-    /* Each listener and each newcomer holds this part. Its timer closes late newcomers. */
+    /* Each listener and each newcomer has a hold on this part. Its timer closes newcomers that stay
+     * silent too long. */
     struct loop_part part;
     const struct logger *logger;
     struct http_port_sink sink;

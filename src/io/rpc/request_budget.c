@@ -3,7 +3,7 @@
 #include "request_budget.h"
 
 #define BURSTS_IN_POOL 8u
-#define EXPECTED_TIMES 4u /* see body_capacity() */
+#define EXPECTED_TIMES 4u /* how far an announced size is trusted */
 #define INFLATERS_PER_TURN 64u
 /* A client counts as stalled after this many checks, which come once a second. */
 #define STALLED_CHECKS_MAX 3u
@@ -88,8 +88,8 @@ static void account_park(struct budget_account *account, bool is_parked)
         account->budget->parked_bytes -= account->bytes[BUDGET_LOOSE];
 }
 
-/* An account that has used up its share leaves the queue in request_budget_turn(), and joins it
- * again here. */
+/* Keeps the account in the budget's queue while it has waiting claims. An account that has used up
+ * its share leaves the queue in request_budget_turn(), and joins it again here. */
 static void account_update_turn(struct budget_account *account)
 {
     if (list_alone(&account->claims))
@@ -220,8 +220,9 @@ static bool body_resize(struct byte_buffer *body, size_t capacity)
     return true;
 }
 
-/* Spare room saves moving the body again and again. The expected size is only the client's claim,
- * so without a grant the room is in proportion to the bytes that have come. */
+/* Returns the capacity for a growing body. Spare room saves moving it again and again. But the
+ * client may lie about the expected size, so without a grant the room is in proportion to the bytes
+ * that have come. */
 static size_t body_capacity(const struct budget_claim *claim, size_t size, size_t expected_bytes)
 {
     const struct budget_account *account = claim->account;
@@ -294,7 +295,8 @@ static bool has_room(size_t bytes, size_t more_bytes, size_t bytes_max)
     return bytes == 0 || bytes + more_bytes <= bytes_max;
 }
 
-/* A large claim is not overtaken by small ones, which could keep it waiting for ever. */
+/* Grants room to the waiting claims, account by account. Small claims do not overtake a large one,
+ * because they could keep it waiting for ever. */
 static void budget_grant(struct request_budget *budget)
 {
     size_t bytes_max = pool_bytes_max(budget, BUDGET_GRANTED);

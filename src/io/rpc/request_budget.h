@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* request_budget.h -- the memory for the incoming requests of one port, whatever their protocol.
+/* request_budget.h -- limits the memory for the incoming requests of one port, whatever their
+ * protocol.
  *
  * Each connection has an account, and each request a claim. The budget is divided into pools:
  *
@@ -97,7 +98,7 @@ bool request_budget_is_tight(const struct request_budget *budget);
 /* Returns the largest burst that an account may ask for. */
 size_t request_budget_burst_bytes(const struct request_budget *budget);
 
-/* An account needs no release, once its claims are released. */
+/* An account needs no release of its own, once its claims are released. */
 void budget_account_init(struct budget_account *account, struct request_budget *budget);
 bool budget_account_is_over(const struct budget_account *account);
 /* Returns true if the account has no body and waits for none. */

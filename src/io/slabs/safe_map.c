@@ -76,8 +76,9 @@ static _Noreturn void end_without_pages(void)
                "check the disk, and start again");
 }
 
-/* Other threads may read meanwhile, so the copy replaces the pages in one step. If the fault was a
- * read error, the copy meets it again. */
+/* Replaces the pages around a fault with a copy in memory. Other threads may read meanwhile, so the
+ * copy is swapped in with one step. If the fault was a read error, copying meets it again, and the
+ * process ends. */
 static void rescue_pages(const struct mapping *mapping, uintptr_t at)
 {
     static _Thread_local volatile sig_atomic_t is_copying;
@@ -126,15 +127,15 @@ static void install_handler(void)
     (void)sigaction(SIGBUS, &action, &earlier_action);
 }
 
-/* A private mapping that nobody writes to shows the pages of the kernel's cache, as a shared one does. But FUSE with direct_io
- * and 9p refuse a shared one. */
+/* Maps a file privately, because FUSE with direct_io and 9p refuse a shared mapping. As long as
+ * nobody writes to it, it shows the kernel's cached pages just the same. */
 static void *map_pages(int file, size_t size)
 {
     return mmap(NULL, size, PROT_READ, MAP_PRIVATE, file, 0);
 }
 
-/* The part beyond the end of a short file is replaced at once, so that it takes one mapping, and no
- * signals. */
+/* Maps a file. If it is shorter than `size`, the rest is mapped as zeros at once, which takes only
+ * one more mapping and raises no signals. */
 static void *map_file(int file, size_t size)
 {
     struct stat status;
@@ -150,7 +151,7 @@ static void *map_file(int file, size_t size)
     return mapped;
 }
 
-/* Returns false if the table is full; then the pages are unmapped. */
+/* Enters a mapping in the table. If the table is full, it unmaps the pages and returns false. */
 static bool add_mapping(void *mapped, size_t size, bool is_writable, uint64_t *faults)
 {
     size_t at = 0;
@@ -212,7 +213,7 @@ bool safe_map_has_faults(const uint8_t *byte)
     return mapping != NULL && mapping->faults != mapping->healed;
 }
 
-/* SIGBUS does not show the cause of the fault, but read() does. */
+/* Reads the bytes with pread(), which reports the cause of a fault. SIGBUS does not. */
 static int try_reading(int file, size_t offset, size_t size)
 {
     uint8_t ignored[READ_BYTES];

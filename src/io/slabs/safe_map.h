@@ -13,8 +13,9 @@
 
 #define SAFE_MAP_SHORT (-1)
 
-/* file may be -1. *faults rises atomically before a page turns into zeros; faults may be NULL. The first call installs the
- * handler of SIGBUS. Returns 0 or an errno. */
+/* Maps `size` bytes of a file, or only zeros if `file` is -1. *faults rises atomically before a
+ * page turns into zeros; faults may be NULL. The first call installs the handler of SIGBUS. Returns
+ * 0 or an errno. */
 int safe_map(int file, size_t size, uint64_t *faults, const uint8_t **ret_mapped);
 
 /* Makes a shared mapping for one writer. A file system that never overwrites a block, such as

@@ -62,8 +62,8 @@ struct worker {
 struct slab_files {
     struct slab_files_options options;
     struct slab_disk disk;
-    /* The first two are chosen by is_urgent. The others punch holes and remove files, and start
-     * when they are needed. */
+    /* The first two workers take ordinary and urgent jobs. The others punch holes and remove files,
+     * and start when they are needed. */
     struct worker workers[WORKERS];
     pthread_mutex_t mutex;
     pthread_cond_t done;
@@ -158,9 +158,9 @@ static void files_close(void *context, int file)
     close(file);
 }
 
-/* This starts the write-back at once. Otherwise all pages would go out with the sync, and delay the
- * journal's syncs. Waiting for the write-back consumes the error of a failed write, which the sync
- * would then miss, so the error is returned here.
+/* Writes the bytes, and starts their write-back at once. Otherwise all pages would go out with the
+ * sync, and delay the journal's syncs. Waiting for the write-back consumes the error of a failed
+ * write, which the sync would then miss, so the error is returned here.
  *
  * The values of a state that is being loaded are dropped from the cache, so that the next values
  * reuse their pages. Taking new pages may halve the speed.
@@ -186,7 +186,8 @@ static int files_write(void *context, int file, const uint8_t *data, size_t size
     return 0;
 }
 
-/* A sleep takes longer than checking a hole that exists already, so short pauses are added up. */
+/* Pauses the worker for `factor` times as long as it has worked, if clients are writing. Short
+ * pauses are added up, because a sleep takes longer than a small step such as checking a hole. */
 static void files_rest(void *context, uint32_t factor)
 {
     const struct slab_files *files = context;
@@ -229,7 +230,7 @@ static int files_measure(void *context, int file, uint64_t *ret_size, uint64_t *
     return 0;
 }
 
-/* Most holes of a file exist already, and checking for one costs less than punching it. */
+/* Punches a hole, unless it exists already. Most do, and checking costs less than punching. */
 static int files_punch(void *context, int file, uint64_t offset, uint64_t size)
 {
     const struct slab_files *files = context;
@@ -292,7 +293,9 @@ static void files_unmap(void *context, const uint8_t *mapped, uint64_t size)
     safe_unmap(mapped, (size_t)size);
 }
 
-/* Bytes beyond the end of a short file count as damage. A file without a name cannot be read again. */
+/* If mapped bytes have turned into zeros, this tries to read them from the file again. A file
+ * without a name cannot be read again. For a file that is too short it returns 0, so the missing
+ * bytes count as damage. */
 static int files_reread(void *context, uint64_t number, const uint8_t *bytes, size_t size)
 {
     const struct slab_files *files = context;
@@ -352,7 +355,8 @@ static bool files_is_cold(void *context)
     return now_ns < files->cold_until_ns;
 }
 
-/* Leaves out the first and the last page, which may also hold other data. */
+/* Calls madvise() for the pages that lie wholly within the bytes. The others may also hold other
+ * data. */
 static void advise_inner_pages(uint8_t *bytes, size_t size, int advice)
 {
     size_t page = (size_t)sysconf(_SC_PAGESIZE), before = -(uintptr_t)bytes % page;
@@ -391,7 +395,7 @@ static uint64_t resident_file_bytes(void)
     if (fgets(line, sizeof(line), file) == NULL)
         line[0] = '\0';
     fclose(file);
-    for (int field = 0; field < 3; field++) /* size, resident, and of these in files */
+    for (int field = 0; field < 3; field++) /* the third field counts the resident pages of files */
         pages = strtoull(next, &next, 10);
     return pages * (uint64_t)sysconf(_SC_PAGESIZE);
 }
@@ -403,7 +407,8 @@ static bool is_missing(const char *path)
     return access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-/* What a file lacks reads as zeros, so the store finds only a wrong checksum. */
+/* Returns the cause of damage, for the log. The store itself only sees a wrong checksum, because
+ * missing bytes read as zeros. */
 static const char *cause_of_damage(const struct slab_event *event, const char *path)
 {
     struct stat status;
@@ -517,7 +522,7 @@ static void files_report(void *context, const struct slab_event *event)
 
 /* ---- the workers ---- */
 
-/* The caller holds the mutex, which is released meanwhile. */
+/* Runs the worker's oldest job. The caller holds the mutex, which is released meanwhile. */
 static void worker_run_job(struct worker *worker)
 {
     struct slab_files *files = worker->files;
@@ -562,7 +567,8 @@ static void *worker_run(void *argument)
     return NULL;
 }
 
-/* The caller holds the mutex. Without a thread for it, a chore waits behind the other jobs. */
+/* Chooses the worker for a job. Punching and removing get an idle extra thread if there is one, and
+ * otherwise wait behind the other jobs. The caller holds the mutex. */
 static struct worker *choose_worker(struct slab_files *files, const struct slab_job *job)
 {
     bool is_chore = job->kind == SLAB_JOB_PUNCH || job->kind == SLAB_JOB_REMOVE;
@@ -631,7 +637,7 @@ int slab_files_lock(const struct slab_files *files, int *ret_file)
     return -fs_system()->ops->lock(fs_system(), path, ret_file);
 }
 
-/* If no file can be made, the journal reports why. */
+/* This returns 0 if no file can be made at all, because the journal will report that. */
 int slab_files_try_mapping(const char *directory)
 {
     int file = unnamed_file_open_empty(directory), error;

@@ -25,7 +25,7 @@ struct slab_files;
 struct slab_files_options {
     const char *directory;       /* borrowed; it must exist when the first file is written */
     const struct logger *logger; /* borrowed; may be NULL */
-    /* The limit for mapped files in memory, including the program's own text. */
+    /* The limit for the resident pages of all mapped files, including the program's own code. */
     uint64_t resident_bytes;
     bool are_unnamed; /* the files vanish with the process, and are in no list */
     /* Formats a key for the log. */
@@ -41,16 +41,17 @@ struct slab_files_options {
 int slab_files_open(struct slab_files **ret_files, const struct slab_files_options *options,
                     struct slab_disk *ret_disk);
 
-/* Says whether a burst of commands is over. While it is calm, the memory of a slab that has moved
- * to a file returns to the kernel; free() would do that only at the end of the heap. During a
- * burst, and before the first call, the memory is reused for a new slab. */
+/* Reports whether the member is calm, which means that no burst of commands is running. While it is
+ * calm, the memory of a slab that has moved to a file returns to the kernel; free() would do that
+ * only at the end of the heap. During a burst, and before the first call, the memory is reused for
+ * a new slab. */
 void slab_files_set_calm(struct slab_files *files, bool is_calm);
 
 /* Reports that a client has written, so that jobs pause for a while. */
 void slab_files_note_write(struct slab_files *files);
 
-/* Reports that a part of a whole state has arrived. Values that are written soon after that do not
- * stay in the page cache. */
+/* Reports that a part of a whole store has arrived for loading. Values that are written soon after
+ * that do not stay in the page cache. */
 void slab_files_note_load(struct slab_files *files);
 
 /* Takes the journal's lock on the directory, until the file is closed. Returns 0 or an errno. */

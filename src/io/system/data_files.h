@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* data_files.h -- files of the server in a member's data directory, beside those of journal/. */
+/* data_files.h -- helpers for the files that the server keeps in a data directory, beside the
+ * journal's. */
 #ifndef DECREE_NODE_DATA_FILES_H
 #define DECREE_NODE_DATA_FILES_H
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* logger_stderr.c -- one event, one line, one write().
+/* logger_stderr.c -- formats each event as one line, and writes it with one write().
  *
- * In JSON each key=value of the details becomes a member of the object: a value of digits alone a
- * number, any other a string without the quotes that it had. A word without '=' becomes a member
- * that is true. Bytes that are not UTF-8 become U+FFFD, so that the line always parses.
+ * In JSON, each key=value of the details becomes a member of the object. A value that has only
+ * digits becomes a number, and any other a string. A word without '=' becomes a member that is
+ * true. Bytes that are not UTF-8 become U+FFFD, so that the line always parses.
  */
 #include "logger_stderr.h"
 
@@ -17,14 +17,15 @@
 #include "bytes.h"
 #include "log_details.h"
 
-#define NUMBER_DIGITS_MAX 15u /* what every reader of JSON keeps exactly */
+/* A longer number becomes a string, because not every JSON reader would keep it exactly. */
+#define NUMBER_DIGITS_MAX 15u
 
 static void put(struct writer *writer, const char *text)
 {
     write_bytes(writer, text, strlen(text));
 }
 
-/* The ending follows the milliseconds. */
+/* Writes the time in UTC with milliseconds, followed by `ending`. */
 static void put_time(struct writer *writer, int64_t unix_ms, const char *ending)
 {
     time_t seconds = (time_t)(unix_ms / 1000);
@@ -39,7 +40,7 @@ static void put_time(struct writer *writer, int64_t unix_ms, const char *ending)
     put(writer, ending);
 }
 
-/* Length of the UTF-8 sequence at text; 0: not one. */
+/* Returns the length of the UTF-8 character at `text`, or 0 if it is invalid. */
 static size_t utf8_size(const uint8_t *text, size_t left)
 {
     uint8_t first = text[0];
@@ -129,7 +130,7 @@ static void put_event_in_words(struct writer *writer, const char *event)
     put_json_string(writer, words, strlen(words));
 }
 
-/* Parsers of etcd's log expect six decimals in ts. */
+/* Writes the event as JSON with etcd's keys. Parsers of etcd's log expect six decimals in `ts`. */
 static void put_as_etcd(struct writer *writer, int64_t unix_ms, enum decree_log_level level,
                         const char *event, const char *details)
 {
@@ -198,7 +199,7 @@ static void write_line(void *context, enum decree_log_level level, const char *e
     clock_gettime(CLOCK_REALTIME, &now);
     size = log_line_format(line, self->format, (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000,
                            level, event, details);
-    /* Nobody is left to tell when standard error is gone. */
+    /* An error is ignored, because there is nowhere left to report it. */
     if (write(STDERR_FILENO, line, size) < 0)
         return;
 }

@@ -9,8 +9,8 @@
 
 #include "logger.h"
 
-#define LOG_LINE_BYTES \
-    8192u /* holds the details of logger_write() even when every byte needs an escape */
+/* A line has room for the details of logger_write(), even if every byte needs an escape. */
+#define LOG_LINE_BYTES 8192u
 
 enum log_format {
     LOG_FORMAT_TEXT = 1,
@@ -21,18 +21,18 @@ enum log_format {
 };
 
 struct logger_stderr {
-    struct logger logger; /* give this to others */
+    struct logger logger; /* pass this field to the code that logs */
     enum log_format format;
 };
 
-/* Any thread may then write; a line is one write(). */
+/* Initializes the logger. Any thread may then use it, and each line takes one write(). */
 void logger_stderr_init(struct logger_stderr *stderr_logger, enum decree_log_level level,
                         enum log_format format);
 
-/* "debug", "info", "warn", "error". */
+/* Returns "debug", "info", "warn" or "error". */
 const char *log_level_name(enum decree_log_level level);
 
-/* The level of that name; 0: there is none. */
+/* Returns the level with this name, or 0 if there is none. */
 enum decree_log_level log_level_find(const char *name);
 
 /* Formats one line with its newline into line, which holds LOG_LINE_BYTES; returns its length. A

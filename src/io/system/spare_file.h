@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* spare_file.h -- the file "spare" of a data folder, which holds room that no other program can take.
+/* spare_file.h -- the file "spare" of a data folder, which reserves disk space that no other
+ * program can take.
  *
  * It has only zeros, nothing reads it, and no state depends on it. So it is never synced. All functions may wait for the disk.
  */

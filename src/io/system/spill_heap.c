@@ -86,7 +86,8 @@ static void unmap_plainly(const uint8_t *mapped, size_t size)
     (void)munmap((void *)(uintptr_t)mapped, size);
 }
 
-/* The disk's blocks are taken at once, because a write to a mapped page cannot report a full disk. */
+/* Makes a file and maps it. Its disk space is reserved at once, because a write to a mapped page
+ * cannot report a full disk. */
 static uint8_t *spill_map(const struct spill_heap *heap, size_t size)
 {
     int file = unnamed_file_open(heap->directory, size);
@@ -139,7 +140,8 @@ static void spill_remove_file(struct spill_heap *heap, struct spill_file *file)
 
 /* ---- blocks in files ---- */
 
-/* Classes are 16 bytes apart up to 128, and then four to each doubling. */
+/* Returns the size class for a block. Classes are 16 bytes apart up to 128, and then there are four
+ * for each doubling. */
 static uint32_t spill_class_of(size_t size, size_t *ret_block_bytes)
 {
     size_t bytes = BLOCK_BYTES_MIN, step = BLOCK_BYTES_MIN;
@@ -180,7 +182,8 @@ void *spill_heap_in_file(struct spill_heap *heap, size_t size)
     return block;
 }
 
-/* The only file of a class that has room stays even if it is empty, for the next block. */
+/* Frees a block, and removes its file if that is now empty. The last file with room in a class
+ * stays, for the next block. */
 static void spill_free_in_file(struct spill_heap *heap, struct spill_file *file, void *block)
 {
     assert(file->used_blocks > 0);
@@ -199,7 +202,7 @@ static void spill_free_in_file(struct spill_heap *heap, struct spill_file *file,
 
 /* ---- blocks anywhere ---- */
 
-/* The size includes the header of malloc(). */
+/* Returns the memory that a block of malloc() takes, including its header. */
 static size_t spill_memory_bytes_of(void *block)
 {
     return block == NULL ? 0 : os_block_bytes(block) + sizeof(size_t);

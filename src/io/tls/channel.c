@@ -102,7 +102,8 @@ void channel_wake(struct channel_tls *tls)
 
 /* ---- failing ---- */
 
-/* The other side sees the end at once, even if the owner is not reading. */
+/* Ends the channel with an error. The other side sees the end at once, even if the owner is not
+ * reading. */
 void channel_fail(struct channel_tls *tls, int error, const char *reason)
 {
     assert(error < 0);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* channel_group.c -- the channels of one context: the order and the bounds of their handshakes.
+/* channel_group.c -- schedules and limits the handshakes of all channels that share a context.
  *
  * An accepted connection gets a session only when its first record is whole and a job has room for it.
  * Handshakes that have begun go first, so a burst of clients needs few sessions at a time. When all sessions
@@ -110,7 +110,9 @@ void channel_group_make_room(struct channel_group *group)
     channel_handshake_refuse(group_channel(list->next), UV_ECONNABORTED, CROWDED);
 }
 
-/* The grace counts from the first step, so a client gains nothing by sending byte after byte. */
+/* Returns true if there is room for another session, if need be by dropping the oldest one after
+ * its grace period. That counts from the first step, so a client gains nothing by sending byte
+ * after byte. */
 static bool group_make_session_room(struct channel_group *group)
 {
     struct channel_tls *oldest;
@@ -140,8 +142,9 @@ static bool group_give_session(struct channel_group *group, struct channel_tls *
 
 /* ---- jobs ---- */
 
-/* First steps are taken from both ends in turn, so a client that comes after a flood does not wait
- * for all of it. Returns NULL if no step can be made now. */
+/* Returns the channel whose handshake makes the next step, or NULL if none can now. New handshakes
+ * are taken from both ends of the queue in turn, so a client that comes after a flood does not wait
+ * for all of it. */
 static struct channel_tls *group_next(struct channel_group *group)
 {
     struct channel_tls *tls;
@@ -156,8 +159,8 @@ static struct channel_tls *group_next(struct channel_group *group)
     return group_give_session(group, tls) ? tls : NULL;
 }
 
-/* The thread frees its state of OpenSSL before the loop learns that the job has ended, because a
- * program may then clean OpenSSL up. */
+/* Runs a job's handshake steps on its thread. The thread frees its state of OpenSSL before the loop
+ * learns that the job has ended, because a program may then clean OpenSSL up. */
 static void job_on_work(struct side_work *work)
 {
     struct channel_job *job = (struct channel_job *)work;

@@ -20,7 +20,8 @@ static const char USE_HTTPS[] = CHANNEL_TLS_REQUIRED
     "Content-Length: 37\r\n\r\n"
     "This port expects TLS: use https://.\n";
 
-/* A connection that has sent nothing is a probe, and no cause for a warning. */
+/* Ends a handshake with an error. A client that has sent nothing is not logged, because it only
+ * probes the port. */
 void channel_handshake_refuse(struct channel_tls *tls, int error, const char *reason)
 {
     assert(tls->phase != CHANNEL_OPEN);
@@ -53,7 +54,8 @@ static void handshake_open(struct channel_tls *tls)
 
 /* ---- time ---- */
 
-/* A queued channel asks again at each tick, because the grace of another session may have ended. */
+/* Enforces the handshake's time limit. A queued channel also tries again to get a session, because
+ * the grace period of another may have ended. */
 static void handshake_on_tick(uv_timer_t *timer)
 {
     struct channel_tls *tls = timer->data;
@@ -172,7 +174,8 @@ void channel_handshake_step(struct channel_step *step)
     (void)channel_wire_keep(&tls->wire); /* the input is a copy already */
 }
 
-/* The CRL may have changed since the session began. */
+/* Opens the channel after its handshake. The CRL is checked again, because it may have changed
+ * since the session began. */
 static void handshake_finish(struct channel_tls *tls)
 {
     struct tls_status *status = &tls->group->shared->status;

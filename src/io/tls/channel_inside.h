@@ -79,9 +79,10 @@ struct channel_tls {
     size_t overhead_bytes; /* the bytes received since the last plaintext */
 
     uv_write_t send;
-    uint8_t *sending;   /* the buffer of `send`; NULL if the socket has taken all */
-    bool is_byte_ahead; /* the next byte that the owner offers is encrypted already */
-    uv_write_t *write;  /* the owner's pending write, or NULL */
+    uint8_t *sending; /* the buffer of `send`; NULL if the socket has taken all */
+    /* The next byte that the owner offers is encrypted already; see channel_try_piece(). */
+    bool is_byte_ahead;
+    uv_write_t *write; /* the owner's pending write, or NULL */
     uv_write_cb written;
     uv_buf_t *buffers; /* the buffers of `write` */
     size_t write_size, write_at;
@@ -107,7 +108,7 @@ struct channel_job {
 struct channel_limits {
     uint32_t handshake_ms;
     uint32_t handshakes_max; /* the limit for accepted connections that are not open yet */
-    uint32_t sessions_max;   /* how many of them may have a session */
+    uint32_t sessions_max;   /* how many of those may have a session */
     uint32_t grace_ms;       /* a session younger than this is never dropped for another */
 };
 
@@ -116,7 +117,7 @@ struct channel_group {
     struct tls_shared *shared;
     struct channel_limits limits;
     BIO_METHOD *method;
-    struct list_link silent;                  /* NEW; all lists have the oldest first */
+    struct list_link silent; /* channels in phase NEW; all lists have the oldest first */
     struct list_link first_steps, next_steps; /* QUEUED, without and with a session */
     struct list_link open;                    /* OPEN, with TLS */
     struct list_link sessions; /* accepted channels in their handshake, by session_link */

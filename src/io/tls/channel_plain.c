@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* channel_plain.c -- channel.h for builds without TLS. They cannot open a context, so all calls go to libuv. */
+/* channel_plain.c -- implements channel.h for builds without TLS. They cannot open a context, so
+ * all calls go to libuv. */
 #include "channel_tcp.h"
 
 int channel_accept(struct channel *channel, const struct tls_policy *policy, bool offers_http2)

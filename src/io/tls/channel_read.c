@@ -22,8 +22,8 @@ static bool channel_has_input(const struct channel_tls *tls)
            (tls->wire.input_size > 0 || (tls->session != NULL && SSL_pending(tls->session) > 0));
 }
 
-/* SSL_want_read() comes first because it does not depend on the thread's queue of errors, which the hot
- * path therefore need not clear. */
+/* Handles a read that has brought no plaintext. SSL_want_read() is asked first, because it does not
+ * depend on the thread's queue of errors, which the hot path therefore need not clear. */
 static void channel_note_empty_read(struct channel_tls *tls)
 {
     if (SSL_want_read(tls->session))

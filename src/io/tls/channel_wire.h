@@ -14,7 +14,7 @@
 struct channel_wire {
     const uint8_t *input; /* received and not taken yet; in kept, or in a shared buffer */
     size_t input_size;
-    /* At 0 the session has to wait. A record takes two reads. */
+    /* How many more reads the session may make before it has to wait. A record takes two. */
     uint32_t reads_left;
     /* Records read and written, counted until the connection is considered busy. */
     uint32_t records;
@@ -32,8 +32,8 @@ bool channel_wire_add(struct channel_wire *wire, const uint8_t *bytes, size_t si
 /* Copies the rest of the input out of a shared buffer, or frees a copy that is used up. */
 bool channel_wire_keep(struct channel_wire *wire);
 
-/* A session frees its two buffers of 17 KiB after each record, which takes a tenth of a small record's
- * time. After many records it keeps them. */
+/* Counts a record, and lets a busy session keep its two buffers of 17 KiB. Otherwise it frees them
+ * after each record, which takes a tenth of a small record's time. */
 void channel_wire_count_record(struct channel_wire *wire, SSL *session);
 
 /* Moves up to room bytes of input to target, and returns their number. */

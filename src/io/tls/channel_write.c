@@ -263,9 +263,9 @@ static int channel_write_error(const struct channel_tls *tls)
     return tls->error == 0 && tls->is_shut ? UV_EPIPE : tls->error;
 }
 
-/* While records wait here, their last byte counts as not taken. So the owner follows with
- * channel_write(), and learns when the kernel has everything. Its time limits and its closing work
- * as they do without TLS. */
+/* Encrypts and sends one piece. If the kernel does not take all of its records, the piece's last
+ * byte is reported as not taken. So the owner follows with channel_write(), and learns when the
+ * kernel has everything. Its time limits and its closing then work as they do without TLS. */
 static int channel_try_piece(struct channel_tls *tls, const uv_buf_t *buffers, size_t total)
 {
     size_t taken = 0;

@@ -101,7 +101,8 @@ static bool bytes_are_name(const unsigned char *bytes, size_t size, const char *
            strncasecmp((const char *)bytes, host, size) == 0;
 }
 
-/* A star stands for the whole first label, if further labels follow it. */
+/* Returns true if a certificate's name matches the host. A star stands for the whole first label,
+ * if further labels follow it. */
 static bool pattern_matches(const ASN1_STRING *pattern, const char *host)
 {
     const unsigned char *bytes = ASN1_STRING_get0_data(pattern);
@@ -115,7 +116,8 @@ static bool pattern_matches(const ASN1_STRING *pattern, const char *host)
             host[0] != '-' && bytes_are_name(bytes + 1, size - 1, host + label));
 }
 
-/* An IPv4 address equals its form in IPv6. */
+/* Returns true if the certificate lists this IP address. An IPv4 address equals its form in
+ * IPv6. */
 static bool is_for_address(X509 *certificate, const uint8_t *address, size_t size)
 {
     uint8_t mapped[16] = {[10] = 0xff, [11] = 0xff};

@@ -36,7 +36,7 @@ static bool search_refuses(struct search *search, X509 *certificate, int error)
     return error != X509_V_OK;
 }
 
-/* Does the same for a flaw that has no code in OpenSSL. `flaw` may be NULL. */
+/* Works like search_refuses(), for a flaw that has no code in OpenSSL. `flaw` may be NULL. */
 static bool search_finds_flaw(struct search *search, X509 *certificate, const char *flaw)
 {
     bool is_first = search->verdict.error == TLS_CHAIN_UNKNOWN_CA;
@@ -85,7 +85,8 @@ static bool constraints_refuse(struct search *search, int depth)
     return false;
 }
 
-/* Go and OpenSSL both follow RFC 5280 here. Any policy will do, but a CA may demand that one holds for the whole chain. */
+/* Returns true if the chain's certificate policies forbid it. Go and OpenSSL both follow RFC 5280
+ * here. Any policy will do, but a CA may demand that one holds for the whole chain. */
 static bool policies_refuse(struct search *search)
 {
     STACK_OF(ASN1_OBJECT) *wanted = sk_ASN1_OBJECT_new_null();
@@ -103,7 +104,8 @@ static bool policies_refuse(struct search *search)
                                  : "has invalid certificate policies in its chain");
 }
 
-/* OpenSSL's comparison ignores case, blanks and the types of strings, and Go's does not. */
+/* Compares two names byte for byte, as Go does. OpenSSL's comparison ignores case, blanks and the
+ * types of strings. */
 static bool names_are_identical(const X509_NAME *name, const X509_NAME *other)
 {
     const unsigned char *bytes, *other_bytes;
@@ -121,7 +123,8 @@ static const ASN1_OCTET_STRING *alternative_names(const X509 *certificate)
     return at >= 0 ? X509_EXTENSION_get_data(X509_get_ext(certificate, at)) : NULL;
 }
 
-/* Go treats two certificates with the same names and key as a loop. */
+/* Returns true if two certificates have the same names and key. Go treats a chain with both as a
+ * loop. */
 static bool is_same_holder(const X509 *certificate, const X509 *other)
 {
     const ASN1_OCTET_STRING *names = alternative_names(certificate);
@@ -133,7 +136,8 @@ static bool is_same_holder(const X509 *certificate, const X509 *other)
                                                  : ASN1_OCTET_STRING_cmp(names, other_names) == 0);
 }
 
-/* Judges how the certificate at this depth has issued the one below it. */
+/* Checks how the certificate at this depth has issued the one below it. Returns true if that is
+ * refused. */
 static bool link_refuses(struct search *search, int depth)
 {
     const X509 *issuer = sk_X509_value(search->chain, depth);

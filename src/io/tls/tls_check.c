@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_check.c -- reads a context's files, and makes a set of them if they have changed. It compares
- * contents, since times say little when links are swapped or files are copied with their times. */
+/* tls_check.c -- reads a context's files, and builds a new struct tls_set if they have changed. It
+ * compares contents, since times say little when links are swapped or files are copied with their
+ * times. */
 #include "tls_check.h"
 
 #include <decree/error.h>
@@ -92,7 +93,8 @@ static void check_build(struct tls_check *check, const struct tls_files *files)
                                check->error_text, &set);
     if (check->error != 0)
         return;
-    /* At the start there is no better set, and the clock may not be set yet. */
+    /* A certificate that is not valid yet is refused, except at the start. Then there is no older
+     * one, and the clock may not be set yet. */
     if (check->number > 0 && set->start > check->now) {
         check->error = sentence_fail(
             check->error_text, DECREE_INVALID,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_check.h -- one check of a context's files, in three steps, so that the slow one can leave the loop.
+/* tls_check.h -- checks a context's files for changes. It takes three steps, so that the slow one
+ * can run off the loop.
  *
  *     tls_context_begin_check() --> tls_check_run(), on any thread --> tls_context_finish_check()
  */
@@ -24,12 +25,14 @@ struct tls_check {
     struct tls_pipes *pipes;
     uint64_t number; /* 0 while the context is being opened */
     int64_t now;
-    bool is_requested;      /* the operator has asked, and expects a log line */
-    bool must_build;        /* build a set even if the files are unchanged */
+    bool is_requested; /* the operator has asked, and expects a log line */
+    /* Build a new struct tls_set even if the files are unchanged. */
+    bool must_build;
     bool takes_flaws;       /* see tls_items_decode() */
     struct tls_digest seen; /* the digest of the last check */
 
-    /* The outcome: a set, an error, or neither if nothing has changed. */
+    /* These are the outcome: a new set of certificates, an error, or neither if nothing has
+     * changed. */
     struct tls_digest digest;
     struct tls_set *set;
     const char *renewal_cause; /* set if a self-signed pair was made */
@@ -42,7 +45,8 @@ void tls_context_begin_check(struct tls_context *context, int64_t now, bool is_r
 
 void tls_check_run(struct tls_check *check);
 
-/* Takes or drops the check's set, and logs. Ignores a check if another one has begun since. */
+/* Installs the set that the check has built, or keeps the old one, and logs that. A check is
+ * ignored if another one has begun since. */
 void tls_context_finish_check(struct tls_context *context, struct tls_check *check);
 
 bool tls_digest_equals(const struct tls_digest *digest, const struct tls_digest *other);

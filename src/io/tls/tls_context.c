@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_context.c -- holds the present set, and decides what follows from each check of the files. */
+/* tls_context.c -- holds the certificates in use, and replaces them when a check of the files has
+ * found new ones. */
 #include "tls_context.h"
 
 #include <assert.h>
@@ -37,7 +38,8 @@ void tls_context_begin_check(struct tls_context *context, int64_t now, bool is_r
         .now = now,
         .is_requested = is_requested,
         .must_build = is_requested || now >= context->next_build,
-        /* A file that was whole before may be half written now. */
+        /* A damaged block is tolerated only at the start, or if the last set had one. Otherwise the
+         * file may be half written. */
         .takes_flaws = context->set == NULL || context->set->flaw[0] != '\0',
         .seen = context->seen,
     };
@@ -58,8 +60,8 @@ static void context_refuse(struct tls_context *context, struct tls_check *check)
              context->shared.label, check->error_text);
 }
 
-/* A set is built anew each day, which replaces the keys of its tickets, and when a self-signed pair is
- * due. */
+/* Makes the check's set the present one. A set is built anew each day, which replaces the keys of
+ * its tickets, and when a self-signed pair is due for renewal. */
 static void context_install(struct tls_context *context, struct tls_check *check)
 {
     int64_t due = check->set->certificate_expiry.due;

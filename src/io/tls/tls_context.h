@@ -4,8 +4,9 @@
  *     files --> tls_context_open() --> the present set --> each new handshake (channel.h)
  *           \-> tls_context_reload() -- whole and valid? --/
  *
- * A set is taken or refused as a whole, so a key that is replaced before its certificate does no harm.
- * Open connections keep the set that they began with.
+ * A set is the contents of all files at one time. It is taken or refused as a whole, so a key that
+ * is replaced before its certificate does no harm. Open connections keep the set that they began
+ * with.
  *
  * One thread at a time may use a context and its channels.
  */

@@ -72,7 +72,8 @@ int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text)
     int descriptor, error;
 
     assert(file->contents == NULL);
-    if (strstr(file->path, "-----BEGIN") != NULL) /* no message may repeat a key */
+    /* PEM text in place of a path may be a key, which no message may show. */
+    if (strstr(file->path, "-----BEGIN") != NULL)
         return sentence_fail(
             error_text, DECREE_INVALID,
             "the setting for the %s holds PEM text: save the text, and give the file's path",

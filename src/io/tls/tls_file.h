@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_file.h -- the bytes of a file with certificates or keys. Any thread may read one. */
+/* tls_file.h -- reads a file with certificates or keys into memory. Any thread may do that. */
 #ifndef DECREE_TLS_TLS_FILE_H
 #define DECREE_TLS_TLS_FILE_H
 
@@ -17,11 +17,11 @@ struct tls_file {
     bool may_have_flaws; /* see tls_items_decode() */
 };
 
-/* The caller sets role and path, and releases the file even after a failure. Waits for the writer of a
- * pipe if allows_pipe is set. Errors: INVALID, IO, NOMEM. */
+/* Reads the file. The caller sets role and path, and releases the file even after a failure. Waits
+ * for the writer of a pipe if allows_pipe is set. Errors: INVALID, IO, NOMEM. */
 int tls_file_read(struct tls_file *file, bool allows_pipe, char *error_text);
 
-/* Takes a copy of another file's contents instead. Errors: NOMEM. */
+/* Copies the contents of a file that was read before. Errors: NOMEM. */
 int tls_file_copy(struct tls_file *file, const struct tls_file *original, char *error_text);
 
 /* Wipes the contents. */

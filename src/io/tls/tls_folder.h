@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_folder.h -- the settings that a folder of `decree cert` stands for.
+/* tls_folder.h -- derives TLS settings from a folder that `decree cert` has made.
  *
  *     a member's folder:  ca.pem server.pem server-key.pem  peer-ca.pem peer.pem peer-key.pem  [crl.pem]
  *     a client's folder:  ca.pem [client.pem client-key.pem]  [crl.pem]
@@ -20,8 +20,9 @@ struct tls_folder { /* the settings point into this struct */
     } client, peer;
 };
 
-/* Either of the settings may be NULL. Sets client_cert_auth in both; a caller lifts the demand by
- * clearing that flag and ca_file. */
+/* Fills in the settings for a member's two ports, either of which may be NULL. It sets
+ * client_cert_auth in both. To accept clients without a certificate, the caller clears that flag
+ * and ca_file. */
 int tls_folder_member(struct tls_folder *folder, const char *path, struct tls_settings *client,
                       struct tls_settings *peer, char *error_text);
 

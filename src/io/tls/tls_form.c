@@ -20,7 +20,8 @@
 
 #define PRINTABLE "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 '()+,-./:=?*&"
 
-/* OpenSSL also reads BER, which has several encodings for one value. */
+/* Returns true if the bytes are strict DER. OpenSSL also reads BER, which has several encodings for
+ * one value. */
 static bool is_der(const unsigned char *at, long size, int nesting)
 {
     for (const unsigned char *end = at + size; at < end; at += size) {
@@ -206,7 +207,8 @@ static bool maps_any_policy(const X509 *certificate)
 
 static const char *extensions_unusable(const X509 *certificate)
 {
-    /* Go would ignore them, and with them the names, usages and constraints that the issuer has meant. */
+    /* Go ignores the extensions of older versions, and with them the names, usages and constraints
+     * that the issuer has meant. */
     if (X509_get_version(certificate) != X509_VERSION_3 && X509_get_ext_count(certificate) > 0)
         return "has extensions, but is not of version 3";
     for (int i = 0; i < X509_get_ext_count(certificate); i++) {

@@ -49,7 +49,8 @@ static bool items_add_crls(struct tls_items *items, const uint8_t *der, long siz
     return true;
 }
 
-/* OpenSSL 3.0 cannot read an Ed25519 key that has its public key behind it (RFC 5958). */
+/* Reads an Ed25519 key that is followed by its public key (RFC 5958), which OpenSSL 3.0 cannot
+ * do. */
 static EVP_PKEY *key_of_version_2(const uint8_t *der, long size)
 {
     static const uint8_t HEAD[] = {2, 1, 1, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20};
@@ -104,7 +105,8 @@ static int items_decode_der(struct tls_items *items, const struct tls_file *file
     return tls_file_refuse(file, error_text, "is truncated or damaged DER: copy it again");
 }
 
-/* Returns the kind of the item if it is damaged, and otherwise 0. */
+/* Decodes one PEM block by its label, and adds it. Returns the kind of the item if it is damaged,
+ * and otherwise 0. */
 static enum tls_item_kind items_add_block(struct tls_items *items, const char *label,
                                           const uint8_t *der, int size)
 {

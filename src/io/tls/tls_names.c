@@ -94,7 +94,7 @@ static struct span uri_authority(struct span uri)
     return span_after_user(uri);
 }
 
-/* Go does not decode the query. */
+/* Checks the percent escapes of a URI up to its query, which Go does not decode. */
 static bool uri_has_valid_escapes(struct span uri)
 {
     uri.size = span_find(uri, "?");
@@ -129,7 +129,7 @@ static bool kind_is_known(const GENERAL_NAME *name)
            name->type == GEN_URI;
 }
 
-/* The name must be of a known kind. */
+/* Returns the bytes of a name, which must be a host, an address, a mailbox or a URI. */
 static struct span name_text(const GENERAL_NAME *name)
 {
     return span_of(GENERAL_NAME_get0_value(name, NULL));
@@ -186,7 +186,8 @@ static int constraints_count(const NAME_CONSTRAINTS *constraints)
                                      subtrees_count(constraints->excludedSubtrees);
 }
 
-/* The permitted subtrees come first. */
+/* Returns the constraint with this index. The permitted subtrees come first, then the excluded
+ * ones. */
 static const GENERAL_NAME *constraints_base(const NAME_CONSTRAINTS *constraints, int index)
 {
     int permitted = subtrees_count(constraints->permittedSubtrees);
@@ -276,7 +277,8 @@ static bool address_is_covered(struct span address, struct span network)
     return true;
 }
 
-/* A certificate for an IPv4 address in IPv6's form is good for that address, so an exclusion must cover this form too. */
+/* Returns true if an IPv4 address in IPv6's form lies in the network. A certificate for this form
+ * is good for the IPv4 address, so an exclusion must cover it too. */
 static bool mapped_address_is_covered(struct span address, struct span network)
 {
     return address.size == 16 && memcmp(address.at, "\0\0\0\0\0\0\0\0\0\0\xff\xff", 12) == 0 &&
@@ -310,7 +312,7 @@ static bool part_is_valid(int kind, struct span part)
            (kind == GEN_DNS ? domain_is_valid(part) : mailbox_is_valid(part));
 }
 
-/* A URI may lack a domain, but then no constraint on URIs can judge it. */
+/* Returns false for a URI without a domain, because no constraint on URIs can judge it. */
 static bool part_is_comparable(int kind, struct span part)
 {
     return kind != GEN_URI || (part.size > 0 && !host_is_address(part) && domain_is_valid(part));

@@ -11,7 +11,7 @@
 /* Makes a folder for its owner alone, and the missing folders above it. */
 int tls_save_folder(const char *path, char *error_text);
 
-/* Writes the key first. */
+/* Writes a key and then its certificate, each to its own file. */
 int tls_save_pair(const char *cert_path, const char *key_path, const struct tls_pair *pair,
                   char *error_text);
 

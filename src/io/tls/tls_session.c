@@ -53,7 +53,8 @@ static int session_verify(X509_STORE_CTX *store, void *argument)
     if (!SSL_is_server(session) && SSL_version(session) == TLS1_2_VERSION)
         (void)tls_certificate_allow_signing(X509_STORE_CTX_get0_cert(store));
     if (SSL_get_verify_mode(session) == SSL_VERIFY_NONE) {
-        X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_UNTRUSTED); /* so its name never counts */
+        /* The certificate is marked as untrusted, so that its name never counts as a user's. */
+        X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_UNTRUSTED);
         return 1;
     }
     state->refusal = tls_verify(state, session, store);
@@ -141,7 +142,8 @@ SSL *tls_session_new_accepting(struct tls_set *set, bool offers_http2)
     return session;
 }
 
-/* The server name indication holds no address and no final dot (RFC 6066). */
+/* Sends the host as the server name indication, which may hold no address and no final dot (RFC
+ * 6066). */
 static bool session_indicate_name(SSL *session, const char *host)
 {
     char name[TLSEXT_MAXLEN_host_name + 1] = "";

@@ -94,7 +94,8 @@ static int set_refuse_weak(const SSL_CTX *side, const struct tls_file *file, X50
         tls_system_key_advice(side));
 }
 
-/* Bundles often end with old roots that nobody needs. A weak one is left out, unless it has signed the leaf. */
+/* Gives an SSL_CTX its certificate, key and chain. Bundles often end with old roots that nobody
+ * needs, so a weak one is left out, unless it has signed the leaf. */
 static int set_use_pair(SSL_CTX *side, const struct tls_file *file, X509 *leaf, EVP_PKEY *key,
                         const STACK_OF(X509) *chain, char *error_text)
 {
@@ -115,7 +116,8 @@ static int set_use_pair(SSL_CTX *side, const struct tls_file *file, X509 *leaf, 
     return 0;
 }
 
-/* Gives a pair to one side, and to a second one unless that is NULL. */
+/* Loads a certificate and its key into the first SSL_CTX of `sides`, and into the second unless
+ * that is NULL. */
 static int set_load_pair(struct tls_set *set, const struct tls_file *cert_file,
                          const struct tls_file *key_file, SSL_CTX *const sides[static 2],
                          int64_t now, char *error_text)
@@ -195,8 +197,8 @@ static int set_load_system_roots(struct tls_set *set, char *error_text)
     return 0;
 }
 
-/* The operator vouches for the file, and a list can only refuse. So, as in etcd, its signature is not
- * checked, and an outdated list stays in force. */
+/* Loads the revocation lists. As in etcd, their signatures are not checked, and an outdated list
+ * stays in force. The operator vouches for the file, and a list can only refuse. */
 static int set_load_crls(struct tls_set *set, const struct tls_file *file, char *error_text)
 {
     int error = tls_items_decode(&set->revoked, file, TLS_ITEM_CRL, error_text);

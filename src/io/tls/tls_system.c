@@ -39,7 +39,8 @@ int tls_system_check(char *error_text)
     EVP_MD *digest;
     bool works;
 
-    /* Nodes and their threads may still work while the program exits. */
+    /* OpenSSL must not clean up at exit, because nodes and their threads may still be working
+     * then. */
     (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
     digest = EVP_MD_fetch(NULL, "SHA256", NULL);
     works = digest != NULL;
@@ -83,7 +84,8 @@ static void system_list_ciphers(const SSL_CTX *side, const STACK_OF(SSL_CIPHER) 
     }
 }
 
-/* A version for which no cipher is left is switched off. Returns false if there is no memory. */
+/* Keeps only the ciphers that both the rules and the system allow. A TLS version for which none is
+ * left is switched off. Returns false if there is no memory. */
 static bool system_restrict_ciphers(SSL_CTX *side, const struct tls_rules *rules, int *least,
                                     int *most)
 {
@@ -195,7 +197,8 @@ static void roots_add_file(X509_STORE *store, const char *path)
     tls_items_release(&items);
 }
 
-/* folders has colons between its paths. Without a store, only notes the files that OpenSSL finds there. */
+/* Adds the roots in the colon-separated folders to the store. If `store` is NULL, it only notes the
+ * files that OpenSSL finds there by itself. */
 static void roots_scan(const char *folders, struct known_files *known, X509_STORE *store)
 {
     while (*folders != '\0') {

@@ -8,8 +8,8 @@
 #include "sentence.h"
 #include "tls_rules.h"
 
-/* Errors, with a sentence that names the configuration: INVALID, if OpenSSL offers no SHA-256. Then it can do
- * nothing else either, and its failures look like a lack of memory. */
+/* Checks that OpenSSL offers SHA-256. Without that it can do nothing else either, and its failures
+ * look like a lack of memory. Errors, with a sentence that names the configuration: INVALID. */
 int tls_system_check(char *error_text);
 
 /* Gives a new context the versions and ciphers that both the rules and the system's policy allow, and demands 112

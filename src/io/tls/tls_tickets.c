@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tls_tickets.c -- see tls_tickets.h. The store holds and hands out copies, because OpenSSL voids the
+/* tls_tickets.c -- see tls_tickets.h. The store keeps and returns copies, because OpenSSL voids the
  * session of a connection that breaks, which is when a client needs it. */
 #include "tls_tickets.h"
 

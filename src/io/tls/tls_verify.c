@@ -39,8 +39,9 @@ static bool verify_is_allowed(const struct tls_settings *settings, X509 *leaf)
     return settings->allowed_hostnames == NULL;
 }
 
-/* A resumed session knows only its leaf, so its connection would survive a later CRL that lists an
- * intermediate CA. Where that can happen, the session is not resumed. */
+/* Returns until when a session with this chain may be resumed. A resumed session knows only its
+ * leaf, so its connection would survive a later CRL that lists an intermediate CA. Where that can
+ * happen, the session is not resumed. */
 static int64_t verify_resumable_until(const struct tls_set *set, const STACK_OF(X509) *chain)
 {
     int64_t end = INT64_MAX;

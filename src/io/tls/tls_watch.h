@@ -12,13 +12,15 @@
 
 struct tls_watch;
 
-/* context is borrowed until closed was called. Returns NULL when out of memory. */
+/* Starts to watch the context, which is borrowed until the watch has closed. Returns NULL when out
+ * of memory. */
 struct tls_watch *tls_watch_start(uv_loop_t *loop, struct tls_context *context);
 
 /* Checks the files without waiting for the next interval, and logs the outcome even if none has changed. */
 void tls_watch_check(struct tls_watch *watch);
 
-/* closed, which may be NULL, is called later; the watch has then freed itself. */
+/* Begins to close. closed(), which may be NULL, is called later, when the watch has freed
+ * itself. */
 void tls_watch_close(struct tls_watch *watch, void (*closed)(void *context), void *context);
 
 #endif

@@ -109,8 +109,8 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
     peer_link_send(&link->base);
 }
 
-/* If an established connection ends without a call, that does not suggest a foreign program,
- * because servers close idle connections. */
+/* A failure to connect counts as silence, which may mean that another program has the port. The end
+ * of an established connection does not, because servers close idle ones. */
 void call_note_closed(struct call_link *link, bool handshake_failed, const char *reason)
 {
     bool is_refused = strcmp(reason, uv_strerror(UV_ECONNREFUSED)) == 0;

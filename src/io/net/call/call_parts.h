@@ -96,7 +96,8 @@ void call_note_ended(struct call_link *link, uint64_t bytes, uint32_t messages, 
 /* Reports that the connection has ended. */
 void call_note_closed(struct call_link *link, bool handshake_failed, const char *reason);
 
-/* Serves as the wire's pending_bytes(). */
+/* Returns the size of the link's calls in flight. It implements pending_bytes() of struct
+ * peer_wire. */
 uint64_t call_pending_bytes(const struct peer_link *link);
 
 #endif

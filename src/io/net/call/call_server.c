@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* call_server.c -- the port of the transports http and grpc. Each takes calls of both kinds, HTTP/1.1 with JSON and
- * gRPC.
- */
+/* call_server.c -- the listening port of the transports http and grpc. It accepts both kinds of
+ * calls: JSON over HTTP/1.1, and gRPC. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -209,7 +208,8 @@ static const struct grpc_route grpc_inbound_routes[] = {
 #define REQUESTS_BYTES_MAX ((size_t)256 << 20)
 /* Each member needs two connections, and the rest is for people who inspect the port. */
 #define CONNECTIONS_MAX 512u
-#define REQUEST_MS 600000u /* a large message on a slow link takes minutes */
+/* A request may take this long to arrive, because a large message on a slow link takes minutes. */
+#define REQUEST_MS 600000u
 /* An HTTP/1.1 connection is closed after this idle time. A slow member is silent for a minute and a
  * half while it parses the largest message. If its connection ended meanwhile, its vote would be
  * lost, and the message would come again for ever. */
@@ -253,7 +253,7 @@ static int open_grpc(struct call_transport *transport)
     return grpc_open(&transport->grpc, transport->links.loop, &options, &port);
 }
 
-/* Returns 0 or an error of libuv. */
+/* Listens on one address. Returns 0 or an error of libuv. */
 static int call_server_listen(struct call_transport *transport, const char *host, uint16_t port,
                               struct tls_policy tls, uint16_t *ret_port)
 {

@@ -10,12 +10,13 @@
 #include "call_parts.h"
 
 #define ARENA_BYTES_MAX (256u << 20)
-#define ARENA_SHARE 2u /* outgoing messages get half as much */
+/* The arena for outgoing messages gets ARENA_BYTES_MAX divided by this. */
+#define ARENA_SHARE 2u
 #define STRANGER_TEXT "sender: not another member"
 
 /* ---- messages that come in ---- */
 
-/* Returns the fault, or NULL. */
+/* Checks a message's cluster, receiver and sender. Returns an error text, or NULL. */
 static const char *judge_addresses(struct call_transport *transport,
                                    const Decree__V1__Message *message, enum call_fault *ret_fault)
 {
@@ -88,7 +89,7 @@ void call_note_refused(struct call_transport *transport, const char *reason)
                  "transport=%s reason=\"%s\" suppressed=%u", links->wire->name, reason, suppressed);
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 void call_transport_release(struct call_transport *transport)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* call_transport.h -- what the transports http and grpc have in common: messages as calls.
+/* call_transport.h -- the part that the transports http and grpc share. Both send messages as
+ * remote calls.
  *
  *     node A                                     node B
  *     link ---- call: messages of A ----------> server -> sink

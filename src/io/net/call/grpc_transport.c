@@ -16,7 +16,7 @@ struct grpc_post { /* a call under way */
     struct grpc_client_call call;
     struct call_link *link;
     struct frame *frame;
-    uint32_t messages; /* 0: a probe */
+    uint32_t messages; /* 0 if the call is a probe */
 };
 
 /* ---- encoding ---- */
@@ -119,7 +119,7 @@ static bool is_sending_large(const struct call_link *link)
     return post != NULL && post->call.body_sent < post->call.body_size;
 }
 
-/* Takes ownership of post and frame, and frees them when the call ends. */
+/* Starts a call. It takes ownership of `post` and `frame`, and frees them when the call ends. */
 static void grpc_post_start(struct grpc_post *post, struct call_link *link, struct frame *frame,
                             uint32_t messages)
 {
@@ -170,7 +170,7 @@ static void grpc_wire_probe(struct peer_link *base)
         grpc_post_start(post, call_link_of(base), probe, 0);
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static void grpc_wire_release(struct peer_links *links)
 {

@@ -177,7 +177,8 @@ static bool http_post_text(struct call_link *link, const void *body, size_t size
     return true;
 }
 
-/* One message goes as it is, several go as a list. */
+/* Sends the oldest messages of the queue in one call: a single one as it is, and several as a JSON
+ * list. */
 static bool http_post_oldest(struct call_link *link)
 {
     struct byte_buffer *text = &http_transport_of(link->base.links)->text;
@@ -213,7 +214,7 @@ static void http_wire_probe(struct peer_link *base)
     frame_free(probe);
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static void http_wire_release(struct peer_links *links)
 {

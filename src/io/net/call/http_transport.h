@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http_transport.h -- the transport for people who look at the messages, and for proxies: JSON over HTTP/1.1.
+/* http_transport.h -- the transport that sends JSON over HTTP/1.1. It suits proxies, and people who
+ * want to read the messages.
  *
  *     POST /handle     a message, or a list of messages     200 {}     taken
  *                                                           400        no JSON, an invalid field, an unknown type

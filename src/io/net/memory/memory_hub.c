@@ -18,21 +18,23 @@
 #define INBOX_BYTES_DEFAULT (64u << 20)
 
 struct memory_transport {
-    struct transport transport; /* first: the two addresses are one */
+    struct transport transport; /* must be first, so that pointers can be cast */
     struct decree_hub *hub;
     struct memory_config config;
     struct transport_sink sink;
     struct encoder encoder;
     struct decoder decoder;
-    struct encoded_queue outbox; /* until flush() */
-    uint64_t unsent;             /* too large, or no memory */
+    struct encoded_queue outbox; /* messages that wait for flush() */
+    /* Counts the messages that were too large, or for which memory was lacking. */
+    uint64_t unsent;
     bool polling;
-    /* Under the hub's lock: */
+    /* The hub's lock guards the following fields. */
     struct memory_transport *next;
     struct encoded_queue inbox;
     uint64_t dropped;
     struct drop_log drops;
-    uint32_t absent_count, told_count; /* the sink knows of the first told_count */
+    /* The first told_count entries of `absent` have been reported to the sink. */
+    uint32_t absent_count, told_count;
     decree_node_id
         absent[DECREE_MEMBERS_MAX]; /* peers without a transport on the hub, when last sent to */
 };
@@ -137,7 +139,8 @@ static void hub_forget_absent(struct memory_transport *memory, decree_node_id pe
     }
 }
 
-/* The next poll reports the peer as unreachable, once until it is back. */
+/* Notes that the peer is not on the hub. The next poll reports it as unreachable, but only once
+ * until it is back. */
 static void hub_note_absent(struct memory_transport *memory, decree_node_id peer)
 {
     for (uint32_t i = 0; i < memory->absent_count; i++) {
@@ -158,7 +161,8 @@ static void hub_drop(struct memory_transport *receiver, enum drop_reason reason,
         hub_wake(receiver);
 }
 
-/* Under the hub's lock. Takes the message. */
+/* Puts a message into the receiver's inbox, and takes ownership of it. The caller holds the hub's
+ * lock. */
 static void hub_pass(const struct memory_transport *sender, struct memory_transport *receiver,
                      struct encoded_message *encoded)
 {

@@ -54,8 +54,8 @@ void inbound_reject(struct inbound *inbound, const char *reason)
     inbound_close(inbound);
 }
 
-/* A member with certificates keeps trying, so its attempts are rarely logged. The answer shows it that
- * a program without TLS runs here. */
+/* Rejects a TLS handshake on a port without TLS. The plain answer shows the sender what is wrong. A
+ * member with certificates keeps trying, so its attempts are rarely logged. */
 static void inbound_reject_tls(struct inbound *inbound)
 {
     struct tcp *tcp = inbound->tcp;
@@ -82,7 +82,7 @@ static const char *header_error_text(int error)
                : "not a frame: the sender is not a member, or has another --transport";
 }
 
-/* Returns the fault of a hello, or NULL. */
+/* Checks a hello. Returns the reason for refusing it, or NULL. */
 static const char *judge_hello(struct tcp *tcp, const struct hello *hello)
 {
     const struct peer_links_config *config = &tcp->links.config;
@@ -182,8 +182,8 @@ static bool take_frame(struct inbound *inbound)
         return false;
     }
     error = frame_header_read(&header, data, inbound_frame_bytes_max(inbound));
-    /* This is not logged, because a guest cannot know that only its greetings are accepted. For a
-     * member that has ended, all peers are guests. */
+    /* A guest's frame that is too large is not logged, because a guest cannot know that only its
+     * greetings are accepted. For a member that has ended, all peers are guests. */
     if (error == DECREE_TOO_LARGE && !is_stranger &&
         peer_links_find(&inbound->tcp->links, inbound->peer) == NULL) {
         inbound->tcp->links.counters.rejected++;
@@ -226,7 +226,8 @@ static void on_inbound_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *
 {
     struct inbound *inbound = stream->data;
     struct peer_pair *pair = peer_links_find(&inbound->tcp->links, inbound->peer);
-    bool takes_receipts = inbound->takes_receipts; /* the hello itself gets none */
+    /* This is copied before the frames are handled, so that the hello itself gets no receipt. */
+    bool takes_receipts = inbound->takes_receipts;
 
     (void)buffer;
     if (inbound->is_closing || count == 0)

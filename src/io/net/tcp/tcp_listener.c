@@ -17,7 +17,8 @@
 #define BACKLOG 511
 /* A connection that could not be accepted for lack of memory is tried again after this time. */
 #define ACCEPT_AGAIN_MS 100u
-/* This is enough for all members, which may all be new to a node that was away. */
+/* The limit for guests' connections is enough for all members, which may all be new to a node that
+ * was away. */
 #define GUEST_CONNECTIONS_MAX 64u
 
 static void list_append_inbound(struct inbounds *list, struct inbound *inbound)
@@ -148,7 +149,7 @@ void tcp_listener_forget(struct inbound *inbound)
     list_remove_inbound(inbound->peer == 0 ? &tcp->strangers : &tcp->members, inbound);
 }
 
-/* Returns 0 or an error of libuv. */
+/* Listens on one more address. Returns 0 or an error of libuv. */
 static int add_listener(struct tcp *tcp, const char *host, uint16_t port, struct tls_policy tls,
                         uint16_t *ret_port)
 {

@@ -16,7 +16,8 @@
 #include "peer_links_parts.h"
 #include "tcp.h"
 
-#define VOTES_BUFFER_BYTES 1024u /* also the largest frame that travels back */
+/* The size of the buffer for votes, and so of the largest frame that can travel back. */
+#define VOTES_BUFFER_BYTES 1024u
 
 struct votes_buffer {
     size_t size;
@@ -25,7 +26,7 @@ struct votes_buffer {
 
 struct inbound { /* an accepted connection */
     struct tcp *tcp;
-    struct inbound *previous, *next; /* in one of the two lists, oldest first */
+    struct inbound *previous, *next; /* links in tcp.strangers or tcp.members, oldest first */
     decree_node_id peer;             /* 0: a stranger */
     bool is_urgent;
     uint64_t since_ms;
@@ -44,7 +45,7 @@ struct inbounds {
 };
 
 struct tcp_listener {
-    uv_tcp_t socket; /* its data is the transport */
+    uv_tcp_t socket; /* socket.data points to the transport */
     struct tls_policy tls;
     /* There was no memory for a connection, and libuv reports no other until that one is
      * accepted. */
@@ -83,7 +84,7 @@ void tcp_listener_forget(struct inbound *inbound); /* for a connection that is c
 
 /* ---- tcp_inbound.c ---- */
 
-/* Errors: NOMEM: the connection still waits to be accepted; IO: it is gone. */
+/* Accepts a connection. After NOMEM it still waits to be accepted, and after IO it is gone. */
 int inbound_accept(struct inbound **ret_inbound, struct tcp *tcp, struct tcp_listener *listener);
 void inbound_close(
     struct inbound *inbound); /* the struct stays until libuv has closed the socket */
@@ -95,7 +96,8 @@ bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame
 void votes_flush(struct tcp *tcp);
 void votes_send_receipt(struct inbound *inbound);
 
-/* Release 0.3.0 sends no probes. A receipt keeps a firewall from forgetting the idle connection of such a peer. */
+/* Sends a receipt to a peer of release 0.3.0, which sends no probes. That keeps a firewall from
+ * forgetting its idle connection. */
 void votes_keep_alive(struct tcp *tcp, decree_node_id peer);
 void votes_drop(struct inbound *inbound); /* for a connection that is closing */
 

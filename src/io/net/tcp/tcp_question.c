@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* tcp_question.c -- a stranger may request the chosen value or the roster over HTTP, for example with curl:
+/* tcp_question.c -- answers HTTP requests for the chosen value or the roster on the port of the tcp
+ * transport. Any program may ask, such as curl:
  *
  *     GET /value HTTP/1.1             200 and the value's bytes, or 503 while none is chosen
  *     GET /roster HTTP/1.1            likewise
@@ -20,7 +21,7 @@
 
 struct answer {
     struct inbound *inbound;
-    struct decree_value *value; /* NULL: the answer is in head */
+    struct decree_value *value; /* the body; NULL if `head` has the whole answer */
     uv_write_t write;
     char head[HEAD_BYTES];
 };
@@ -54,7 +55,7 @@ static void write_answer_head(struct answer *answer, const char *status, const c
     assert((size_t)size < sizeof(answer->head));
 }
 
-/* `source` is NULL for an unknown path. */
+/* Answers the request with the source's value. `source` is NULL for an unknown path. */
 static void answer_question(struct inbound *inbound, const struct value_source *source)
 {
     bool is_synod = inbound->tcp->links.config.value != NULL;

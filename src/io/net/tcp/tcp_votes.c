@@ -77,7 +77,7 @@ bool votes_send_back(struct peer_links *links, decree_node_id peer, struct frame
     return true;
 }
 
-/* Queued votes prove the connection just as well, so no receipt is added to them. */
+/* Sends a receipt, unless votes are queued, because those prove the connection just as well. */
 void votes_send_receipt(struct inbound *inbound)
 {
     struct peer_links *links = &inbound->tcp->links;
@@ -123,7 +123,8 @@ void votes_drop(struct inbound *inbound)
 
 /* ---- the connecting side ---- */
 
-/* Returns false if the frame is not a vote. Without memory the vote is lost. */
+/* Decodes a frame and gives it to the sink. Returns false if it is not a vote. If memory runs out,
+ * the vote is lost. */
 static bool votes_deliver(struct peer_link *link, const struct frame_header *header,
                           const uint8_t *payload)
 {

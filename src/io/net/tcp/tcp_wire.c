@@ -92,7 +92,8 @@ static void tcp_link_fail(struct tcp_link *link, int error)
 
 /* ---- the hello ---- */
 
-/* A peer that ends the connection after the hello does not know this node, or has other settings. */
+/* Logs that the peer has closed the connection after this node's hello. It then does not know this
+ * node, or has other settings. */
 static void note_hang_up(struct tcp_link *link)
 {
     const struct peer_link *base = &link->base;
@@ -411,7 +412,7 @@ static void tcp_wire_probe(struct peer_link *base)
     }
 }
 
-/* ---- the table ---- */
+/* ---- the struct peer_wire ---- */
 
 static int tcp_wire_encode(struct peer_links *links, const struct peer_message *message,
                            struct frame **ret_frame)

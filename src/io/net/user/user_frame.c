@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* user_frame.c -- reads and writes heads, and puts the pieces of a batch together. */
+/* user_frame.c -- see user_frame.h. */
 #include "user_frame.h"
 
 #include <assert.h>
@@ -9,7 +9,7 @@
 #include "checksum.h"
 
 #define HEAD_BYTES USER_FRAME_HEAD_BYTES
-#define SUMMED_BYTES 40u /* of the head */
+#define SUMMED_BYTES 40u /* the bytes of the head that the checksum covers */
 
 static uint64_t user_frame_checksum(const uint8_t *frame, size_t size)
 {
@@ -107,7 +107,7 @@ bool user_batch_is_whole(const struct user_batch *batch)
     return batch->got > 0 && batch->got == batch->size;
 }
 
-/* A batch of one piece is not copied. */
+/* Returns the chunk of a batch that has only one piece, without a copy. */
 static struct chunk *take_only_piece(struct user_batch *batch, size_t *ret_offset)
 {
     struct encoded_message *piece = encoded_queue_pop(&batch->pieces);

@@ -16,7 +16,7 @@
 #include "drop_log.h"
 #include "user_frame.h"
 
-/* This is enough for the longest message, even in the smallest frames. */
+/* The inbox has room for the longest message, even if it comes in the smallest frames. */
 #define INBOX_BYTES_DEFAULT (80u << 20)
 #define FRAME_BYTES_DEFAULT (1u << 20)
 /* Every peer accepts a batch or a message of this size. */
@@ -91,8 +91,8 @@ static void user_wake(const struct decree_transport *user)
         user->config.wake(user->config.wake_context);
 }
 
-/* The caller holds the lock. The loop writes the log line later. Without a node, frames are only
- * counted. */
+/* Counts dropped frames for the log, which the loop writes later. It does nothing while no node is
+ * attached. The caller holds the lock. */
 static void user_note_drop(struct decree_transport *user, enum drop_reason reason,
                            decree_node_id peer, uint64_t frames)
 {
@@ -118,7 +118,7 @@ static bool user_is_peer(const struct decree_transport *user, decree_node_id id)
 
 /* ---- sending ---- */
 
-/* Returns NULL if there is no room for another peer. */
+/* Finds or adds the queue for a peer. Returns NULL if there is no room for another peer. */
 static struct outgoing *user_outgoing_to(struct decree_transport *user, decree_node_id to)
 {
     struct outgoing *outgoing;
@@ -180,8 +180,8 @@ static uint32_t batch_size_of(const struct outgoing *outgoing, uint32_t size_max
     return size;
 }
 
-/* Sends a batch that begins at bytes, after room for a head. The head of each later piece overwrites bytes that were
- * sent before. */
+/* Sends a batch in as many frames as it needs, and returns their number. `bytes` has room for a
+ * head, and then the batch. The head of each later piece overwrites bytes that were sent before. */
 static uint32_t user_send_pieces(struct decree_transport *user, decree_node_id to, uint8_t *bytes,
                                  uint32_t batch_size)
 {
@@ -246,8 +246,8 @@ static bool is_for_us(const struct decree_transport *user, const struct user_fra
            head->cluster_id == config->cluster_id;
 }
 
-/* The caller holds the lock. A medium may carry all frames to all nodes, so frames for other nodes
- * are not logged. */
+/* Counts a frame that is not for this node, or not from its peers. A medium may carry all frames to
+ * all nodes, so frames for other nodes are not logged. The caller holds the lock. */
 static void user_note_foreign(struct decree_transport *user, const struct user_frame_head *head)
 {
     user->counters.foreign++;
@@ -257,7 +257,7 @@ static void user_note_foreign(struct decree_transport *user, const struct user_f
             head->from, 1);
 }
 
-/* The caller holds the lock. Takes ownership of the frame. */
+/* Puts a frame into the inbox, and takes ownership of it. The caller holds the lock. */
 static void user_keep_frame(struct decree_transport *user, struct encoded_message *encoded)
 {
     decree_node_id from = encoded->from;
@@ -385,7 +385,8 @@ static uint64_t incoming_worth(const struct incoming *incoming)
     return incoming->batch.got == 0 ? 0 : incoming->used_at;
 }
 
-/* A new sender gets a free place, or that of the batch that has waited longest for its next piece. */
+/* Returns the entry for a sender's batch. A new sender gets a free entry, or that of the batch that
+ * has waited longest for its next piece. */
 static struct incoming *user_incoming_from(struct decree_transport *user, decree_node_id from)
 {
     struct incoming *least = &user->incoming[0];
@@ -450,7 +451,7 @@ bool user_transport_poll(struct transport *transport)
     return any;
 }
 
-/* ---- a node comes and goes ---- */
+/* ---- attaching and detaching a node ---- */
 
 static void user_close(struct transport *transport, void (*closed)(void *context), void *context)
 {

@@ -18,7 +18,8 @@
 #define GRPC_CLIENT_WINDOW_BYTES (16 * 1024 * 1024)
 
 struct grpc_client {
-    struct client_socket socket; /* it stays awake while nghttp2 may have output */
+    /* The socket's loop part stays awake while nghttp2 may have output. */
+    struct client_socket socket;
     struct grpc_client_sink sink;
     nghttp2_session *session; /* NULL: not connected yet */
     struct list_link calls;
@@ -40,7 +41,7 @@ static void client_call_finish(struct grpc_client *client, struct grpc_client_ca
     call->done(call);
 }
 
-/* Called when the connection has ended. */
+/* Fails all open calls when the connection has ended. */
 static void grpc_client_fail_calls(struct grpc_client *client)
 {
     while (!list_alone(&client->calls)) {
@@ -69,7 +70,8 @@ static int client_call_on_header(nghttp2_session *session, const nghttp2_frame *
     return 0;
 }
 
-/* Returns false if the caller has cancelled the call. */
+/* Gives the caller one piece of a large message. Returns false if the caller has cancelled the
+ * call. */
 static bool client_call_report_piece(nghttp2_session *session, struct grpc_client_call *call,
                                      const uint8_t *data, size_t size)
 {
@@ -142,7 +144,7 @@ static int client_call_on_frame(nghttp2_session *session, const nghttp2_frame *f
     return 0;
 }
 
-/* This follows the table in "gRPC over HTTP2". */
+/* Maps the error code of an RST_STREAM to a status, by the table in "gRPC over HTTP2". */
 static enum grpc_status status_of_reset(uint32_t error_code)
 {
     switch (error_code) {
@@ -243,7 +245,8 @@ static nghttp2_nv header_field(const char *name, const char *value)
                         .valuelen = strlen(value)};
 }
 
-/* The field stays out of the compression table, where the sizes of frames could betray it. */
+/* Makes a header field that stays out of HPACK's compression table, because the sizes of frames
+ * could otherwise betray its value. */
 static nghttp2_nv secret_field(const char *name, const char *value)
 {
     nghttp2_nv field = header_field(name, value);
@@ -393,7 +396,7 @@ static void grpc_client_report_room(struct grpc_client *client)
 
 /* ---- bytes to and from nghttp2 ---- */
 
-#define FRAME_BYTES_MAX (32u * 1024) /* nghttp2 hands out no more at a time */
+#define FRAME_BYTES_MAX (32u * 1024) /* nghttp2 returns no more at a time */
 
 /* ---- writing ---- */
 

@@ -47,13 +47,15 @@ struct grpc_client_call {
     /* The framed message. For a stream it is the first message, or NULL. */
     const uint8_t *body;
     size_t body_size;
-    /* This is only sent to the server, so the caller needs its own timer. 0 means no timeout. */
+    /* The timeout is only sent to the server, so the caller needs its own timer. 0 means none. */
     uint64_t timeout_ms;
     bool requires_leader; /* a member that knows no leader refuses the call */
     /* The token of a login, which grpc_client_start() copies. It may be NULL or empty. */
     const char *token;
     const char *api_version; /* the metadata client-api-version; NULL: none */
-    bool is_of_gateway;      /* etcd then takes no name from the certificate of the connection */
+    /* Marks the call as a gateway's, so that etcd ignores the user's name in the connection's
+     * certificate. */
+    bool is_of_gateway;
     void (*done)(struct grpc_client_call *call);
     void *context;
 
@@ -76,7 +78,8 @@ struct grpc_client_call {
     size_t out_sent;
     size_t piece_bytes_left; /* what remains of the message that comes in pieces */
     bool half_closed, is_idle, wants_room;
-    bool has_left; /* nghttp2 has asked for its body, so the server may have some of that */
+    /* nghttp2 has asked for the call's body, so the server may have received some of it. */
+    bool has_left;
 };
 
 /* Begins to connect. Returns NULL only when out of memory. */

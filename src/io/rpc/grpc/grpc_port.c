@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_port.c -- see grpc_port.h. The order of the checks is that of grpc-go. */
+/* grpc_port.c -- see grpc_port.h. Requests are checked in the same order as grpc-go checks them. */
 #include "grpc_port.h"
 
 #include <assert.h>
@@ -79,7 +79,7 @@ static struct http2_field field_of(const char *name, const char *value, size_t v
     return (struct http2_field){name, value, strlen(name), value_size};
 }
 
-/* The whole answer is one set of headers, with an HTTP status and a gRPC status. */
+/* Answers with an error: one set of headers, which has an HTTP status and a gRPC status. */
 static void answer_error(struct grpc_call *call, const char *http_status, enum grpc_status status,
                          const char *text)
 {
@@ -123,7 +123,7 @@ static void begin_answer(struct http2_stream *stream)
         http2_answer_begin(stream, REPLY_HEADERS, 2);
 }
 
-/* Returns NULL when out of memory. */
+/* Makes the trailers for a status. Returns NULL when out of memory. */
 static struct grpc_ending *new_ending(enum grpc_status status, const char *text)
 {
     struct grpc_ending *ending = malloc(sizeof(*ending));
@@ -193,7 +193,9 @@ static int wire_piece(struct grpc_call *call, const struct grpc_piece *piece)
 
     if (error != 0)
         return error;
-    if (!call->opened && piece->at == 0) /* so that a client that does not read holds no budget */
+    /* The request is freed early, so that a client that does not read holds none of the memory
+     * budget. */
+    if (!call->opened && piece->at == 0)
         http2_forget_request(stream_of(call));
     if (prefix_bytes > 0)
         grpc_prefix_write(room, (uint32_t)piece->message_bytes);
@@ -441,7 +443,7 @@ static bool grpc_inflate_request(struct grpc_call *call)
     }
     if (!grpc_inflate(call, 0, &plain))
         return false;
-    grpc_wipe_request(call); /* both forms may hold a password */
+    grpc_wipe_request(call); /* the compressed request may hold a password too */
     has_room = http2_replace_request(stream_of(call), plain.data, plain.size);
     wipe(plain.data, plain.size);
     byte_buffer_release(&plain);
@@ -480,7 +482,7 @@ static bool has_message(const struct grpc_call *call, size_t at)
            in->size - at - GRPC_PREFIX_BYTES >= grpc_prefix_length(in->data + at);
 }
 
-/* Returns FULL if the handler has not taken the message. */
+/* Gives one message of a stream to its handler. Returns FULL if the handler has not taken it. */
 static int hand_on_message(struct grpc_call *call, size_t at)
 {
     const uint8_t *prefix = stream_of(call)->in.data + at;
@@ -573,7 +575,7 @@ static void grpc_on_body(struct http2_stream *stream)
         grpc_fail(call, GRPC_INTERNAL, "grpc: more than one message for a method that takes one");
 }
 
-/* The server's own time limit begins when the whole request has come. */
+/* Is called when the whole request has come. The server's own time limit begins now. */
 static void grpc_on_whole(struct http2_stream *stream)
 {
     struct grpc_call *call = call_of(stream);
@@ -593,7 +595,7 @@ static void grpc_on_late(struct http2_stream *stream, uint32_t limit_ms)
     grpc_fail(call_of(stream), GRPC_DEADLINE_EXCEEDED, text);
 }
 
-/* The callee may set call->answer again, for another turn. */
+/* Calls call->answer(), which may set that field again to get another turn. */
 static void answer_now(struct grpc_call *call)
 {
     void (*answer)(struct grpc_call * call) = call->answer;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_port.h -- carries the calls of grpc.h over http2.h.
+/* grpc_port.h -- serves the gRPC calls of grpc.h over the HTTP/2 server of http2.h.
  *
  *     POST /package.Service/Method      content-type application/grpc, grpc-timeout ...
  *     DATA    0 | length, 4 bytes, big-endian | message          one, or many if it is a stream
@@ -38,7 +38,8 @@ int grpc_open_for(struct grpc_port **ret_port, uv_loop_t *loop, struct grpc_serv
 int grpc_open(struct grpc_port **ret_port, uv_loop_t *loop, const struct grpc_options *calls,
               const struct grpc_port_options *options);
 
-/* See http2.h for these five. Closing ends the open streams at once. */
+/* These five functions work like their namesakes in http2.h. Closing ends the open streams at
+ * once. */
 int grpc_listen(struct grpc_port *port, const char *host, uint16_t number,
                 const struct tls_policy *tls, uint16_t *ret_number);
 void grpc_flush(struct grpc_port *port);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* reply.c -- headers, body and outcome of one answer. */
+/* reply.c -- see reply.h. */
 #include "reply.h"
 
 #include <assert.h>
@@ -33,7 +33,7 @@ static int hex_digit(uint8_t character)
     return -1;
 }
 
-/* grpc-message is percent-encoded; what is not well encoded is taken as it stands. */
+/* Decodes the percent-encoding of grpc-message. An invalid escape is kept as it is. */
 static void decode_text(char text[REPLY_TEXT_BYTES], const uint8_t *value, size_t size)
 {
     size_t length = 0;

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: MIT */
-/* reply.h -- the answer to one gRPC call, put together from what HTTP/2 brings.
+/* reply.h -- assembles the answer to one gRPC call from its HTTP/2 headers and data.
  *
- * An answer is a header block, one message (of a stream: any number) and a trailer block; an error may
- * come as one block alone. A message is framed:
+ * An answer is a header block, one message, or any number for a stream, and a trailer block; an
+ * error may come as one block alone. A message is framed:
  *
  *     byte 0      0: not compressed; 1: compressed, which we never asked for
  *     bytes 1-4   size of what follows, big-endian
  *     then        the protobuf message
  *
- * Nothing here trusts the peer: what does not fit becomes an INTERNAL or UNKNOWN outcome with a
- * sentence.
+ * The server is not trusted. A malformed answer becomes an error, such as INTERNAL or UNKNOWN, with
+ * a text.
  */
 #ifndef DECREE_RPC_REPLY_H
 #define DECREE_RPC_REPLY_H
@@ -28,10 +28,10 @@
 struct reply {
     unsigned http_status;        /* 0: none yet */
     bool has_status;             /* a grpc-status came */
-    bool too_large;              /* the body was dropped */
+    bool too_large;              /* the body was too large, and was dropped */
     enum grpc_status code;       /* set by reply_finish() */
     char text[REPLY_TEXT_BYTES]; /* the sentence that came with an error, cut to fit */
-    char hint[REPLY_TEXT_BYTES]; /* advice beside it; may be empty */
+    char hint[REPLY_TEXT_BYTES]; /* the server's advice for the error; may be empty */
     struct byte_buffer body;
 };
 
@@ -45,20 +45,21 @@ void reply_header(struct reply *reply, const uint8_t *name, size_t name_size, co
 /* Takes in a piece of the body. */
 void reply_data(struct reply *reply, const uint8_t *data, size_t size);
 
-/* Of a stream: the message at this place of what came, borrowed; NULL: it is not whole yet. */
+/* Returns the message of a stream that begins at this offset of the body, or NULL if it is
+ * incomplete. The message is borrowed. */
 const uint8_t *reply_next_message(const struct reply *reply, size_t at, size_t *ret_size);
 
-/* Of a stream: so many bytes of what came were taken. */
+/* Removes the first `size` bytes of a stream's body, after their messages were handled. */
 void reply_drop(struct reply *reply, size_t size);
 
-/* Judges what came once the stream has ended by itself: sets code and text. Of a stream all messages
- * must have been taken, otherwise there must be one. */
+/* Checks the answer when the server has ended it, and sets `code` and `text`. A stream must have no
+ * bytes left, and any other answer must have exactly one message. */
 void reply_finish(struct reply *reply, bool is_stream);
 
-/* Ends it with an outcome of our own, such as a lost connection. */
+/* Sets an error that the client itself has found, such as a lost connection. */
 void reply_fail(struct reply *reply, enum grpc_status code, const char *text);
 
-/* The message, borrowed; only after an OK. */
+/* Returns the answer's message, which is borrowed. The code must be OK. */
 const uint8_t *reply_message(const struct reply *reply, size_t *ret_size);
 
 #endif

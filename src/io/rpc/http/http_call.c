@@ -47,7 +47,7 @@ static const struct http_route *site_find_route(const struct http_site *site, co
     return NULL;
 }
 
-/* ---- for carriers ---- */
+/* ---- for HTTP/1.1 and HTTP/2; see http_carrier.h ---- */
 
 /* Splits a target such as "/a/b?x=1#y" into path and query, in place. An absolute URL loses its
  * scheme and host. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http_call.h -- a request and its answer as handlers see them, the same over HTTP/1.1 and HTTP/2.
+/* http_call.h -- the interface through which handlers read a request and answer it, over both
+ * HTTP/1.1 and HTTP/2.
  *
  * An answer is given in one piece,
  *
@@ -72,8 +73,8 @@ void http_call_answer(struct http_call *call, unsigned status, const char *conte
 /* Answers with a sentence, text/plain. */
 void http_call_fail(struct http_call *call, unsigned status, const char *text);
 
-/* Frees the body, for a handler that keeps a copy of it. The port's budget counts the copy in its place until the
- * call is answered. */
+/* Frees the request's body, for a handler that keeps a copy of it. The port's memory budget counts
+ * the copy instead, until the call is answered. */
 void http_call_drop_body(struct http_call *call);
 
 /* Keeps the call for a later answer. It lives until http_call_resume(). */

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* http_carrier.h -- the side of a call that the protocols see. A carrier fills in the request, lets
- * http_call_judge() find its route, collects the body, and calls http_call_dispatch().
+/* http_carrier.h -- the interface between a call and the protocol that carries it, HTTP/1.1 or
+ * HTTP/2.
+ *
+ * That protocol, the carrier, fills in the request, lets http_call_judge() find its route, collects
+ * the body, and calls http_call_dispatch().
  */
 #ifndef DECREE_RPC_HTTP_CARRIER_H
 #define DECREE_RPC_HTTP_CARRIER_H

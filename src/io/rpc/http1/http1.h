@@ -36,14 +36,16 @@ struct request_budget;
 
 struct http1_limits {          /* 0 takes the default */
     uint32_t connections_max;  /* default 20,000 */
-    uint32_t header_bytes_max; /* request line and headers; default 32 KiB */
-    uint32_t header_count_max; /* of one request; default 256 */
-    uint32_t body_bytes_max;   /* of one request; default 4 MiB */
-    size_t request_bytes_max;  /* the budget's size, unless it is shared; default 256 MiB */
-    size_t unsent_bytes_max;   /* of a stream, and of pipelined answers; default 1 MiB */
-    uint32_t request_ms;       /* the time for a request to arrive; default 30,000 */
-    uint32_t unread_ms;        /* the time for the client to read; default 30,000 */
-    uint32_t idle_ms;          /* the time between two requests; default 120,000 */
+    uint32_t header_bytes_max; /* for request line and headers; default 32 KiB */
+    uint32_t header_count_max; /* per request; default 256 */
+    uint32_t body_bytes_max;   /* per request; default 4 MiB */
+    /* The size of the memory budget for requests, unless that is shared. The default is 256 MiB. */
+    size_t request_bytes_max;
+    /* The limit for the unsent bytes of a stream, or of pipelined answers. The default is 1 MiB. */
+    size_t unsent_bytes_max;
+    uint32_t request_ms; /* the time for a request to arrive; default 30,000 */
+    uint32_t unread_ms;  /* the time for the client to read; default 30,000 */
+    uint32_t idle_ms;    /* the time between two requests; default 120,000 */
 };
 
 struct http1_options {                 /* limits is copied, the rest borrowed until http1_free() */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_answer.c -- answers, in one piece and in many.
+/* http1_answer.c -- writes HTTP/1.1 answers, either whole or as a stream of chunks.
  *
  *     HTTP/1.1 200 OK
  *     Content-Type: application/json
@@ -29,7 +29,8 @@ static void write_field(struct byte_buffer *out, struct http_field field)
     byte_buffer_append(out, "\r\n", 2);
 }
 
-/* Everything up to the empty line, but for what says how long the body is. */
+/* Writes the status line and all headers. `length` is the header line that says how the body
+ * ends. */
 static void write_head(struct http1_connection *connection, unsigned status,
                        const char *content_type, const char *length)
 {
@@ -54,7 +55,7 @@ static void write_head(struct http1_connection *connection, unsigned status,
     connection->call.added_count = 0;
 }
 
-/* The answer is complete: on to the next request, or to the end. */
+/* Completes an answer. The connection then reads the next request, or begins to close. */
 static void finish(struct http1_connection *connection)
 {
     assert(connection->phase != HTTP1_LEAVING);
@@ -92,7 +93,8 @@ static void http1_carry_answer(struct http_call *call, unsigned status, const ch
     give(connection, status, content_type, body, size);
 }
 
-/* The texts of these statuses have no bytes of the client. */
+/* Logs a request that has exceeded a limit. That is safe, because the texts of these statuses
+ * contain no bytes from the client. */
 static void log_if_limit(struct http1_connection *connection)
 {
     unsigned status = connection->wrong_status;
@@ -101,8 +103,8 @@ static void log_if_limit(struct http1_connection *connection)
         http_port_log_dropped(&connection->server->port, &connection->peer, connection->wrong);
 }
 
-/* A request that no handler sees. If not all of it has come there is no telling where the next one
- * begins. */
+/* Answers a faulty request, which no handler sees. If it has not arrived completely, the connection
+ * ends, because the start of the next request is unknown. */
 void http1_answer_wrong(struct http1_connection *connection)
 {
     char line[sizeof(connection->wrong) + 2];

@@ -9,7 +9,8 @@
 struct http1_call {
     struct http1_client *client;
     uv_timer_t timer;
-    void (*done)(void *context, const struct http1_outcome *outcome); /* NULL: it is cancelled */
+    /* NULL after http1_call_cancel() */
+    void (*done)(void *context, const struct http1_outcome *outcome);
     void *context;
     unsigned status;
     struct byte_buffer body;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_call.h -- one HTTP/1.1 request, on a connection of its own and with a time limit. All of it happens on the loop's thread. */
+/* http1_call.h -- makes one HTTP/1.1 request, on a connection of its own and with a time limit. All
+ * of it happens on the loop's thread. */
 #ifndef DECREE_RPC_HTTP1_CALL_H
 #define DECREE_RPC_HTTP1_CALL_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_client.h -- one kept HTTP/1.1 connection to a server, with TLS if the endpoint has a context.
+/* http1_client.h -- a client's persistent HTTP/1.1 connection to a server, with TLS if the endpoint
+ * has a context.
  *
  *     http1_client_open() --> sink.ready --> http1_client_send() ... request.done
  *                      \--> sink.closed      (always the last; the client has then freed itself)
@@ -28,13 +29,15 @@ struct http1_client_sink {
 };
 
 struct http1_client_options { /* 0 takes the default */
-    size_t unsent_bytes_max;  /* of requests that wait for the socket; default 4 MiB */
-    size_t answer_bytes_max;  /* of one answer's body; a larger one ends the connection; 4 MiB */
-    uint32_t in_flight_max;   /* requests sent and not answered; default 64 */
+    /* The limit for the requests that wait for the socket. The default is 4 MiB. */
+    size_t unsent_bytes_max;
+    /* The limit for one answer's body. A larger one ends the connection. The default is 4 MiB. */
+    size_t answer_bytes_max;
+    uint32_t in_flight_max; /* requests sent and not answered; default 64 */
 };
 
-/* The answer. Status 0: the connection ended without an answer, and body is the reason. body is borrowed
- * for the call. */
+/* Gets the answer to a request. Status 0 means that the connection ended without one, and `body` is
+ * then the reason. `body` is borrowed for the call. */
 typedef void http1_client_done(void *context, unsigned status, const uint8_t *body, size_t size);
 
 struct http1_client_request {  /* all of it is copied */
@@ -43,7 +46,7 @@ struct http1_client_request {  /* all of it is copied */
     const void *body;
     size_t body_size;
     http1_client_done *done; /* may be NULL */
-    void *context;           /* of done */
+    void *context;           /* passed to done() */
 };
 
 /* Begins to connect; options may be NULL. Returns NULL only when out of memory. */
@@ -51,18 +54,19 @@ struct http1_client *http1_client_open(uv_loop_t *loop, const struct endpoint *e
                                        const struct http1_client_options *options,
                                        const struct http1_client_sink *sink);
 
-/* FULL: too much is unsent, and nothing was taken; if no request waits, one of any size is taken. NOMEM.
- * CLOSED: the connection has ended, and sink.closed comes soon. */
+/* Queues a request. FULL means that too much is unsent, and the request was not taken. If no
+ * request is waiting, one of any size is taken. CLOSED means that the connection has ended, and
+ * sink.closed follows soon. The other error is NOMEM. */
 int http1_client_send(struct http1_client *client, const struct http1_client_request *request);
 
 /* Returns true if the connection has ended because its TLS handshake failed, so the server has seen no
  * request. May be called until sink.closed returns. */
 bool http1_client_handshake_failed(const struct http1_client *client);
 
-/* For socket_progress.h; borrowed. The connection must be ready. */
+/* Returns the socket, which is borrowed, for socket_progress.h. The connection must be ready. */
 const uv_tcp_t *http1_client_socket(const struct http1_client *client);
 
-/* Begins to close. Requests without an answer are done, with status 0, before sink.closed. */
+/* Begins to close. Requests without an answer complete with status 0, before sink.closed. */
 void http1_client_close(struct http1_client *client, const char *reason);
 
 #endif

@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_connection.c -- bytes between a socket and the parser, and back.
+/* http1_connection.c -- moves bytes from a socket to the parser, and answers back to the socket.
  *
- * What is read is parsed from where it lies; only what comes behind a request that is under way is
- * kept, and when that is enough the socket is not read any more. Answers are collected in out while
- * requests are taken in, and written at the end, together. What the socket does not take waits in
- * writing.
+ * Input is parsed in the read buffer. Only bytes that come behind a request that is being served
+ * are copied, and when there are too many, the socket is not read. Answers are collected in `out`
+ * while requests are parsed, and then written together. Bytes that the socket does not take wait in
+ * `writing`.
  */
 #include "http1_connection.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-#define KEPT_BYTES_MAX 65536u /* of out, between two answers */
+/* The buffer `out` keeps this much memory between two answers. */
+#define KEPT_BYTES_MAX 65536u
 
 static struct http1_connection *connection_of(void *handle)
 {
@@ -26,7 +27,8 @@ size_t http1_connection_unsent(const struct http1_connection *connection)
     return connection->out.size + connection->writing.size - connection->writing_at;
 }
 
-/* The time for which the server has held the client back is not the client's fault. */
+/* Is called when the budget has room for the body. The request's time limit restarts, because the
+ * wait was not the client's fault. */
 static void on_granted(struct budget_claim *claim)
 {
     struct http1_connection *connection = list_owner(claim, struct http1_connection, claim);
@@ -74,7 +76,7 @@ static void write_rest(struct http1_connection *connection)
     connection->failed = true;
 }
 
-/* Offers what there is to the socket; keeps what it does not take. */
+/* Offers the output to the socket. The part that it does not take moves to `writing`. */
 static void write_out(struct http1_connection *connection)
 {
     uv_buf_t buffer = uv_buf_init((char *)connection->out.data, (unsigned)connection->out.size);
@@ -104,8 +106,8 @@ static void on_shut(uv_shutdown_t *request, int status)
         http1_connection_close(connection);
 }
 
-/* The last answer is out. The client is let finish what it sends, or it might never read the
- * answer. */
+/* Shuts down the sending side after the last answer. The socket stays open until the client has
+ * finished sending, or else the client might never read the answer. */
 static void take_leave(struct http1_connection *connection)
 {
     connection->since_ms = uv_now(connection->server->loop);
@@ -161,9 +163,10 @@ void http1_connection_flush(struct http1_connection *connection)
         http1_connection_close(connection);
 }
 
-/* ---- taking in ---- */
+/* ---- reading requests ---- */
 
-/* One request or a part of it. Returns how many of the bytes were of it. */
+/* Parses one request or a part of it, and dispatches it if it is whole. Returns the number of bytes
+ * used. */
 static size_t step(struct http1_connection *connection, const uint8_t *bytes, size_t size)
 {
     size_t taken;
@@ -211,7 +214,7 @@ static void keep_pending(struct http1_connection *connection, const uint8_t *byt
         connection->failed = true;
 }
 
-/* False: nothing more can be done now. */
+/* Parses the pending bytes, and flushes the answers. Returns true if more can be parsed now. */
 static bool take_pending(struct http1_connection *connection)
 {
     struct byte_buffer *pending = &connection->pending;
@@ -236,7 +239,7 @@ static void tell_writable(struct http1_connection *connection)
         http_call_report_writable(&connection->call);
 }
 
-/* Goes on with what waits. */
+/* Continues with the requests that are pending, and reports if a stream can be written again. */
 void http1_connection_drive(struct http1_connection *connection)
 {
     if (connection->busy || connection->closing)

@@ -23,8 +23,10 @@
 #include "linked_list.h"
 
 #define HTTP1_READ_BYTES 65536u
-#define HTTP1_PENDING_BYTES_MAX 65536u /* that came while a request was under way */
-#define HTTP1_LINGER_MS 2000u          /* for the client to stop sending, after the last answer */
+/* The socket is not read while this many bytes wait behind the request that is being served. */
+#define HTTP1_PENDING_BYTES_MAX 65536u
+/* After the last answer, the client gets this long to stop sending. */
+#define HTTP1_LINGER_MS 2000u
 
 enum http1_part { HTTP1_URL = 1, HTTP1_NAME, HTTP1_VALUE, HTTP1_DONE };
 enum http1_phase { HTTP1_READING = 1, HTTP1_ASKED, HTTP1_STREAMING, HTTP1_LEAVING };
@@ -47,7 +49,8 @@ struct http1_server {
 };
 
 struct http1_connection {
-    struct http_call call;   /* first: one at a time */
+    /* A connection has one call at a time. This must be first, so that pointers can be cast. */
+    struct http_call call;
     struct channel *channel; /* the connection frees it; NULL once it is closed */
     uv_write_t write;
     uv_shutdown_t shutdown;
@@ -55,30 +58,33 @@ struct http1_connection {
     struct list_link link;
     struct http1_reader reader;
     enum http1_phase phase;
-    struct byte_buffer head; /* see http1_parse.c */
-    enum http1_part part;    /* of the head: what came last */
+    struct byte_buffer head; /* the URL and the headers; see http1_parse.c */
+    enum http1_part part;    /* the part of the head that came last */
     struct byte_buffer body;
     struct budget_account account;
-    struct budget_claim claim; /* the memory of body; while it waits, the socket is not read */
+    /* Accounts for the memory of `body`. While the claim waits, the socket is not read. */
+    struct budget_claim claim;
     struct http_delivery delivery;
-    struct byte_buffer pending; /* came while a request was under way; parsed up to pending_at */
+    /* These bytes came while a request was being served. They are parsed up to pending_at. */
+    struct byte_buffer pending;
     size_t pending_at;
-    struct byte_buffer out;     /* not offered to the socket yet */
-    struct byte_buffer writing; /* the socket has it, from writing_at on; empty: nothing */
+    struct byte_buffer out; /* output that was not offered to the socket yet */
+    /* libuv is writing these bytes, from writing_at on. It is empty if no write is pending. */
+    struct byte_buffer writing;
     size_t writing_at;
     size_t header_bytes;
     uint32_t header_count;
-    unsigned wrong_status; /* 0: nothing is wrong with this request so far */
+    unsigned wrong_status; /* the HTTP status for a faulty request, or 0 */
     char wrong[HTTP_REFUSAL_BYTES];
     uint64_t since_ms;    /* when the request began, or the last one ended */
     uint64_t progress_ms; /* when the socket last took something */
-    bool begun, whole;    /* something of the request has come; all of it */
-    bool keep_alive;      /* after this answer */
+    bool begun, whole;    /* a part of the request has come, or all of it */
+    bool keep_alive;      /* the connection stays open after this answer */
     bool is_http10;       /* the client knows no chunks */
-    bool busy;            /* requests are being taken in */
+    bool busy;            /* requests are being parsed right now */
     bool reading, saw_end, shut;
-    bool failed;  /* to be closed */
-    bool closing; /* its handle is */
+    bool failed;  /* the connection is to be closed */
+    bool closing; /* its handle is being closed */
     struct channel_peer peer;
 };
 
@@ -92,7 +98,7 @@ void http1_connection_flush(struct http1_connection *connection);
 void http1_connection_close(struct http1_connection *connection);
 void http1_connection_free(struct http1_connection *connection);
 size_t http1_connection_unsent(const struct http1_connection *connection);
-/* Returns false if memory runs out. */
+/* Appends bytes to the request's body. Returns false if memory runs out. */
 bool http1_connection_keep_body(struct http1_connection *connection, const void *bytes,
                                 size_t size);
 void http1_connection_forget_body(struct http1_connection *connection);

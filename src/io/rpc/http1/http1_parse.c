@@ -73,7 +73,7 @@ static int on_url(void *context, const char *bytes, size_t size)
     return add_text(context, bytes, size);
 }
 
-/* Returns 0 or STOP. */
+/* Counts a header, and ends the text before it. Returns 0 or STOP. */
 static int begin_header(struct http1_connection *connection)
 {
     uint32_t limit = connection->server->limits.header_count_max;

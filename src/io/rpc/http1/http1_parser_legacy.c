@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_parser_legacy.c -- http1_parser.h with http-parser, llhttp's predecessor, which has no maintainer. */
+/* http1_parser_legacy.c -- implements http1_parser.h with http-parser, the unmaintained predecessor
+ * of llhttp. */
 #include <http_parser.h>
 
 #include "http1_parser.h"
@@ -110,5 +111,6 @@ size_t http1_parser_feed(struct http1_reader *reader, const char *bytes, size_t 
         reader->outcome = error == HPE_HEADER_OVERFLOW ? HTTP1_READ_TOO_LONG : HTTP1_READ_INVALID;
         reader->fault = http_errno_description(error);
     }
-    return size > 0 ? taken : 0; /* it returns 1 for an early end of the connection */
+    /* http-parser returns 1 for an early end of the connection, although it got no bytes. */
+    return size > 0 ? taken : 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_parser_llhttp.c -- http1_parser.h with llhttp.
+/* http1_parser_llhttp.c -- implements http1_parser.h with llhttp.
  *
  * Two of its checks are relaxed. Any version passes, so that the server can answer 505. The lines of a head may end
  * with LF alone, as people type them; those of chunks may not, because a proxy could read them differently.
@@ -29,8 +29,8 @@ static int parser_on_url(llhttp_t *parser, const char *bytes, size_t size)
     return http1_parser_note(reader, reader->calls->url(reader->context, bytes, size));
 }
 
-/* llhttp takes LF alone at the end of a request line only if it also takes CR alone. So it pauses in front of the
- * byte that follows the version, and gets the missing CR. */
+/* Pauses llhttp behind the version, so that a missing CR can be inserted. llhttp would accept LF
+ * alone at the end of a request line only if it also accepted CR alone. */
 static int parser_on_version(llhttp_t *parser)
 {
     (void)parser;

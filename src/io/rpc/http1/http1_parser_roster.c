@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_parser_roster.c -- http1_parser.h for builds without an HTTP library.
+/* http1_parser_roster.c -- implements http1_parser.h for builds without an HTTP library.
  *
  * Their only use of HTTP is GET /roster from a member with the transport tcp (tcp_question.c). So this file reads
  * only such an answer, and refuses all other framing:

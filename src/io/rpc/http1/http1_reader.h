@@ -27,8 +27,8 @@ enum http1_outcome {
 };
 
 struct http1_head {
-    const char *method; /* of a request */
-    unsigned status;    /* of an answer */
+    const char *method; /* only in a request */
+    unsigned status;    /* only in an answer */
     unsigned major, minor;
     uint64_t content_length; /* UINT64_MAX without that header */
     bool is_chunked;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http1_server.c -- opens, enforces time limits once a second, closes. */
+/* http1_server.c -- opens and closes the server, and enforces its time limits once a second. */
 #include "http1_connection.h"
 
 #include <assert.h>
@@ -228,7 +228,8 @@ void http1_close(struct http1_server *server, uint32_t grace_ms, void (*closed)(
         struct http1_connection *connection = list_owner(link, struct http1_connection, link);
 
         next = link->next;
-        if (connection->phase == HTTP1_STREAMING) /* it may be a large answer, which has an end */
+        /* A stream is not closed at once, because it may be a large answer that is about to end. */
+        if (connection->phase == HTTP1_STREAMING)
             connection->keep_alive = false;
         else if (connection->phase == HTTP1_READING && !connection->begun &&
                  http1_connection_unsent(connection) == 0)

@@ -39,9 +39,9 @@ struct http2_web_call;
 /* One request and its answer. The handler's own struct has it as first member. */
 struct http2_stream {
     const struct http2_handler *handler;
-    struct http2_connection *connection; /* NULL once nobody waits for the answer any more */
+    struct http2_connection *connection; /* NULL once the stream is closed */
     struct list_link link;       /* in the connection's streams, or the server's free ones */
-    struct list_link ready_link; /* in the list of streams that wait to hand something on */
+    struct list_link ready_link; /* in the connection's list of ready requests */
     struct list_link send_link;  /* see http2_send.c */
     struct http2_stream *next_in_bucket;
     struct byte_buffer in, out;         /* the request's body; the answer's body */
@@ -49,7 +49,7 @@ struct http2_stream {
     const struct http2_field *trailers; /* after the body; they live as long as the stream */
     size_t trailer_count;
     struct list_link arriving_link;  /* in the server's list of incomplete requests */
-    struct http2_web_call *web_call; /* only for a stream that was not claimed */
+    struct http2_web_call *web_call; /* set if the request goes to an HTTP route */
     uint64_t began_ms;
     size_t header_bytes;
     uint32_t header_count;
@@ -63,18 +63,20 @@ struct http2_stream {
     int64_t send_credit;   /* bytes that the client has added to its window, less those sent */
     uint32_t refs;         /* one for the connection, and one for each running operation */
     int32_t id;
-    bool claimed;     /* set by handler.header(): the request is for the handler */
-    bool has_head;    /* all header fields have come */
-    bool complete;    /* the request is whole */
-    bool answered;    /* the answer is complete, or the stream was refused */
-    bool in_parts;    /* the request is handed on piece by piece, see http2_take_parts() */
-    bool paused;      /* its pieces are not wanted now */
+    bool claimed;  /* set by handler.header(): the request is for the handler */
+    bool has_head; /* all header fields have come */
+    bool complete; /* the request is whole */
+    bool answered; /* the answer is complete, or the stream was refused */
+    /* The handler gets the request piece by piece; see http2_take_parts(). */
+    bool in_parts;
+    bool paused;      /* the handler wants no pieces now */
     bool begun;       /* the answer is given piece by piece, and has begun */
     bool is_bulk;     /* the answer has lower priority than small ones */
     bool has_no_body; /* its first headers end the answer */
     bool is_sent;     /* the whole answer has gone into frames */
     bool is_reset;    /* the server has reset it; it closes at the next flush */
-    bool wants_room;  /* offer the stream when half of its unsent bytes are gone */
+    /* The handler gets a turn when half of the stream's unsent bytes are gone. */
+    bool wants_room;
 };
 
 struct http2_handler {
@@ -106,18 +108,21 @@ struct http2_handler {
 
 struct http2_limits {                /* 0 takes the default */
     uint32_t connections_max;        /* default 20,000 */
-    uint32_t streams_max;            /* of all connections; default 262,144 */
+    uint32_t streams_max;            /* over all connections; default 262,144 */
     uint32_t connection_streams_max; /* default 8192 */
-    uint32_t header_bytes_max;       /* of one request, as HTTP/2 counts them; default 64 KiB */
-    uint32_t header_count_max;       /* of one request; default 256 */
+    uint32_t header_bytes_max;       /* per request, as HTTP/2 counts them; default 64 KiB */
+    uint32_t header_count_max;       /* per request; default 256 */
     size_t request_bytes_max;        /* the budget of the whole port; default 512 MiB */
-    size_t answer_bytes_max;         /* unsent, of all connections; default 1 GiB */
-    /* Unsent, of one; default 16 MiB; one answer may be larger. */
+    size_t answer_bytes_max;         /* unsent bytes over all connections; default 1 GiB */
+    /* The limit for the unsent bytes of one connection. The default is 16 MiB, but a single answer
+     * may be larger. */
     size_t connection_answer_bytes_max;
     /* The limit for frames in one second without a request. The default is 10,000. */
     uint32_t control_frames_max;
     uint32_t greeting_ms; /* for the client's preface to arrive; default 10,000 */
-    uint32_t request_ms;  /* for headers, and a body that is not in pieces; default 30,000 */
+    /* The time in which the headers must arrive, and the body unless it is taken in pieces. The
+     * default is 30,000. */
+    uint32_t request_ms;
     /* A client that is silent for the interval gets a ping, and must answer within the timeout. Both count in whole
      * seconds. Without one of them, the server sends no pings. */
     uint32_t ping_interval_ms, ping_timeout_ms;

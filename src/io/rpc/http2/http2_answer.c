@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_answer.c -- answers, in one piece and in many.
+/* http2_answer.c -- queues the answers of handlers, either whole or in pieces.
  *
  *     http2_answer()         HEADERS, DATA x N, trailers
  *     http2_answer_begin()   HEADERS
  *     http2_answer_more()    DATA x N
  *     http2_answer_end()     trailers
  *
- * A body stays in stream->out until http2_send.c takes it. Of an answer in pieces the sent part is dropped when
- * nothing else is left, or when it is larger than the rest.
+ * A body stays in stream->out until http2_send.c takes it. The sent part of an answer in pieces is
+ * dropped when nothing else is left, or when it is larger than the rest.
  */
 #include "http2_connection.h"
 

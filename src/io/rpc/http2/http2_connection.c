@@ -27,9 +27,10 @@ static struct http2_connection *http2_connection_of(void *handle)
     return connection;
 }
 
-/* ---- handing on ---- */
+/* ---- passing requests to the handler ---- */
 
-/* New requests wait while too many bytes of answers are unread. One answer at a time is always allowed. */
+/* Returns false while too many bytes of answers are unread, so that new requests wait. One answer
+ * at a time is always allowed. */
 static bool may_answer(const struct http2_connection *connection)
 {
     const struct http2_server *server = connection->server;
@@ -54,7 +55,7 @@ bool http2_turn_is_spent(const struct http2_stream *stream)
     return stream->connection->charged_bytes >= HTTP2_CHARGED_BYTES_PER_TURN;
 }
 
-/* Returns false if the handler has no room. */
+/* Passes the ready requests to the handler. Returns false if the handler has no room for one. */
 static bool hand_on(struct http2_connection *connection)
 {
     while (!list_alone(&connection->ready) && may_answer(connection) && !connection->failed) {
@@ -213,8 +214,9 @@ static void http2_connection_on_shut(uv_shutdown_t *shutdown, int status)
         http2_connection_close(connection);
 }
 
-/* A closed socket answers any frame of the client, such as a WINDOW_UPDATE, with a reset, and the reset discards the
- * answers that the client has not read. So while there may be some, the server only ends its own side. */
+/* Closes the connection, or only its sending side while the client may have unread answers. A
+ * closed socket answers any frame of the client, such as a WINDOW_UPDATE, with a TCP reset, which
+ * would discard those answers. */
 static void take_leave(struct http2_connection *connection)
 {
     bool was_bulk = connection->bulk_ms != 0 &&
@@ -243,7 +245,8 @@ void http2_connection_flush(struct http2_connection *connection)
         send_frames(connection);
     if (!connection->failed)
         http2_connection_pace_reading(connection);
-    /* A broken connection has had its GOAWAY, if the socket had room. */
+    /* A broken connection closes once its GOAWAY is written, or if the socket has no room for
+     * it. */
     if (connection->failed || (connection->broken && (connection->writing != NULL ||
                                                       !http2_send_has_frames(connection)))) {
         http2_connection_close(connection);

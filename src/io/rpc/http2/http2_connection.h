@@ -59,7 +59,8 @@ struct http2_server {
     uint64_t hash_factor;
     struct http1_server *http1; /* takes HTTP/1.1 on the same port; NULL: it is refused */
     struct http_port port;
-    /* It keeps the loop awake while a connection is dirty. The port and http1 hold it. */
+    /* This part keeps the loop awake while a connection is dirty. The port and http1 each have a
+     * hold on it. */
     struct loop_part part;
     struct list_link newcomers;   /* connections that have not greeted yet, oldest first */
     struct list_link connections; /* connections that have greeted */
@@ -83,7 +84,8 @@ struct http2_server {
     uint8_t write_bytes[HTTP2_WRITE_BYTES];
 };
 
-/* Silence is counted in ticks and not by the clock, so that a stall of the server does not count against its clients. */
+/* The state of a connection's pings. Silence is counted in ticks and not by the clock, so that a
+ * stall of the server does not count against its clients. */
 struct http2_pings {
     uint32_t silent_ticks;   /* ticks since the client's last byte */
     uint32_t strikes;        /* early pings of the client since it last got a part of an answer */
@@ -101,13 +103,13 @@ struct http2_connection {
     nghttp2_hd_inflater *inflater;
     struct http2_stream **buckets, *first_buckets[HTTP2_FIRST_BUCKETS];
     uint32_t bucket_count;
-    /* The highest id of the client's streams, and of those that were not refused. */
+    /* The highest stream id that the client has used, and the highest that was not refused. */
     int32_t last_id, last_taken_id;
     /* The window of the connection, and the initial window of each new stream. */
     int64_t send_window, first_send_window;
     struct list_link sending[HTTP2_SEND_LISTS];
     struct list_link link;
-    struct list_link turn_link; /* in dirty, stalled or gone */
+    struct list_link turn_link; /* in the server's list dirty, stalled or gone */
     struct list_link streams;
     struct list_link ready;      /* whole requests, by arrival */
     struct http2_stream *latest; /* the stream of the last frame */
@@ -120,7 +122,8 @@ struct http2_connection {
     size_t charged_bytes; /* since the last flush; see http2_charge() */
     size_t unconsumed;    /* received bytes, not returned to the client's window yet */
     uint64_t accepted_ms;
-    /* The resets of unanswered requests that are not forgiven yet, and the time of the last one. */
+    /* `resets` counts the unanswered requests that the client has reset, and decays with time.
+     * reset_ms is the time of the last one. */
     uint64_t resets, reset_ms;
     uint64_t control_since_ms;
     uint64_t bulk_ms; /* when a large part of an answer was last sent; 0: never */
@@ -133,7 +136,7 @@ struct http2_connection {
     bool has_wider_windows; /* SETTINGS in this read have enlarged the windows */
     bool is_told_to_go;     /* a GOAWAY was sent, so it closes with its last stream */
     bool reading;
-    bool is_narrowed; /* see http2_flow.c */
+    bool is_narrowed; /* the streams' windows are reduced; see http2_flow.c */
     bool is_leaving;  /* everything is sent, and the client should close first */
     bool broken;      /* the client has broken the protocol or a limit */
     bool failed;      /* the connection is to be closed */
@@ -160,14 +163,17 @@ void http2_connection_go_away(struct http2_connection *connection);
 void http2_connection_close(struct http2_connection *connection);
 
 /* http2_flow.c */
-size_t http2_flow_window_bytes(const struct http2_server *server); /* of a connection */
+size_t http2_flow_window_bytes(const struct http2_server *server); /* for a whole connection */
 bool http2_flow_keep(struct http2_stream *stream, const uint8_t *data,
-                     size_t size);                 /* false: NOMEM */
-void http2_flow_pace(struct http2_stream *stream); /* renews its window, or waits for room */
-bool http2_flow_allows(const struct http2_stream *stream, size_t size); /* by its window */
+                     size_t size); /* false if out of memory */
+/* Renews the stream's window, or makes it wait for room in the budget. */
+void http2_flow_pace(struct http2_stream *stream);
+/* Returns true if the stream's window allows this many more bytes. */
+bool http2_flow_allows(const struct http2_stream *stream, size_t size);
 void http2_flow_on_settings_ack(struct http2_connection *connection);
 void http2_flow_renew_connection(struct http2_connection *connection);
-bool http2_flow_may_read(struct http2_connection *connection); /* false: it waits for room */
+/* Returns false while the connection waits for room in the budget. */
+bool http2_flow_may_read(struct http2_connection *connection);
 size_t http2_flow_read_bytes(const struct http2_connection *connection);
 void http2_flow_check(struct http2_connection *connection); /* once a second */
 void http2_flow_free_spent(struct http2_server *server);
@@ -179,7 +185,8 @@ void http2_limit_restart_time(struct http2_stream *stream);
 void http2_connection_break(struct http2_connection *connection, uint32_t code, const char *reason);
 void http2_limit_control_frame(struct http2_connection *connection);
 void http2_limit_reset(struct http2_stream *stream);
-bool http2_limit_streams(struct http2_connection *connection); /* false: no further one */
+/* Returns false if the connection may open no further stream. */
+bool http2_limit_streams(struct http2_connection *connection);
 void http2_limit_header(struct http2_stream *stream, size_t size);
 void http2_limit_time(struct http2_server *server, uint64_t now_ms);
 
@@ -191,7 +198,8 @@ void http2_pings_answer(struct http2_connection *connection, const uint8_t *payl
 void http2_receive(struct http2_connection *connection, const uint8_t *bytes, size_t size);
 
 /* http2_send.c */
-void http2_send_note(struct http2_stream *stream); /* its answer or its window has changed */
+/* Call this when the stream's answer or window has changed. */
+void http2_send_note(struct http2_stream *stream);
 void http2_send_unblock(struct http2_connection *connection);
 bool http2_send_has_frames(const struct http2_connection *connection);
 size_t http2_send_collect(struct http2_connection *connection, uint8_t *target, size_t room);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_flow.c -- the bodies of requests, and the windows that keep them within the port's budget.
+/* http2_flow.c -- flow control: sets the windows so that the bodies of requests stay within the
+ * port's memory budget.
  *
  *     WIDE --its account is over--> NARROWING --the client's ACK--> NARROW --a calm second--> WIDE
  *
@@ -62,8 +63,8 @@ static void flow_on_granted(struct budget_claim *claim)
     http2_flow_pace(stream);
 }
 
-/* The window has one byte more than its message, because some clients send no END_STREAM without a
- * window. */
+/* Renews a stream's window while windows are narrow, or makes it wait for a grant. The window has
+ * one byte more than the message, because some clients send no END_STREAM without a window. */
 static void flow_pace_narrow(struct http2_stream *stream)
 {
     size_t granted = budget_claim_granted(&stream->claim);
@@ -84,7 +85,8 @@ static void flow_pace_narrow(struct http2_stream *stream)
     }
 }
 
-/* A wide window is renewed in large pieces: most requests end before the first one. */
+/* A wide window is renewed only after a quarter of it is used, so most requests need no
+ * WINDOW_UPDATE. */
 void http2_flow_pace(struct http2_stream *stream)
 {
     const struct http2_connection *connection = stream->connection;
@@ -277,7 +279,8 @@ static bool flow_is_stalled(struct http2_connection *connection)
     return budget_account_check_stall(&connection->account, is_awaited);
 }
 
-/* The streams that wait for a grant end too: each would stall in its turn. */
+/* Refuses the streams that a stalled client holds up. Its streams that wait for a grant end too,
+ * because each would stall once it had one. */
 static void flow_refuse_stalled(struct http2_connection *connection)
 {
     for (struct list_link *link = connection->streams.next; link != &connection->streams;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_limits.c -- the limits on frames, headers and time, and the end of a connection that exceeds one. */
+/* http2_limits.c -- enforces the limits on frames, headers and time, and ends a connection that
+ * exceeds one. */
 #include "http2_connection.h"
 
 #include <assert.h>
@@ -14,7 +15,8 @@
 /* Each new stream and each DATA frame of an answer allows the client this many control frames: two
  * WINDOW_UPDATEs, a PING that measures the link, and one that ends the stream. */
 #define EARNED_FRAMES 4u
-/* It earns one more for this many bytes, because it may renew its windows after each small read. */
+/* A client earns one more control frame for this many bytes of an answer, because it may renew its
+ * windows after each small read. */
 #define EARNING_BYTES 512u
 #define EARNED_FRAMES_MAX 262144u
 
@@ -37,15 +39,16 @@ static void limit_exceeded(struct http2_connection *connection, const char *what
     http2_connection_break(connection, NGHTTP2_ENHANCE_YOUR_CALM, reason);
 }
 
-/* A client has to answer the frames of an answer with frames of its own, or the answer stops. */
+/* Allows the client more control frames, because it cannot receive an answer without sending
+ * some. */
 void http2_limit_earn_frames(struct http2_connection *connection, size_t data_bytes)
 {
     if (connection->earned_frames < EARNED_FRAMES_MAX)
         connection->earned_frames += EARNED_FRAMES + (uint32_t)(data_bytes / EARNING_BYTES);
 }
 
-/* Frames without a request cost the sender little and the server much, so their number between two requests
- * is bounded. */
+/* Counts a frame that carries no request. Such frames cost the sender little and the server much,
+ * so their number is limited. */
 void http2_limit_control_frame(struct http2_connection *connection)
 {
     uint32_t limit = connection->server->limits.control_frames_max;
@@ -63,7 +66,8 @@ void http2_limit_control_frame(struct http2_connection *connection)
         limit_exceeded(connection, "frames without a request in one second", limit);
 }
 
-/* A client may cancel all of its calls at once, and any number of calls whose answers have begun. */
+/* Counts a reset, and ends the connection after too many. A client may cancel all of its calls at
+ * once, and any number of calls whose answers have begun. */
 void http2_limit_reset(struct http2_stream *stream)
 {
     struct http2_connection *connection = stream->connection;
@@ -83,7 +87,9 @@ void http2_limit_reset(struct http2_stream *stream)
                        RESETS_PER_MS * 1000);
 }
 
-/* The client knows the limit once it has acknowledged it, and may count a stream as closed whose end is queued. */
+/* Returns false if the connection has its maximum of streams. That also ends the connection, unless
+ * the client has not acknowledged the limit yet, or may count a stream as closed whose end is
+ * queued. */
 bool http2_limit_streams(struct http2_connection *connection)
 {
     uint32_t limit = connection->server->limits.connection_streams_max;
@@ -107,7 +113,8 @@ void http2_limit_header(struct http2_stream *stream, size_t size)
         limit_exceeded(connection, "headers in one request", limits->header_count_max);
 }
 
-/* The time for which the server has held a client back is not the client's fault. */
+/* Restarts a request's time limit, because the time for which the server has held the client back
+ * is not the client's fault. */
 void http2_limit_restart_time(struct http2_stream *stream)
 {
     struct http2_server *server = stream->connection->server;
@@ -119,7 +126,8 @@ void http2_limit_restart_time(struct http2_stream *stream)
     list_append(&server->arriving, &stream->arriving_link);
 }
 
-/* Unfinished headers block their whole connection; an unfinished body concerns only its request. */
+/* Handles the requests that have not arrived in time. Unfinished headers end their whole
+ * connection, which they block. An unfinished body fails only its request. */
 void http2_limit_time(struct http2_server *server, uint64_t now_ms)
 {
     while (!list_alone(&server->arriving)) {

@@ -44,7 +44,8 @@ void http2_pings_tick(struct http2_connection *connection)
     }
 }
 
-/* gRPC's clients measure the link with a ping whenever data arrive, so a ping after a part of an answer is never early. */
+/* Counts a strike if the client's ping is too early. A ping after a part of an answer never is,
+ * because gRPC's clients measure the link with a ping whenever data arrive. */
 static void pings_count_strike(struct http2_connection *connection)
 {
     struct http2_pings *pings = &connection->pings;

@@ -86,7 +86,7 @@ static bool has_right_size(const struct http2_frame *frame)
     }
 }
 
-/* Returns NULL if such a frame may come now. */
+/* Returns the reason why this frame may not come now, or NULL if it may. */
 static const char *misplacement(const struct http2_reader *reader, const struct http2_frame *frame)
 {
     if (!reader->has_settings &&
@@ -159,7 +159,8 @@ static enum http2_event_type read_head(struct http2_reader *reader, const uint8_
     return HTTP2_EVENT_FRAME;
 }
 
-/* Returns false if the padding is longer than the frame. */
+/* Reads the padding's size at the start of a frame. Returns false if the padding is longer than the
+ * frame. */
 static bool read_prefix(struct http2_reader *reader, const uint8_t *prefix)
 {
     reader->left -= prefix_bytes(&reader->frame);

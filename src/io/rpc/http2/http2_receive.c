@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_receive.c -- what a client's frames do to streams.
+/* http2_receive.c -- handles the frames of a client, and applies them to the streams.
  *
  * The life of a stream:
  *
@@ -33,7 +33,8 @@ static struct http2_stream *frame_stream(struct http2_connection *connection)
     return stream != NULL && !stream->is_reset ? stream : NULL;
 }
 
-/* A client that makes the server reset its streams is counted like one that resets them. */
+/* Resets a stream for the client's mistake. That counts towards the same limit as the client's own
+ * resets. */
 static void stream_error(struct http2_stream *stream, uint32_t code)
 {
     http2_limit_reset(stream);
@@ -107,7 +108,8 @@ static void on_block_end(struct http2_stream *stream)
         note_complete(stream);
 }
 
-/* The fields of a closed stream are decoded too, because they change the table. */
+/* Decodes a piece of a header block. The fields of a closed stream are decoded too, because they
+ * change HPACK's table. */
 static void on_block(struct http2_connection *connection, const struct http2_event *event)
 {
     struct http2_stream *stream = frame_stream(connection);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_send.c -- which frames of a connection go next.
+/* http2_send.c -- decides which frames of a connection are sent next.
  *
  * First comes the writer's queue, so a stream's HEADERS precede its DATA. A stream with work is in one of these lists:
  *
@@ -71,8 +71,9 @@ bool http2_send_has_frames(const struct http2_connection *connection)
     return !http2_writer_is_empty(&connection->writer) || next_stream(connection) != NULL;
 }
 
-/* A client that still sends after an answer that ends with headers gets a reset. After DATA, the
- * reset is left to the time limits of http2_web_call.c. */
+/* Writes the end of an answer, and closes the stream if possible. If the client is still sending,
+ * an answer that ends with headers is followed by a reset. After DATA, the reset is left to the
+ * time limits of http2_web_call.c. */
 static void end_stream(struct http2_stream *stream)
 {
     struct http2_writer *writer = &stream->connection->writer;
@@ -124,7 +125,7 @@ static void count_sent(struct http2_stream *stream, size_t size)
     connection->server->counters.answer_bytes -= size;
 }
 
-/* Returns the size of the frame that it has written; 0: none. */
+/* Writes the stream's next DATA frame to `frame`. Returns its size, or 0 if there is none. */
 static size_t send_stream(struct http2_stream *stream, uint8_t *frame)
 {
     int64_t window = send_window(stream) < stream->connection->send_window
@@ -137,7 +138,7 @@ static size_t send_stream(struct http2_stream *stream, uint8_t *frame)
         end_stream(stream);
         return 0;
     }
-    if (window <= 0) { /* SETTINGS have shut it */
+    if (window <= 0) { /* the client's SETTINGS have shut the window */
         http2_send_note(stream);
         return 0;
     }

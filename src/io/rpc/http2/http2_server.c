@@ -194,7 +194,8 @@ void http2_flush(struct http2_server *server)
     request_budget_turn(&server->budget);
 }
 
-/* Handlers may have left work for parts whose turn is over, so another turn follows at once. */
+/* Starts requests and flushes. If a handler has run, another turn follows at once, because it may
+ * have left work for parts of the loop whose turn is over. */
 static void http2_server_on_turn(void *context)
 {
     struct http2_server *server = context;
@@ -282,7 +283,8 @@ void http2_free(struct http2_server *server)
     free(server);
 }
 
-/* Until the last connection of a closing server is gone, its part flushes, and its timer ends the grace. */
+/* Closes the loop part of a closing server once its last connection is gone. Until then the part is
+ * needed for flushing, and its timer for ending the grace period. */
 static void http2_server_close_without_connections(struct http2_server *server)
 {
     if (server->closing && server->counters.connections == 0)

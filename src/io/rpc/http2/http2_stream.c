@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_stream.c -- opens, finds and closes the streams of a connection. http2_receive.c has their life. */
+/* http2_stream.c -- opens, finds and closes the streams of a connection. http2_receive.c describes
+ * a stream's life. */
 #include "http2_connection.h"
 
 /* ---- the hash table of streams; its factor is secret, so clients cannot force collisions ---- */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_web.h -- HTTP/2 as a carrier of the calls of http_call.h; inside the HTTP/2 server.
+/* http2_web.h -- serves plain HTTP requests (http_call.h) over HTTP/2. It is private to the HTTP/2
+ * server.
  *
  *     http2_web_head.c     collects and checks the headers of a request that is not claimed
  *     http2_web_call.c     a call from its headers to its end; time limits
@@ -21,13 +22,14 @@
 struct http2_web {
     struct list_link calls; /* all calls that have a stream */
     struct list_link ready; /* clients whose next request may start */
-    uint32_t open_count;    /* the number of calls that are working or lasting */
+    /* The number of calls that have is_working or is_lasting set. */
+    uint32_t open_count;
 };
 
 #define HTTP2_METHOD_BYTES_MAX 32u
 
-/* The headers that are arriving on a connection. Only the method comes before the path, by which
- * most requests are claimed, so claimed requests need no allocation. */
+/* The headers that are arriving on a connection. The gRPC handler claims most requests by their
+ * path, and only the method comes before that. So those requests need no allocation here. */
 struct http2_web_head {
     uint8_t method[HTTP2_METHOD_BYTES_MAX];
     size_t method_size; /* 0: none, or too long */
@@ -59,14 +61,15 @@ struct http2_web_call {
     uint64_t written_bytes; /* the bytes written to the answer's body */
     uint64_t sent_bytes;    /* how many of these were sent at the last check */
     uint64_t since_ms;      /* the time of the last progress */
-    bool is_lasting;        /* its handler began to wait or to stream at once */
-    bool is_working;        /* its handler has answered or kept it */
+    bool is_lasting;        /* its handler waits or streams, as for a watch */
+    bool is_working;        /* it has started, and is not lasting */
     bool is_reset;
 };
 
 /* http2_web_head.c */
 void http2_web_head_add(struct http2_web_head *head, nghttp2_vec name, nghttp2_vec value);
-/* Makes the call's request. Returns NULL or its fault; without memory call->head is failed. */
+/* Builds the call's request from the headers. Returns NULL, or the text of a fault. If memory runs
+ * out, it sets call->head.failed. */
 const char *http2_web_head_finish(const struct http2_web_head *head, struct http2_web_call *call);
 void http2_web_head_release(struct http2_web_head *head);
 
@@ -81,7 +84,8 @@ struct http2_web_client *http2_web_client_join(
 void http2_web_client_leave(struct http2_web_client *client, const struct http2_web_call *call);
 void http2_web_client_wake(struct http2_web_client *client);
 void http2_web_client_detach(struct http2_web_client *client);
-bool http2_web_turn(struct http2_server *server); /* false: no client was ready */
+/* Starts the requests whose turn has come. Returns false if no client was ready. */
+bool http2_web_turn(struct http2_server *server);
 
 /* http2_web_answer.c */
 extern const struct http_carrier http2_carrier;

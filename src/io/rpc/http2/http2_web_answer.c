@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_web_answer.c -- the answers and streams of handlers, as frames. No function here closes a stream at
- * once, so none calls back into a handler. */
+/* http2_web_answer.c -- turns the answers and streams of HTTP handlers into HTTP/2 frames. No
+ * function here closes a stream at once, so none calls back into a handler. */
 #include "http2_connection.h"
 
 #include <inttypes.h>

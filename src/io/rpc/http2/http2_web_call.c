@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* http2_web_call.c -- a call from its headers to its end, and its time limits. */
+/* http2_web_call.c -- manages a plain HTTP call from its headers to its end, and enforces its time
+ * limits. */
 #include "http2_connection.h"
 
 #include <stdio.h>
@@ -49,8 +50,8 @@ void http2_web_call_free_if_unused(struct http2_web_call *call)
     free(call);
 }
 
-/* Headers count like bodies, because a few compressed bytes can stand for many. Returns false if they have
- * no room. */
+/* Charges the call's headers to the memory budget, because a few compressed bytes can stand for
+ * many. Returns false if they have no room. */
 static bool web_call_count_head(struct http2_web_call *call)
 {
     struct http2_connection *connection = call->stream->connection;
@@ -115,7 +116,8 @@ static void web_on_body(struct http2_stream *stream)
     http_call_fail(call, 413, text);
 }
 
-/* The request waits in its client's queue, where it holds up no claimed request. */
+/* Moves a whole request to its client's own queue, so that it holds up no gRPC request in the ready
+ * list. */
 static void web_on_whole(struct http2_stream *stream)
 {
     struct http2_web_call *call = stream->web_call;
@@ -176,7 +178,8 @@ const struct http2_handler http2_web_handler = {
 
 /* ---- time limits ---- */
 
-/* The stream is reset first. If the client does not read the reset either, its connection is closed. */
+/* Ends a call whose client does not read the answer. The stream is reset first. If the client does
+ * not read the reset either, its connection is closed. */
 static void web_call_drop_unread(struct http2_web_call *call)
 {
     struct http2_connection *connection = call->stream->connection;

@@ -59,7 +59,7 @@ void http2_web_client_detach(struct http2_web_client *client)
         free(client);
 }
 
-/* Returns NULL if no request may start now. */
+/* Returns the client's next call, or NULL if none may start now. */
 static struct http2_web_call *client_next_call(const struct http2_web_client *client)
 {
     struct http2_web_call *call;

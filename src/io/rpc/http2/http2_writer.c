@@ -34,7 +34,7 @@ void http2_write_head(uint8_t *head, size_t length, uint8_t type, uint8_t flags,
     put_u32(head + 5, (uint32_t)id);
 }
 
-/* Returns the room for the payload, or NULL. */
+/* Queues a frame, and returns the room for its payload, or NULL when out of memory. */
 static uint8_t *add_frame(struct http2_writer *writer, uint8_t type, uint8_t flags, int32_t id,
                           size_t size)
 {

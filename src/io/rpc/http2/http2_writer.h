@@ -50,7 +50,7 @@ void http2_write_settings(struct http2_writer *writer, const struct http2_settin
                           size_t count);
 void http2_write_goaway(struct http2_writer *writer, int32_t last_id, uint32_t code,
                         const char *reason);
-/* Names become lower case. */
+/* Queues a header block. The fields' names are converted to lower case. */
 void http2_write_fields(struct http2_writer *writer, int32_t id, const struct http2_field *fields,
                         size_t count, bool ends_stream);
 

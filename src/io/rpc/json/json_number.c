@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* json_number.c -- a whole number may come as 12, as "12", or as 1.2e1; it is first read as its sign
- * and its magnitude, and then held against the bounds of its type.
+/* json_number.c -- see json_number.h. An integer may be written as 12, "12" or 1.2e1. It is read as
+ * a sign and a magnitude, and then checked against the bounds of its type.
  *
  * jansson refuses integers above 2^63-1, and half of all member ids are larger. A text with such a number is
  * parsed again, with each long integer as a string of a zero byte and the digits. No field of text or bytes
@@ -20,7 +20,8 @@
 
 #define LONG_DIGITS_MIN 19u
 #define LONG_OPENING "\"\\u0000"
-#define WHOLE_REAL_MAX 9007199254740992.0 /* up to 2^53 every whole number is a double */
+/* Up to 2^53, a double holds every integer exactly. */
+#define WHOLE_REAL_MAX 9007199254740992.0
 
 struct whole {
     bool negative;
@@ -32,7 +33,7 @@ static const char out_of_range[] = "out of range";
 
 /* ---- long integers ---- */
 
-/* The size of the string or number that text begins with; 1 for anything else. */
+/* Returns the size of the string or number at the start of the text, or 1 for anything else. */
 static size_t token_size(const char *text, size_t size)
 {
     size_t at = 1;
@@ -57,7 +58,8 @@ static bool is_long_integer(const char *token, size_t size)
     return at == size && size - first >= LONG_DIGITS_MIN && token[first] != '0';
 }
 
-/* Returns the size of the copy, which is less than twice that of the text. */
+/* Copies the text, and turns each long integer into a marked string. Returns the size of the copy,
+ * which is less than twice that of the text. */
 static size_t quote_long_integers(const char *text, size_t size, char *ret_copy)
 {
     char *end = ret_copy;
@@ -95,7 +97,8 @@ json_t *json_number_load(const char *text, size_t size, size_t flags, json_error
     return root;
 }
 
-/* The text of a string, without the mark of a long integer. NULL: json is not a string. */
+/* Returns the text of a JSON string, without the zero byte that marks a long integer. Returns NULL
+ * if `json` is not a string. */
 static const char *digits_of(const json_t *json, size_t *ret_size)
 {
     const char *text = json_string_value(json);
@@ -155,7 +158,7 @@ static const char *whole_from(const json_t *json, struct whole *ret_whole)
     return text != NULL ? whole_from_text(text, size, ret_whole) : not_a_number;
 }
 
-/* From -(max + 1) to max. */
+/* Reads an integer from -(max + 1) to max. Returns NULL or an error text. */
 static const char *read_signed(const json_t *json, int64_t max, int64_t *ret_number)
 {
     struct whole whole;

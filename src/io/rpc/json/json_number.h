@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* json_number.h -- from JSON to the numbers of protobuf: exact, whatever way they are written. */
+/* json_number.h -- converts JSON numbers to protobuf's number types exactly, however they are
+ * written. */
 #ifndef DECREE_RPC_JSON_NUMBER_H
 #define DECREE_RPC_JSON_NUMBER_H
 
 #include <jansson.h>
 #include <protobuf-c/protobuf-c.h>
 
-/* Writes a number of that type, one of those that are numbers, to ret_number. Returns NULL, or what
- * is wrong, and then has written nothing. */
+/* Converts a JSON value to a numeric protobuf type, and writes it to ret_number. Returns NULL, or
+ * an error text without writing anything. */
 const char *json_number_read(const json_t *json, ProtobufCType type, void *ret_number);
 
 /* Like json_loadb(), but integers of any size are taken. Only json_number_read() can read the large ones. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* protobuf_json_read.c -- from JSON to messages.
+/* protobuf_json_read.c -- converts JSON to protobuf messages.
  *
  * jansson makes a tree of the text, and the tree is walked along with the descriptor. A tree costs
- * many times its text, so the text is looked through first: every bracket, comma and colon outside
- * of strings stands for something in the tree, and its cost is known well enough.
+ * many times its text, so the text is scanned first to estimate that memory. Each bracket, comma
+ * and colon outside of strings stands for a part of the tree, whose size is roughly known.
  */
 #include <assert.h>
 #include <ctype.h>
@@ -17,18 +17,21 @@
 
 #define DEPTH_DEFAULT 64u
 #define MEMORY_DEFAULT (64u << 20)
-#define CONTAINER_BYTES 256u /* of an object or array with nothing in it */
-#define ENTRY_BYTES 128u     /* of a name or a value, without its text */
-#define NAME_BYTES_MAX 128u  /* of a field */
-#define PATH_BYTES_MAX 192u  /* in an error text, so that the reason fits too */
+/* The estimated memory of an empty object or array in jansson's tree. */
+#define CONTAINER_BYTES 256u
+/* The estimated memory of a name or a value, without its text. */
+#define ENTRY_BYTES 128u
+#define NAME_BYTES_MAX 128u /* the limit for a field's name */
+/* The limit for a field's path in an error text, which leaves room for the reason. */
+#define PATH_BYTES_MAX 192u
 
 struct protobuf_json_document {
     json_t *root;
 };
 
-struct place { /* where in the tree; the path is printed from the top */
+struct place { /* a position in the tree, for the path in an error text */
     const struct place *up;
-    const char *name; /* NULL: index is of an array */
+    const char *name; /* NULL: this is element `index` of an array */
     size_t index;
 };
 
@@ -39,9 +42,10 @@ struct reading {
 
 static const struct protobuf_json_limits defaults = {DEPTH_DEFAULT, MEMORY_DEFAULT};
 
-/* ---- the look before ---- */
+/* ---- the scan before parsing ---- */
 
-/* 0, or TOO_LARGE. A text that is not JSON may pass: jansson is to say so. */
+/* Returns TOO_LARGE if the text nests too deeply or would need too much memory, and otherwise 0. It
+ * does not check the syntax, which jansson does. */
 static int look_through(const char *text, size_t size, const struct protobuf_json_limits *limits,
                         char *sentence)
 {
@@ -77,7 +81,7 @@ static int look_through(const char *text, size_t size, const struct protobuf_jso
     return 0;
 }
 
-/* ---- what is wrong, and where ---- */
+/* ---- error texts ---- */
 
 static size_t print_path(const struct place *place, char *text, size_t size)
 {
@@ -87,7 +91,7 @@ static size_t print_path(const struct place *place, char *text, size_t size)
     if (place->up != NULL)
         used = print_path(place->up, text, size);
     if (place->name == NULL && place->up == NULL)
-        return 0; /* the one object */
+        return 0; /* the top object has no path */
     if (place->name != NULL)
         count = snprintf(text + used, size - used, "%s%s", used > 0 ? "." : "", place->name);
     else
@@ -235,7 +239,8 @@ static int read_repeated(struct reading *reading, const struct place *place, con
     return 0;
 }
 
-/* Notes that a field is there, where the message has room for that. */
+/* Marks a oneof's field or an optional field as present. Refuses a second field of the same
+ * oneof. */
 static int mark_set(struct reading *reading, const struct place *place,
                     const ProtobufCFieldDescriptor *field, uint8_t *message)
 {
@@ -277,7 +282,8 @@ static void camel_case(const char *name, char *ret_camel)
     ret_camel[used] = '\0';
 }
 
-/* What the object has under the field's name, in either form; NULL: nothing. */
+/* Finds the field's value in the object, under its name or its camelCase. *ret_value is NULL if it
+ * is missing or null. */
 static int find_value(struct reading *reading, const struct place *place, const json_t *json,
                       const ProtobufCFieldDescriptor *field, const json_t **ret_value)
 {
@@ -324,7 +330,7 @@ static int read_message(struct reading *reading, const struct place *place, cons
 
 /* ---- documents ---- */
 
-/* jansson's sentence, without the piece of the text that it ends with. */
+/* Writes jansson's error text, without the excerpt of the input at its end, and returns INVALID. */
 static int refuse_text(const json_error_t *error, char *sentence)
 {
     const char *near = strstr(error->text, " near ");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* protobuf_json_write.c -- from messages to JSON, in either style.
+/* protobuf_json_write.c -- converts protobuf messages to JSON.
  *
  *     protobuf_json_write()    protobuf's own style    -> a buffer, for the gateway and between members
  *     protobuf_json_print()    the caller's style      -> a stream, a portion at a time
@@ -22,7 +22,8 @@
 struct json_writer {
     struct byte_buffer *out;
     const struct protobuf_json_style *style;
-    /* It gets the contents of `out` in portions. If it is NULL, all output stays in `out`. */
+    /* This stream gets the contents of `out` in portions. If it is NULL, all output stays in
+     * `out`. */
     FILE *stream;
 };
 
@@ -58,7 +59,7 @@ static void put_signed(struct byte_buffer *out, int64_t number, bool is_quoted)
     put_whole(out, number < 0, number < 0 ? 0 - (uint64_t)number : (uint64_t)number, is_quoted);
 }
 
-/* With this many digits, every number of the type differs from all others. */
+/* Writes a float or a double. `digits` must be enough to tell all numbers of that type apart. */
 static void put_real(struct byte_buffer *out, double number, int digits)
 {
     char text[REAL_BYTES];
