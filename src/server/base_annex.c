@@ -89,7 +89,7 @@ static int annex_file_open(struct annex_file *file, const char *data_dir, enum a
     return file->file != NULL || errno == ENOENT ? 0 : annex_file_fail(file, sentence);
 }
 
-/* The sum of a missing file is zero. */
+/* Reads the checksum at the end of a file, and the file's size. Both are zero if it is missing. */
 static int annex_file_sum(const char *data_dir, enum annex_stream stream,
                           uint8_t ret_sum[STATE_SUM_BYTES], long *ret_size, char *sentence)
 {

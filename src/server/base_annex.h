@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* base_annex.h -- the ordered log and the registers of a snapshot, in the data directory that was restored from it.
+/* base_annex.h -- the files in which a restored data directory keeps the snapshot's ordered log and
+ * registers. These two are called the annex of the snapshot.
  *
  *     base.log         the bytes of machines/log/log_state.h
  *     base.registers   the bytes of member/cores/register_backup.h; the host reads them
@@ -20,12 +21,12 @@
 
 extern const char *const base_annex_names[ANNEX_STREAMS];
 
-/* ---- checking the streams, wherever they come from ---- */
+/* ---- loading and checking an annex, from any source ---- */
 
 struct annex_load { /* all zero at first */
     struct log_load *log_load;
     struct register_seeding *seeding;
-    /* These are set by annex_load_end(). */
+    /* annex_load_end() sets the following fields. */
     /* NULL if the snapshot has no log. The owner may take it. */
     struct ordered_log *log;
     struct register_totals registers;
@@ -38,7 +39,8 @@ int annex_load_add(void *context, enum annex_stream stream, struct kv_bytes byte
 int annex_load_end(struct annex_load *load);
 void annex_load_release(struct annex_load *load);
 
-/* Describes such an error of the file at path, and returns it. */
+/* Writes a sentence about an error of annex_load_add() or annex_load_end() in the file at `path`,
+ * and returns the error. */
 int annex_load_explain(const struct annex_load *load, int error, const char *path, char *sentence);
 
 /* ---- the files; errors come with a sentence of SENTENCE_BYTES ---- */
@@ -46,7 +48,7 @@ int annex_load_explain(const struct annex_load *load, int error, const char *pat
 /* Combines the files' checksums with that of base.snapshot. Errors: IO. */
 int base_annex_mix(const char *data_dir, uint8_t sum[SHA256_BYTES], char *sentence);
 
-/* Checks both files, and replaces *log if base.log exists. Errors: IO, and those above. */
+/* Checks both files, and replaces *log if base.log exists. Errors: IO, CORRUPT, VERSION, NOMEM. */
 int base_annex_load(const char *data_dir, struct ordered_log **log, char *sentence);
 
 /* Shrinks both files to their checksums. A file that cannot be shrunk stays as it is. */

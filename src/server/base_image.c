@@ -136,7 +136,8 @@ static int load_image(const char *path, const char *data_dir, struct kv_bytes im
     return error;
 }
 
-/* Returns the image before the tail. */
+/* Copies the SHA-256 from the end of the file, and returns the image that precedes it and its
+ * checksum. */
 static struct kv_bytes take_tail(const struct byte_buffer *file,
                                  uint8_t ret_sum[static SHA256_BYTES])
 {

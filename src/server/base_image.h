@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* base_image.h -- the form of base.snapshot in a folder that is made from a snapshot. The store's records are in slab files
- * beside it, so the first start writes no value again.
+/* base_image.h -- the format of the file base.snapshot in a folder that was restored from a
+ * snapshot. The store's records are in slab files beside it, so the first start writes no value
+ * again.
  *
  *     an image (image.h): a list of the slab files, or the records themselves if they are few
  *     8 bytes    checksum of the next 32 bytes: XXH3, seed 0, little-endian

@@ -33,7 +33,8 @@
 /* The keys are sampled again when 1/32 of the store may have changed. */
 #define SAMPLE_PART 32u
 
-/* A member with few data cannot free the room that it needs, if other files have taken it. */
+/* The advice is conditional, because deleting keys does not help if other files have filled the
+ * disk. */
 #define OWN_DATA_HINT "; if decree's own data fill it, you can instead delete keys "
 
 int disk_watch_init(struct disk_watch *watch, const char *data_dir, const char *journal_dir)
@@ -91,7 +92,8 @@ static bool look_is_due(const struct disk_watch *watch, uint64_t intake, uint64_
             grown != watch->look.facts.grown);
 }
 
-/* The thread of the data meter runs this. The first look only finds out what an earlier run has left. */
+/* Makes the spare file, or removes it if it exists. The first call only checks whether an earlier
+ * run has left one. The thread of the data meter runs this. */
 static void tend_spare_file(void *context)
 {
     struct disk_watch *watch = context;
@@ -137,7 +139,8 @@ static void begin_look(struct disk_watch *watch, const struct kv_backend *backen
     space_meter_ask(watch->journal_meter);
 }
 
-/* A file system that reports no size counts as unlimited. */
+/* Returns the free bytes that the meter has found. A file system that reports no size counts as
+ * unlimited. */
 static uint64_t room_of(struct space_meter *meter)
 {
     uint64_t bytes, free_bytes;

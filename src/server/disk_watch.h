@@ -18,20 +18,22 @@ struct disk_watch {
     const char *journal_dir; /* NULL: the journal is in data_dir */
     struct space_meter *data_meter, *journal_meter;
     struct disk_guard guard;
-    struct disk_orders orders; /* the result of the last finished look */
-    uint64_t judged_bytes;     /* The member had received this many bytes when that look began. */
-    uint64_t retried_ns;       /* when the store last looked for files to rewrite */
-    struct {                   /* the last sample of the store's keys */
+    struct disk_orders orders; /* the result of the last finished measurement */
+    /* The member had received this many bytes when the last finished measurement began. */
+    uint64_t judged_bytes;
+    uint64_t retried_ns;             /* when the store last looked for files to rewrite */
+    struct {                         /* the last sample of the store's keys */
         uint64_t tombstone_bytes;    /* the bytes for each key, or 0 without a sample */
-        uint64_t keys, intake_bytes; /* the values when the sample was taken */
+        uint64_t keys, intake_bytes; /* their values at the time of the sample */
     } sample;
-    struct { /* the last look that has begun */
+    struct { /* the last measurement that has begun */
         bool is_open;
-        uint64_t began_ns; /* 0 before the first look */
+        uint64_t began_ns; /* 0 before the first measurement */
         uint64_t intake_bytes, admitted_bytes;
         struct disk_facts facts;
     } look;
-    /* The spare file. While a look is open, only the thread of the data meter may use this. */
+    /* The state of the spare file (spare_file.h). While a measurement is open, only the thread of
+     * the data meter may use this. */
     struct {
         bool is_known, exists;
         int error; /* the error of the last attempt to make or remove it */

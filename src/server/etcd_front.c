@@ -35,7 +35,8 @@ struct etcd_front {
     void *closed_context;
 };
 
-/* Clients may not take the last descriptors: the node opens files and talks to its peers too. */
+/* Derives the limit for connections from the limit for descriptors, unless it is set. Some
+ * descriptors are kept for the node's files and its peers. */
 static void bound_connections(struct http2_limits *limits, uint32_t taken)
 {
     struct rlimit descriptors;
@@ -126,8 +127,8 @@ int etcd_front_open(struct etcd_front **ret_front, uv_loop_t *loop,
         http1_close(front->web.http1, 0, on_web_closed, front);
         return sentence_explain(error_text, error);
     }
-    /* The part that started last has its turn first. So the node, which the owner opens later, begins
-     * each turn, and the ports write last, when the services have answered. */
+    /* The loop part that started last has its turn first. So the node, which the owner opens later,
+     * begins each turn, and the ports write last, when the services have answered. */
     task_loop_start(&front->task_loop, etcd_tasks(front->etcd), turn_services, front->etcd);
     system_ports_start(&front->system, loop, &front->task_loop.part);
     front_features_start(&front->features);
@@ -216,8 +217,8 @@ void etcd_front_free(struct etcd_front *front)
     free(front);
 }
 
-/* The kernel doubles the table of descriptors when it is full. In a process with threads it then waits for
- * all cores, some 10 ms each time. */
+/* Grows the kernel's table of descriptors in advance. Otherwise the kernel doubles it whenever it
+ * is full, which stalls a process with threads for some 10 ms each time. */
 static void front_grow_descriptor_table(rlim_t limit)
 {
     rlim_t count = limit < DESCRIPTORS_AHEAD ? limit : DESCRIPTORS_AHEAD;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_front.h -- the client port of a member: gRPC and HTTP in front of etcd.h, on a libuv loop.
+/* etcd_front.h -- the client port of a member: it serves the services of etcd.h over gRPC and HTTP,
+ * on a libuv loop.
  *
  *     etcd_front_open(&front, loop, &options);
  *     etcd_front_listen(front, "127.0.0.1", 2379, NULL, &port);
@@ -47,8 +48,8 @@ void etcd_front_flush(struct etcd_front *front);
 void etcd_front_close(struct etcd_front *front, uint32_t grace_ms, void (*closed)(void *context),
                       void *context);
 
-/* Ends the turns. Call this after closed() was called. Until then, the owner's tasks that outlast
- * the stop still get their turns. */
+/* Stops giving the services their turns. Call this after closed() was called. Until then, the
+ * owner's tasks that outlast the stop still get theirs. */
 void etcd_front_end_turns(struct etcd_front *front, void (*ended)(void *context), void *context);
 
 void etcd_front_free(struct etcd_front *front);

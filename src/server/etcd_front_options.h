@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_front_options.h -- what the client port opens with. */
+/* etcd_front_options.h -- the options for opening a member's client port (etcd_front.h). */
 #ifndef DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 #define DECREE_SERVER_ETCD_FRONT_OPTIONS_H
 

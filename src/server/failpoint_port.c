@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* failpoint_port.c -- lines that arm failpoints; see failpoint_port.h. */
+/* failpoint_port.c -- parses and runs the commands of the port; see failpoint_port.h. */
 #include "failpoint_port.h"
 
 #include <arpa/inet.h>
@@ -36,7 +36,7 @@ bool failpoint_host_is_safe(const char *host, char *error_text)
     return false;
 }
 
-/* ---- the words ---- */
+/* ---- parsing ---- */
 
 static char *next_failpoint_word(char **rest)
 {
@@ -73,7 +73,8 @@ static decree_node_id find_member(const struct cluster_spec *cluster, const char
                : 0;
 }
 
-/* Returns false if one of them is not a member, after an answer that says so. */
+/* Parses a list of members into a set of bits. If one is unknown, it answers with an error and
+ * returns false. */
 static bool read_receivers(const struct failpoint_port *port, struct line_connection *connection,
                            char *rest, uint32_t *ret_receivers)
 {
@@ -218,7 +219,8 @@ static void play(struct failpoint_port *port, struct line_connection *connection
             word);
 }
 
-/* A web page can make a browser send commands in the body of a request, or inside a binary handshake. */
+/* Returns true if the line looks like HTTP or a binary protocol. A web page could otherwise make a
+ * browser send commands in the body of a request, or inside a handshake. */
 static bool is_other_protocol(const char *line, size_t size)
 {
     for (size_t i = 0; i < size; i++)
@@ -234,7 +236,7 @@ static void on_command_line(void *context, struct line_connection *connection, c
 
     if (size >= sizeof(line)) {
         line_printf(connection, "ERROR the line is too long\n");
-        line_finish(connection); /* it may be a request with a long path */
+        line_finish(connection); /* it may be an HTTP request with a long path */
         return;
     }
     memcpy(line, bytes, size);
@@ -253,7 +255,7 @@ static void on_closed(void *context, struct line_connection *connection)
     (void)connection;
 }
 
-/* ---- life ---- */
+/* ---- opening and closing ---- */
 
 static void on_lines_closed(void *context)
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* failpoint_port.h -- the port at which failpoints are armed, by hand or by a program.
+/* failpoint_port.h -- a TCP port with a line protocol, through which a person or a program arms
+ * failpoints.
  *
- *     arm POINT before|after [IDS]    the next time there, the node stops; IDS: only these are sent to
- *     disarm [POINT]                  that one, or all
- *     list                            every point, how it is armed, and what it is
+ *     arm POINT before|after [IDS]    the node stops at this point; only IDS get its messages
+ *     disarm [POINT]                  disarms this point, or all
+ *     list                            shows every point, how it is armed, and what it is
  *     crash                           the node stops now
  *     skip, flip                      the next command harms the store; see enum failpoint_harm
  *     help, quit
@@ -27,8 +28,9 @@ struct failpoint_port;
  * error_text. */
 bool failpoint_host_is_safe(const char *host, char *error_text);
 
-/* Listens on host, which is safe; port 0 takes a free one. failpoints, cluster and logger are
- * borrowed. Errors: NOMEM, IO, with an explanation in error_text, of SENTENCE_BYTES. */
+/* Listens on `host`, which must have passed failpoint_host_is_safe(). Port 0 takes a free one.
+ * failpoints, cluster and logger are borrowed. Errors: NOMEM, IO, with an explanation in
+ * error_text, of SENTENCE_BYTES. */
 int failpoint_port_open(struct failpoint_port **ret_port, uv_loop_t *loop,
                         struct failpoints *failpoints, const struct cluster_spec *cluster,
                         const char *host, uint16_t port, const struct logger *logger,
@@ -36,7 +38,7 @@ int failpoint_port_open(struct failpoint_port **ret_port, uv_loop_t *loop,
 
 uint16_t failpoint_port_number(const struct failpoint_port *port);
 
-/* closed(context) is called later, when the port is freed. */
+/* Begins to close. closed(context) is called later, when the port is freed. */
 void failpoint_port_close(struct failpoint_port *port, void (*closed)(void *context),
                           void *context);
 

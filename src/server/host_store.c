@@ -25,7 +25,7 @@
 /* Slabs up to this size are held in memory. That is more than a restart usually replays, so the
  * restart writes nothing. */
 #define HELD_BYTES_MAX (96 * MIB)
-/* These four go into struct slab_limits, which explains them (slab_folder.h). */
+/* These four limits go into struct slab_limits; slab_folder.h explains them. */
 #define SLAB_BYTES_MAX (512 * MIB)
 #define FILE_BYTES_MAX (64 * MIB)
 #define SMALL_BYTES (4 * MIB)
@@ -90,8 +90,9 @@ static uint64_t file_bytes_for(const char *folder)
     return disk_guard_file_bytes(data_files_space(existing).bytes);
 }
 
-/* btrfs frees an extent, which may be a whole file, only when no part of it is used. The test for
- * copy-on-write needs a new file, so the name is checked first: that also works on a full disk. */
+/* Returns true if punching a hole frees no space on the folder's file system. btrfs frees an
+ * extent, which may be a whole file, only when no part of it is used. The test for copy-on-write
+ * needs a new file, so the name is checked first, which also works on a full disk. */
 static bool holes_free_nothing(const char *folder)
 {
     char existing[SLAB_FILES_PATH_BYTES], kind[KIND_BYTES];
@@ -101,7 +102,8 @@ static bool holes_free_nothing(const char *folder)
     return strcmp(kind, "btrfs") == 0 || slab_files_are_copied_on_write(existing);
 }
 
-/* Nothing else needs the memory of a scratch store, so its slabs move to files late. */
+/* Derives the limits for slabs from the memory budget. A scratch store may use all of it, so its
+ * slabs move to files late. */
 static struct slab_limits store_limits(const struct memory_budget *budget, const char *data_dir,
                                        enum host_store_use use)
 {
@@ -142,7 +144,8 @@ uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns)
 
 /* ---- commands ---- */
 
-/* The newest records are in memory, not in a mapped file. */
+/* Flips a bit in the value of a change, for a failpoint. That is possible because the newest
+ * records are in memory, and not in a read-only mapping. */
 static bool flip_value(void *context, const struct kv_change *change)
 {
     (void)context;
@@ -166,8 +169,9 @@ static void apply_with_harm(struct kv_backend *backend, const uint8_t *data, uin
         kv_changes(backend->stores.kv, next, next, flip_value, NULL);
 }
 
-/* No turn tidies the store while the journal is replayed. No watch is open then, which would need the
- * changes that a compaction removes. */
+/* Applies a command while the journal is replayed. No turns run then, so it tidies the store itself
+ * if memory is short. That is safe because no watch is open yet, which would need the changes that
+ * a compaction removes. */
 static void apply_in_replay(struct kv_backend *backend, const uint8_t *data, uint32_t size)
 {
     const struct member_memory *memory = backend->base.memory;
@@ -210,7 +214,8 @@ static void node_not_taken(void *context)
     host_not_taken(host_of(context));
 }
 
-/* Without a leader, members that are all connected are electing one. */
+/* Fills in the node's part of the status, with the texts that explain a trouble or a missing
+ * leader. */
 static void node_describe(void *context, struct backend_status *status)
 {
     struct host_store *store = context;
@@ -305,7 +310,8 @@ int host_store_init(struct host_store *store, const char *data_dir, struct membe
     return error;
 }
 
-/* The journal has released its lock by now, so another process may be using the files. */
+/* Slab files are deleted only under the folder's lock. The journal has released that by now, so
+ * another process may be using them. */
 void host_store_release(struct host_store *store)
 {
     int lock = -1;
@@ -388,7 +394,8 @@ static bool is_known_to_be_alone(const char *data_dir)
            standing.roster.count == 1 && !start_roster_is_guess(&standing.roster);
 }
 
-/* The journal is still unchanged when the checkpoint is loaded, so this is the moment to refuse. */
+/* Ends the load of a checkpoint, and refuses it if a sole member would start with an incomplete
+ * store. At this point the start has not changed the journal yet. */
 static int load_end_or_refuse(void *context, void *load, bool accept)
 {
     struct host_store *store = list_owner(context, struct host_store, backend);
@@ -422,8 +429,8 @@ static bool votes_may_need_damage(const struct kv *kv, const struct engine *engi
     return false;
 }
 
-/* A sole member will decide all its votes. An earlier vote may replace the damaged value, so only
- * applying them gives certainty. */
+/* A sole member will decide every command that it has voted for. One of them may replace the
+ * damaged value before another needs it, so only applying them gives certainty. */
 int host_store_try_votes(struct host_store *store, const struct engine *engine)
 {
     struct kv_backend *backend = &store->backend;
@@ -458,7 +465,8 @@ struct decree_machine host_store_machine(struct host_store *store, bool accepts_
     return machine;
 }
 
-/* Returns `otherwise` if the store has no damage. */
+/* Explains the store's first damage in error_text, and returns its error. Returns `otherwise` if
+ * there is no damage. */
 static int explain_incomplete(const struct host_store *store, int otherwise, char *error_text)
 {
     char path[SLAB_FILES_PATH_BYTES];

@@ -21,7 +21,8 @@ struct host_store {
     struct failpoints *failpoints; /* NULL: none */
     const char *data_dir;
     struct burst burst;
-    /* The bytes that were applied and that were loaded, as of the last upkeep. */
+    /* The counters applied_bytes and taken_bytes of the stores, as of the last call of
+     * host_store_upkeep(). */
     uint64_t noted_bytes, noted_taken_bytes;
     struct disk_watch watch;
     struct slab_files *files; /* NULL: the folder is not open */
@@ -37,7 +38,7 @@ struct host_store {
 };
 
 enum host_store_use {
-    HOST_STORE_SERVES = 1, /* data_dir is the member's own */
+    HOST_STORE_SERVES = 1, /* the store is a member's, and data_dir is its own */
     HOST_STORE_IS_SCRATCH  /* data_dir only provides a disk for unnamed files */
 };
 
@@ -80,7 +81,8 @@ int host_store_load_base(struct host_store *store, char *error_text);
 void host_store_attach(struct host_store *store, struct host *host, struct etcd *etcd,
                        struct kv_backend_rules rules);
 
-/* Serves as kv_backend.upkeep. It watches the memory, the disk, and bursts of commands. */
+/* Does the periodic work of kv_backend.upkeep: it watches the memory, the disk, and bursts of
+ * commands. */
 uint64_t host_store_upkeep(struct host_store *store, uint64_t now_ns);
 
 /* Call this in a start that accepts no damage, once the journal is read. It stops a sole member if

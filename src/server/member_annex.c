@@ -16,7 +16,8 @@
 
 struct opened_annex {
     struct log_backend *backend;
-    struct log_reading passes[2]; /* without a save if the log never had an item */
+    /* Their `save` is NULL if the log never had an item. */
+    struct log_reading passes[2];
     size_t pass;
     struct register_backup *registers; /* NULL: the member had no node */
     uint64_t opened_ns;

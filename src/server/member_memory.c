@@ -44,7 +44,8 @@ static uint64_t memory_of_stacks(const struct memory_limit *limit)
            POOL_THREADS * (uv_version() < LIBUV_1_45 ? POOL_STACK_BYTES : POOL_STACK_BYTES_FIXED);
 }
 
-/* By default each thread reserves 8 MiB, of which it uses some pages. */
+/* Makes the stacks of new threads smaller. By default each reserves 8 MiB, of which it uses a few
+ * pages. */
 static void memory_shrink_stacks(void)
 {
     pthread_attr_t attributes;
@@ -61,9 +62,10 @@ static void memory_shrink_stacks(void)
     (void)pthread_attr_destroy(&attributes);
 }
 
-/* A batch of large values takes some MiB for a few milliseconds. By default glibc would return them to the
- * kernel after each batch, and the next one would pay for new pages. Under a low limit that price is right,
- * because a hole in the heap counts as used. Each further arena reserves 64 MiB of addresses. */
+/* Sets when malloc() returns memory to the kernel. A batch of large values takes some MiB for a few
+ * milliseconds. By default glibc would return them to the kernel after each batch, and the next one
+ * would pay for new pages. Under a low limit that price is right, because a hole in the heap counts
+ * as used. Each further arena reserves 64 MiB of addresses. */
 static void memory_tune_malloc(const struct memory_limit *limit)
 {
 #ifdef M_TRIM_THRESHOLD

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_memory.h -- the memory of a member: its limit, the budget that follows from it, and whether the
- * state still fits.
+/* member_memory.h -- derives a member's memory budget from its limit, and checks whether the state
+ * still fits.
  *
  * A member whose state exceeds its share of the budget refuses the writes of its own clients before they
  * are ordered. It applies all that other members order, because replicas must not differ; its stores then

@@ -11,7 +11,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* A path, or a name in the abstract namespace if it begins with '@'. */
+/* Converts $NOTIFY_SOCKET to an address. It is a path, or a name in the abstract namespace if it
+ * begins with '@'. */
 static int find_address(const char *name, struct sockaddr_un *ret_address, socklen_t *ret_size)
 {
     size_t length = strlen(name);

@@ -23,7 +23,8 @@ static int inflate_all(z_stream *stream, struct byte_buffer *out, size_t size_ma
         byte_buffer_grew(out, STEP_BYTES - stream->avail_out);
         if (out->size > size_max)
             return DECREE_TOO_LARGE;
-        if (result == Z_STREAM_END && stream->avail_in > 0) /* gzip may have several members */
+        /* A gzip message may consist of several streams. */
+        if (result == Z_STREAM_END && stream->avail_in > 0)
             result = inflateReset(stream);
     }
     if (result == Z_STREAM_END)

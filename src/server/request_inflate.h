@@ -6,7 +6,7 @@
 
 #include "byte_buffer.h"
 
-/* See inflate in struct grpc_options. */
+/* Implements inflate() of struct grpc_port_options. */
 int request_inflate(struct byte_buffer *out, const uint8_t *data, uint32_t size,
                     uint32_t bytes_max);
 

@@ -94,7 +94,8 @@ static void on_member_roster(void *context)
 
 /* ---- starting ---- */
 
-/* The registers count for the quota. With the ordered log, they are the state beside the store. */
+/* Does the store's periodic work. It first counts the registers towards the quota, and both them
+ * and the ordered log towards the member's memory. */
 static uint64_t member_upkeep(struct kv_backend *backend)
 {
     struct member *member = list_owner(backend, struct member, store.backend);
@@ -117,7 +118,8 @@ static void member_notice_auth(struct member *member)
     serve_warn_of_plain_auth(member->options);
 }
 
-/* The next start finds the slab files missing, and takes a peer's state (shortage.h). */
+/* Stops the member and deletes its slab files, if a peer's state fits the disk only in their place
+ * (shortage.h). The next start finds them missing, and fetches that state. */
 static void member_give_up_store(struct member *member)
 {
     if (!member->store.watch.shortage.gives_up || member->stopping)
@@ -164,16 +166,16 @@ static int init_loop(struct member *member, char *error_text)
     return 0;
 }
 
-/* Called when all is open: until then there is nothing to finish, and a signal ends the process at
- * once. */
+/* Starts to handle SIGTERM and SIGINT, once all parts are open. Until then there is nothing to
+ * finish, so a signal ends the process at once. */
 static void start_signals(struct member *member)
 {
     uv_signal_start(&member->signals[0], serve_on_signal, SIGTERM);
     uv_signal_start(&member->signals[1], serve_on_signal, SIGINT);
 }
 
-/* A command may be a little larger than the request that it is made from. Returns 0 if the default
- * limit is enough. */
+/* Returns the limit for a command, which may be a little larger than the request that it is made
+ * from. Returns 0 if the default limit is enough. */
 static uint32_t value_bytes_max(const struct serve_options *options)
 {
     size_t bytes = options->settings.request_bytes_max + VALUE_OVERHEAD_BYTES;
@@ -189,7 +191,8 @@ static struct kv_backend_rules member_rules(const struct serve_options *options)
                                      .election_ms = options->settings.election_ms};
 }
 
-/* Clients must be able to learn the addresses of new members before the old ones close their ports. */
+/* Returns true if a joining member has published its client URLs. It gets its vote only then,
+ * because clients must be able to learn them before the old members close their ports. */
 static bool member_has_published(void *context, const struct roster_member *joining)
 {
     struct member *member = context;
@@ -285,7 +288,7 @@ static int member_open_node(struct member *member, char *error_text)
         .register_versions = options->settings.register_versions,
         .journal_bytes = (uint64_t)options->settings.journal_bytes,
         .segment_bytes_max = host_store_segment_bytes_max(&member->store),
-        .announces_promptly = true, /* for the watches of the other members */
+        .announces_promptly = true, /* so other members' watches get events soon */
         .peers_poll = options->settings.spin_us > 0,
         .cached_writes = options->settings.cached_writes,
         .journal_failed = on_journal_failed,
@@ -471,8 +474,8 @@ static int open_all(struct member *member, char *error_text)
     return sentence_explain(error_text, error);
 }
 
-/* A base that is a list of slab files is useless once a checkpoint has replaced it, even if a
- * repair has set that checkpoint aside. */
+/* Returns true if the base must not be loaded, because a checkpoint has replaced it. A base that is
+ * a list of slab files stays useless even if a repair has set that checkpoint aside. */
 static bool base_is_obsolete(const struct member *member)
 {
     const char *data_dir = member->options->data_dir;
@@ -510,7 +513,8 @@ static int member_run(struct member *member, char *error_text)
     return error;
 }
 
-/* A repair that has not ended may have set the checkpoint aside, and the slab files with it. */
+/* Returns true if a checkpoint has replaced the base. The checkpoint may be absent now, because an
+ * unfinished repair has set it aside with the slab files. */
 static bool base_is_replaced(const char *data_dir)
 {
     struct store_error ignored;
@@ -522,8 +526,9 @@ static bool base_is_replaced(const char *data_dir)
             standing.doubt != 0);
 }
 
-/* A large base makes slab files, and the first of them deletes those of earlier runs. If the journal will be refused, these may
- * have the last copy of later writes. */
+/* Loads the base into the store. Its first new slab file would delete those of earlier runs. That
+ * is postponed if the journal will be refused, because those files may have the last copy of later
+ * writes. */
 static int member_load_base(struct member *member, char *error_text)
 {
     const struct serve_options *options = member->options;

@@ -78,7 +78,8 @@ static bool is_everywhere(const char *host)
     return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
 
-/* Wildcards come last, so that 0.0.0.0 does not take the port of a later IPv6 address. */
+/* Listens on each address. Wildcards come last, so that 0.0.0.0 does not take the port of a later
+ * IPv6 address. */
 static int listen_on_all(struct etcd_front *front, const struct serve_addresses *addresses,
                          struct tls_context *tls, listen_function *listen_at, uint16_t *ret_ports,
                          char *error_text)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_listen.h -- where a member listens for clients, and the addresses that it publishes for
+/* serve_listen.h -- opens a member's client ports, and formats the addresses that it publishes for
  * them. */
 #ifndef DECREE_SERVER_SERVE_LISTEN_H
 #define DECREE_SERVER_SERVE_LISTEN_H

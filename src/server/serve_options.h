@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_options.h -- what a whole member starts with: its settings, and what follows from them. */
+/* serve_options.h -- the options of serve_run(): a member's settings, and the values derived from
+ * them. */
 #ifndef DECREE_SERVER_SERVE_OPTIONS_H
 #define DECREE_SERVER_SERVE_OPTIONS_H
 
@@ -15,7 +16,7 @@
 struct fs;
 struct page;
 
-/* The founders of a cluster that continues another one keep the ids that clients know. */
+/* The ids for a cluster that continues another one. Its founders keep the ids that clients know. */
 struct serve_founding {
     uint64_t cluster_id, member_ids[DECREE_MEMBERS_MAX];
     /* Is called after each turn of the node, in the founder's first run. */
@@ -44,9 +45,10 @@ struct serve_options { /* borrowed until serve_run() returns */
     const char *public_name;
     const char *cluster_token;
     const char *data_dir;
-    bool has_tried_votes;           /* serve_run() sets it; see host_store_try_votes() */
-    bool join, join_exactly;        /* see host_members.h */
-    const struct roster *admission; /* see host_members.h */
+    bool has_tried_votes;    /* serve_run() sets it; see host_store_try_votes() */
+    bool join, join_exactly; /* see host_member_options in host_members.h */
+    /* The roster that the peers have answered with; see host_members.h. */
+    const struct roster *admission;
     struct replicas replicas;       /* the replicas that this member admits */
     struct serve_addresses clients; /* at least one */
     /* The URLs that are published to clients, "http://host:port,...". If NULL, they are derived

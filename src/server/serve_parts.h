@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_parts.h -- a running member, for the files behind serve.h.
+/* serve_parts.h -- the struct of a running member, which the files that implement serve.h share.
  *
  *     serve.c          opens the parts in their order, and runs the loop
  *     serve_stop.c     closes them
@@ -66,7 +66,8 @@ void serve_stop(struct member *member);
 bool serve_has_front(const struct member *member);
 void serve_close_front(struct member *member);
 
-/* Both stop the member. A second signal ends the process at once. */
+/* Both stop the member: one on a signal, the other when its node has ended. A second signal ends
+ * the process at once. */
 void serve_on_signal(uv_signal_t *handle, int number);
 void serve_on_fate(void *context, enum engine_fate fate, const char *text);
 

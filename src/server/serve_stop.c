@@ -38,8 +38,8 @@ static void close_handles(struct member *member)
     signal(SIGHUP, SIG_IGN); /* libuv has restored the default, which kills */
 }
 
-/* Closes the next part, which calls this again. The node comes first, because it completes what the log's
- * service waits for. */
+/* Closes the next part, which calls this again. The node comes first, because it completes the
+ * requests that the log's service waits for. */
 static void member_close_next(void *context)
 {
     struct member *member = context;

@@ -73,7 +73,8 @@ int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *option
     struct tls_settings settings[] = {options->clients, options->peers};
     struct tls_policy *policies[] = {&tls->clients, &tls->peers};
     const bool is_spare[] = {options->clients_are_spare, options->peers_are_spare};
-    /* A self-signed pair is written only after all given files have proved usable. */
+    /* A side with a self-signed pair opens last, so that the pair is written only after all given
+     * files have proved usable. */
     size_t first = options->clients.auto_folder != NULL && options->peers.auto_folder == NULL;
 
     *tls = (struct serve_tls){.clients.allows_plain = options->clients_allow_plain,

@@ -30,7 +30,7 @@ static inline bool serve_tls_is_on(const struct tls_settings *settings)
 int serve_tls_open(struct serve_tls *tls, const struct serve_tls_options *options,
                    const struct logger *logger, char *error_text);
 
-/* Errors: NOMEM; serve_tls_unwatch() is needed then too. */
+/* Starts to watch the files for changes. Errors: NOMEM; serve_tls_unwatch() is needed then too. */
 int serve_tls_watch(struct serve_tls *tls, uv_loop_t *loop);
 
 /* These three do nothing for a zeroed struct. */

@@ -7,7 +7,7 @@
 
 void serve_warn_of_hosts(const struct serve_options *options, const struct serve_tls *tls);
 
-/* Call this for a member whose authentication is on. */
+/* Warns if users can log in without TLS. Call this for a member whose authentication is on. */
 void serve_warn_of_plain_auth(const struct serve_options *options);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* server_feature.h -- the hooks of the server: how a feature gets its threads, files and connections.
+/* server_feature.h -- the hooks through which the server gives a feature its threads, files and
+ * connections.
  *
  * src/features/feature_list.h names the features. A feature may have two states. The first lasts as long as the process serves,
  * also while a member is opened again for a repair. The second lasts as long as one client port (etcd_front.h).
@@ -15,7 +16,7 @@
 
 struct web;
 
-/* All of these outlast the client port's features. */
+/* The parts of a client port that features may use. They all outlast the features. */
 struct front_parts {
     uv_loop_t *loop;
     const char *data_dir; /* may be NULL */
@@ -28,14 +29,15 @@ struct server_feature { /* Each function may be NULL. */
     void *(*open)(const char *data_dir, const struct logger **logger);
     /* Is called when the member has locked its folder, and again after each repair. */
     void (*on_folder_locked)(void *process);
-    /* The process is about to end without close(). Any thread may call this. */
+    /* Reports that the process is about to end without close(). Any thread may call this. */
     void (*on_sudden_end)(void *process, const char *reason);
-    /* The reason is NULL after an orderly stop. */
+    /* Ends the state for the process. `reason` is NULL after an orderly stop. */
     void (*close)(void *process, const char *reason);
 
     /* The size of the feature's state for a client port. That state is all zero at first. */
     size_t front_bytes;
-    /* Gives the services the feature's port. process is NULL for a client port without a member around it. */
+    /* Initializes the feature's state for a client port, and adds its functions to the options of
+     * the services. `process` is NULL for a client port without a member around it. */
     void (*front_init)(void *front, void *process, const struct front_parts *parts,
                        struct etcd_options *etcd);
     void (*front_start)(void *front);

@@ -18,17 +18,18 @@
 #include "data_files.h"
 
 #define PORTION_BYTES ((size_t)256 << 10)
-#define TOKEN_SUM_BYTES 16u /* of the sum, in the token */
+/* A cluster's token includes this many bytes of the snapshot's sum. */
+#define TOKEN_SUM_BYTES 16u
 #define REPORT_NS UINT64_C(5000000000)
 #define PATH_BYTES 4096u
 
 struct snapshot_file {
     const char *path;
     FILE *file;
-    uint64_t size, data_size; /* without the sum */
+    uint64_t size, data_size; /* the file's size with and without the sum */
     struct sha256 *sha256;
     uint8_t *portion;
-    struct snapshot_reader *reader; /* one of the two */
+    struct snapshot_reader *reader; /* either this or `loader` is set */
     struct snapshot_loader *loader;
     char *sentence;
     const struct logger *logger; /* gets the progress; may be NULL */
@@ -40,7 +41,7 @@ static int fail_errno(const struct snapshot_file *file, const char *what)
                          "cannot %s '%.500s': %s", what, file->path, strerror(errno));
 }
 
-/* ---- what is wrong with it ---- */
+/* ---- error texts ---- */
 
 static const char *reason_of(const struct snapshot_file *file, uint64_t *ret_offset)
 {
@@ -161,7 +162,7 @@ static int check_sum(struct snapshot_file *file, uint8_t *ret_sum)
     return 0;
 }
 
-/* ret_kv is NULL if there is a reader, else there is a loader. */
+/* Finishes the load, or the check if ret_kv is NULL. */
 static int finish(struct snapshot_file *file, struct kv **ret_kv)
 {
     enum snapshot_error error = ret_kv != NULL ? snapshot_loader_finish(file->loader, ret_kv)
@@ -247,7 +248,7 @@ int snapshot_base_token(const char *token, const uint8_t *sum, char *ret_token, 
     return 0;
 }
 
-/* The sum at the end of the file. */
+/* Opens the file, and reads the sum at its end. */
 static int read_sum(struct snapshot_file *file, uint8_t *ret_sum)
 {
     file->file = fopen(file->path, "rb");

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_file.h -- reads a snapshot from a file: what Maintenance/Snapshot gives, blob after blob.
+/* snapshot_file.h -- reads a native snapshot from a file, which holds the blobs of
+ * Maintenance/Snapshot end to end:
  *
- *     the bytes of machines/kv/snapshot.h, a multiple of 512
+ *     the bytes of snapshot.h, a multiple of 512
  *     their SHA-256, 32 bytes
  *
- * A data directory that was restored from one has it, or an image of it (base_image.h), as base.snapshot: its member's store begins as
- * that, and the log goes on from there. Members that began differently must not work together, so
- * the sum becomes a part of the cluster's token.
+ * A restored data directory keeps the snapshot, or an image of it (base_image.h), as base.snapshot.
+ * The member's store begins with that state, and the log continues from there. Members that began
+ * differently must not work together, so the sum becomes a part of the cluster's token.
  */
 #ifndef DECREE_SERVER_SNAPSHOT_FILE_H
 #define DECREE_SERVER_SNAPSHOT_FILE_H
@@ -25,21 +26,22 @@ struct snapshot_summary {
     uint8_t sum[SHA256_BYTES];
 };
 
-/* Reads all of it and checks what can be checked without a store. Errors, with a sentence of
- * SENTENCE_BYTES: NOT_FOUND, IO, NOMEM; INVALID (it is something else), VERSION,
+/* Reads the whole file, and checks it as far as possible without building a store. Errors, with a
+ * sentence of SENTENCE_BYTES: NOT_FOUND, IO, NOMEM; INVALID (it is something else), VERSION,
  * CORRUPT. */
 int snapshot_file_check(const char *path, struct snapshot_summary *ret_summary, char *sentence);
 
-/* The same, and makes a store of it. */
+/* Works like snapshot_file_check(), and also builds a store from the file. */
 int snapshot_file_load(const char *path, const struct kv_options *options, struct kv **ret_kv,
                        struct snapshot_summary *ret_summary, char *sentence);
 
-/* The token of a cluster that began as the snapshot of this sum, or, if that is NULL, empty; ret_token
- * has SNAPSHOT_TOKEN_BYTES. INVALID: it does not fit. */
+/* Writes the token of a cluster that began with the snapshot that has this sum. If `sum` is NULL,
+ * the cluster began empty, and `token` is only copied. ret_token has SNAPSHOT_TOKEN_BYTES. Errors:
+ * INVALID, if the result is too long. */
 int snapshot_base_token(const char *token, const uint8_t *sum, char *ret_token, char *sentence);
 
-/* Was the data directory restored from a snapshot? And the token of its cluster, if `token` is what
- * the user calls it. Errors: INVALID, IO, CORRUPT. */
+/* Sets *ret_found if the data directory was restored from a snapshot, and derives the cluster's
+ * real token from the one that the user has given. Errors: INVALID, IO, CORRUPT. */
 int snapshot_base_find(const char *data_dir, const char *token, char *ret_token, bool *ret_found,
                        char *sentence);
 
@@ -51,7 +53,7 @@ bool snapshot_base_has_sum(const char *data_dir, const uint8_t *sum);
 int snapshot_base_shrink(const char *data_dir);
 bool snapshot_base_is_shrunk(const char *data_dir);
 
-/* The store that it begins with. Errors as snapshot_file_load(). */
+/* Loads the store that the data directory begins with. Errors: as snapshot_file_load(). */
 int snapshot_base_load(const char *data_dir, const struct kv_options *options,
                        const struct logger *logger, struct kv **ret_kv, char *sentence);
 

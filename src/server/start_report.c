@@ -12,7 +12,8 @@
 /* Each report asks systemd to wait this much longer for the start. */
 #define EXTENSION_USEC 60000000u
 
-/* A failure shows in the log later, when the member reports that it is ready. */
+/* Sends a report to systemd. A failure is ignored here, and shows in the log when the member
+ * reports that it is ready. */
 static void start_report_send(struct start_report *report)
 {
     char state[160];

@@ -18,8 +18,8 @@ static uint64_t checks_digest(void *context)
     return digest == 0 ? 0 : (digest + ordered_log_digest(checks->log->items)) | 1;
 }
 
-/* The store is asked in each slice, because it may have found corrupt memory outside of its
- * scrub. */
+/* Scrubs a slice of the store, and then of the ordered log. The store is asked in every slice,
+ * because it may have found corrupt memory outside of its scrub. */
 static struct scrub_slice checks_scrub(void *context, uint64_t work)
 {
     struct store_checks *checks = context;
@@ -60,7 +60,8 @@ static bool checks_alarm_is_raised(const struct kv *kv)
     return false;
 }
 
-/* If the alarm was lost, the next turn raises it again. */
+/* Is called when the alarm's command has completed. If it was lost, the next turn raises the alarm
+ * again. */
 static void checks_on_raised(void *argument, int error, decree_slot slot, void *result)
 {
     struct store_checks *checks = argument;
@@ -72,7 +73,8 @@ static void checks_on_raised(void *argument, int error, decree_slot slot, void *
     checks->is_raising = false;
 }
 
-/* As in etcd, the alarm names no member if no majority shows which one is wrong. */
+/* Proposes the alarm CORRUPT. As in etcd, it names no member if no majority shows which one is
+ * wrong. */
 static void checks_raise_alarm(struct store_checks *checks)
 {
     struct backend *backend = &checks->store->backend.base;

@@ -12,7 +12,8 @@ struct store_checks {
     struct host_store *store;
     struct log_backend *log;
     const struct settings *settings;
-    bool scrubs_log; /* the current pass is done with the store */
+    /* The current pass of the scrub has finished the store, and is now in the ordered log. */
+    bool scrubs_log;
     int64_t compacted;
     bool is_raising;
 };

@@ -40,14 +40,15 @@ static const char *password_new_setting(unsigned cost, char ret_setting[SETTING_
 
     if (uv_random(NULL, NULL, noise, sizeof(noise), 0, NULL) != 0)
         return NULL;
-    noise[SALT_DIGITS - 1] &= 0x30; /* a salt has 128 bits */
+    noise[SALT_DIGITS - 1] &= 0x30; /* the last digit has only 2 of the salt's 128 bits */
     for (size_t i = 0; i < SALT_DIGITS; i++)
         ret_setting[at++] = digits[noise[i] % 64];
     ret_setting[at] = '\0';
     return ret_setting;
 }
 
-/* musl has only crypt_r(), and gcc's AddressSanitizer crashes in that of libxcrypt. */
+/* Hashes a password. It prefers crypt_rn(), because gcc's AddressSanitizer crashes in libxcrypt's
+ * crypt_r(). musl has only the latter. */
 static const char *password_crypt(const char *password, const char *setting,
                                   struct crypt_data *scratch)
 {
@@ -58,7 +59,8 @@ static const char *password_crypt(const char *password, const char *setting,
 #endif
 }
 
-/* Takes about 60 ms at cost 10, and twice as long for each further step. */
+/* Hashes a password, with the known salt or a new one. That takes about 60 ms at cost 10, and twice
+ * as long for each further step. */
 static void password_work_run(void *argument)
 {
     struct password_work *work = argument;
@@ -108,7 +110,8 @@ static void system_audit(void *context, const struct audit_entry *entry)
 
 /* ---- options ---- */
 
-/* Returns the options after the kind, or NULL if the text names another kind. */
+/* Returns the options after the kind of token, as in "jwt,OPTIONS", or NULL if the text names
+ * another kind. */
 static const char *tokens_options_of(const char *text, const char *kind)
 {
     size_t size = strlen(kind);
@@ -168,7 +171,8 @@ int system_ports_check(const struct settings *settings, bool is_founding, char *
     char hash[PASSWORD_HASH_BYTES + 1];
     int error = read_token_option(&keys, settings->auth_token, NULL, error_text);
 
-    /* A cluster that has a short secret must still start, and take new members. */
+    /* Only a new cluster is refused. One that has a short secret already must still start, and take
+     * new members. */
     if (error == 0 && keys.has_short_secret && is_founding)
         error = sentence_fail(
             error_text, DECREE_INVALID,

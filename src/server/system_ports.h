@@ -24,7 +24,7 @@ extern const struct etcd_crypto system_crypto;
 int system_ports_check(const struct settings *settings, bool is_founding, char *error_text);
 
 /* Reads the files that the settings name. Sets root_hash and all ports but the clock. `system` must
- * be all zero, and must be released after an error too. Errors: as above. */
+ * be all zero, and must be released after an error too. Errors: as system_ports_check(). */
 int system_ports_init(struct system_ports *system, uv_loop_t *loop, struct etcd_options *options,
                       char *error_text);
 

@@ -25,7 +25,7 @@
 
 struct audit_line {
     struct byte_buffer text;
-    bool is_json; /* otherwise it has the logger's key="value" */
+    bool is_json; /* otherwise it has the form key="value" */
 };
 
 static void audit_put(struct audit_line *line, const char *text)
@@ -220,7 +220,8 @@ static bool audit_log_has_room(struct audit_log *log, enum audit_outcome outcome
     return log->period_lines < (is_change ? PERIOD_LINES_MAX : PERIOD_REFUSALS_MAX);
 }
 
-/* Returns false if the line is lost. */
+/* Queues a line for the file, or writes it to the ordinary log if there is no file. Returns false
+ * if the line is lost. */
 static bool audit_log_take(struct audit_log *log, const struct byte_buffer *text,
                            enum audit_outcome outcome)
 {

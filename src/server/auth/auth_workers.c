@@ -20,7 +20,7 @@ struct auth_thread {
     struct auth_job *job; /* only the loop uses it; NULL if the thread is free */
     uv_async_t *finished;
     pthread_cond_t changed;
-    pthread_mutex_t mutex;   /* guards the next three */
+    pthread_mutex_t mutex;   /* guards the next three fields */
     void (*run)(void *data); /* while not NULL, `data` belongs to the thread */
     bool stops;
     bool is_abandoned; /* the thread frees this struct */
@@ -67,7 +67,7 @@ static void *auth_thread_main(void *argument)
     return NULL;
 }
 
-/* The thread gets no signals. Returns NULL if it cannot start. */
+/* Starts a thread that blocks all signals. Returns NULL if that fails. */
 static struct auth_thread *auth_thread_new(uv_async_t *finished)
 {
     struct auth_thread *thread = calloc(1, sizeof(*thread));
@@ -154,7 +154,7 @@ static struct auth_job *auth_workers_take(struct auth_workers *workers, struct l
     return auth_job_at(link);
 }
 
-/* Exchanges the places of the first job and of the last one of its lane. */
+/* Swaps the first job of the queue with the newest job of the same lane. */
 static void auth_workers_prefer_newest(struct auth_workers *workers)
 {
     struct auth_job *first = auth_job_at(workers->queue.next);
@@ -242,7 +242,7 @@ void auth_workers_start(struct auth_workers *workers, uv_loop_t *loop, struct lo
     *workers = (struct auth_workers){.thread_count = thread_count};
     list_init(&workers->queue);
     error = uv_async_init(loop, &workers->finished, auth_workers_on_finished);
-    assert(error == 0); /* the loop has the descriptor already */
+    assert(error == 0); /* it needs no new descriptor */
     workers->finished.data = owner;
     loop_part_hold(owner);
 }

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* auth_workers.h -- threads of low priority that hash passwords or sign tokens, and their queue.
+/* auth_workers.h -- threads of low priority that hash passwords or sign tokens, with a fair queue
+ * for their jobs.
  *
- * The queue is served in rounds, and a round has one job of each lane. Each client host is one lane. A full
- * queue drops the job that would run last, so a host that floods it loses only its own jobs. While the queue is
- * long, a lane's newest job runs first, so a client behind the same proxy need not wait for the whole flood.
+ * The jobs of one client host form a lane. The queue is served in rounds, and a round has one job
+ * of each lane. A full queue drops the job that would run last, so a host that floods it loses only
+ * its own jobs. While the queue is long, a lane's newest job runs first, so a client behind the
+ * same proxy need not wait for the whole flood.
  *
  * Threads start when they are first needed. All calls and callbacks except run are on the loop's thread.
  */

@@ -118,7 +118,8 @@ static const struct jwt_method *jwt_method_named(const char *name)
 
 /* ---- keys ---- */
 
-/* Removes indentation and empty lines, which OpenSSL's reader does not accept. */
+/* Reads a PEM file, and removes indentation and empty lines, which OpenSSL's reader does not
+ * accept. */
 static int jwt_read_pem(struct secret_file *file, const char *path, char *error_text)
 {
     int error = secret_file_read_text(file, path, FLAG, error_text);
@@ -132,7 +133,8 @@ static int jwt_read_pem(struct secret_file *file, const char *path, char *error_
     return error;
 }
 
-/* A public key may be in a certificate. The empty passphrase keeps OpenSSL from asking for one. */
+/* Decodes a key from PEM. A public key may also be in a certificate. The empty passphrase keeps
+ * OpenSSL from asking for one. */
 static EVP_PKEY *jwt_key_from_pem(const struct secret_file *file, bool is_private)
 {
     BIO *pem = BIO_new_mem_buf(file->bytes, (int)file->size);
@@ -220,8 +222,8 @@ static int jwt_keys_load(struct jwt_keys *keys, const struct jwt_options *option
     return error;
 }
 
-/* RFC 7518 demands a secret as long as the hash. One token is enough to guess the secret
- * offline. */
+/* Warns if an HMAC secret is shorter than its hash, which RFC 7518 forbids, and notes if it is far
+ * too short. One token is enough to guess a short secret offline. */
 static void jwt_keys_judge_secret(struct jwt_keys *keys, const struct jwt_options *options)
 {
     size_t size = 0, wanted = strtoul(keys->method->name + strlen("HS"), NULL, 10) / 8;

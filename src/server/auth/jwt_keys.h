@@ -27,15 +27,16 @@ struct jwt_keys { /* constant once read, so any thread may use them */
     EVP_PKEY *key;
     bool can_sign;
     uint64_t life_seconds;
-    /* The option `aud`. If it is empty, "etcd" and "decree" are accepted, and "*" accepts any. */
+    /* The option `aud`, which a token's audience must match. If it is empty, the audiences "etcd"
+     * and "decree" are accepted. "*" accepts any. */
     char audience[JWT_AUDIENCE_BYTES];
     bool has_short_secret; /* the secret is short, and no option allows that */
     const struct logger *logger;
 };
 
-/* `options` has the form "sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m". Unknown names are
- * logged. The keys must be released after an error too. Errors, with a sentence: INVALID, IO,
- * NOMEM. */
+/* Reads the keys that `options` names. It has the form
+ * "sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m". Unknown names are logged. The keys must
+ * be released after an error too. Errors, with a sentence: INVALID, IO, NOMEM. */
 int jwt_keys_init(struct jwt_keys *keys, const char *options, const struct logger *logger,
                   char *error_text);
 void jwt_keys_release(struct jwt_keys *keys); /* the keys may be all zero */

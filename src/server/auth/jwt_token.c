@@ -26,7 +26,8 @@ static int ecdsa_number_bytes(const struct jwt_keys *keys)
     return (EVP_PKEY_get_bits(keys->key) + 7) / 8;
 }
 
-/* Converts in place. This and the next function return the new size, or 0. */
+/* Converts a signature from DER to the form of a JWT, in place. This and the next function return
+ * the new size, or 0. */
 static size_t ecdsa_from_der(const struct jwt_keys *keys, uint8_t *signature, size_t size)
 {
     const uint8_t *der = signature;
@@ -67,7 +68,8 @@ static bool jwt_set_padding(const struct jwt_keys *keys, EVP_PKEY_CTX *operation
             EVP_PKEY_CTX_set_rsa_pss_saltlen(operation, salt_length) > 0);
 }
 
-/* ret_signature has JWT_SIGNATURE_BYTES_MAX bytes. Returns the size, or 0 if out of memory. */
+/* Signs the text. ret_signature has JWT_SIGNATURE_BYTES_MAX bytes. Returns the signature's size, or
+ * 0 if out of memory. */
 static size_t jwt_signature_make(const struct jwt_keys *keys, struct kv_bytes text,
                                  uint8_t *ret_signature)
 {
@@ -121,7 +123,8 @@ static bool jwt_signature_is_valid(const struct jwt_keys *keys, struct kv_bytes 
            CRYPTO_memcmp(made, signature.data, signature.size) == 0;
 }
 
-#define CLAIM_NUMBER_MAX 9e15 /* exact in a double, and its milliseconds fit into 64 bits */
+/* A number up to this is exact in a double, and as milliseconds it fits into 64 bits. */
+#define CLAIM_NUMBER_MAX 9e15
 
 struct jwt_parts {
     struct kv_bytes header, claims, signature;
@@ -148,7 +151,7 @@ static bool jwt_append(char *token, const void *data, size_t size)
     return true;
 }
 
-/* Takes ownership of `object`, which may be NULL. */
+/* Appends a JSON object to the token, in base64. Takes ownership of `object`, which may be NULL. */
 static bool jwt_append_object(char *token, json_t *object)
 {
     char text[JWT_TOKEN_BYTES];
@@ -206,8 +209,8 @@ bool jwt_token_has_form(struct kv_bytes text)
     return jwt_split(text, &parts);
 }
 
-/* ret_data has JWT_TOKEN_BYTES bytes. Returns the size, or 0. The signature does not cover its own
- * encoding, so only one base64 encoding is accepted. */
+/* Decodes one part of a token into ret_data, which has JWT_TOKEN_BYTES bytes. Returns the size, or
+ * 0. The signature does not cover its own encoding, so only one base64 encoding is accepted. */
 static size_t jwt_decode(struct kv_bytes part, uint8_t *ret_data)
 {
     size_t size;
@@ -219,7 +222,8 @@ static size_t jwt_decode(struct kv_bytes part, uint8_t *ret_data)
     return base64_decode(ret_data, &size, (const char *)part.data, part.size) ? size : 0;
 }
 
-/* Returns NULL if the part is malformed; jansson's readers accept that. */
+/* Decodes a part of a token as JSON. Returns NULL if it is malformed, which is safe to pass to
+ * jansson's getters. */
 static json_t *jwt_decode_object(struct kv_bytes part)
 {
     uint8_t text[JWT_TOKEN_BYTES];
@@ -277,8 +281,9 @@ static bool jwt_audience_is_ours(const struct jwt_keys *keys, const json_t *audi
                                      : strcmp(name, "etcd") == 0 || strcmp(name, "decree") == 0;
 }
 
-/* An issuer may sign tokens for other services with the same key. Clients expect etcd's one error for a token, so the log
- * gets the cause, once a minute. */
+/* Returns true if the token's audience allows this cluster, since an issuer may sign tokens for
+ * other services with the same key. Clients get only etcd's usual error, so the log gets the cause,
+ * once a minute. */
 static bool jwt_is_meant_for_us(const struct jwt_keys *keys, const json_t *object,
                                 uint64_t now_seconds)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* line_inside.h -- the line server's state, for it and for its tests. */
+/* line_inside.h -- the structs of the line server, which only it and its tests use. */
 #ifndef DECREE_SERVER_LINE_INSIDE_H
 #define DECREE_SERVER_LINE_INSIDE_H
 
@@ -39,9 +39,9 @@ struct line_server {
 struct line_connection {
     struct channel channel;
     struct line_server *server;
-    struct list_link link;        /* server->connections */
-    struct list_link dirty_link;  /* server->dirty, or alone */
-    struct list_link silent_link; /* server->silent, or alone */
+    struct list_link link;        /* in server->connections */
+    struct list_link dirty_link;  /* in server->dirty, or in no list */
+    struct list_link silent_link; /* in server->silent, or in no list */
     void *data;
 
     struct byte_buffer in; /* input that could not be handed over at once */
@@ -54,9 +54,9 @@ struct line_connection {
     bool handing, turning;
     uint32_t pauses;
 
-    struct byte_buffer out;   /* not given to the system yet */
-    struct byte_buffer going; /* given to the system */
-    size_t gone;              /* bytes of going that the system has taken */
+    struct byte_buffer out;   /* output that is being gathered */
+    struct byte_buffer going; /* output that is being sent */
+    size_t gone;              /* the bytes of `going` that the kernel has taken */
     uv_write_t write;
     uv_shutdown_t shutdown;
     bool writing;   /* the request `write` is in use */

@@ -157,7 +157,7 @@ static void line_connection_write(struct line_connection *connection)
 #define KEPT_IN_BYTES 4096u
 #define KEEP_ALIVE_S 60u
 
-/* ---- the end ---- */
+/* ---- closing a connection ---- */
 
 static void free_connection(uv_handle_t *handle)
 {
@@ -247,8 +247,8 @@ static void hand_over_line(struct line_connection *connection, const uint8_t *da
         handler->line(handler->context, connection, data, size);
 }
 
-/* Called when there is no newline. Returns how many bytes are dropped: all, if the line is too
- * long. */
+/* Handles input that has no newline yet. Returns the number of bytes to drop, which is all of them
+ * if the line is too long, and otherwise 0. */
 static size_t keep_incomplete(struct line_connection *connection, size_t size)
 {
     connection->scanned = size;
@@ -291,7 +291,7 @@ static size_t hand_over_one(struct line_connection *connection, const uint8_t *d
     return line_size + 1;
 }
 
-/* Returns how much of data was used. */
+/* Gives the handler the complete lines and pieces in `data`. Returns the number of bytes used. */
 static size_t hand_over_lines(struct line_connection *connection, const uint8_t *data, size_t size)
 {
     size_t used = 0;
@@ -515,7 +515,7 @@ void line_resume(struct line_connection *connection)
         line_server_note_dirty(connection->server, connection);
 }
 
-/* ---- the beginning ---- */
+/* ---- opening a connection ---- */
 
 /* Makes room for a new connection by dropping the oldest silent one. Connections that never finish
  * a handshake must not keep clients out. */

@@ -39,33 +39,38 @@ struct line_handler { /* line and closed are required; bytes are borrowed for th
                  size_t size);
     void (*counted)(void *context, struct line_connection *connection, const uint8_t *bytes,
                     size_t size);
-    /* A line is longer than line_bytes_max, and is skipped. NULL: line_finish(). */
+    /* Reports that a line is longer than line_bytes_max, and is skipped. If this is NULL, the
+     * server calls line_finish(). */
     void (*too_long)(void *context, struct line_connection *connection);
-    /* The client sends no more, but still reads. NULL: line_finish(). */
+    /* Reports that the client sends no more, but still reads. If this is NULL, the server calls
+     * line_finish(). */
     void (*ended)(void *context, struct line_connection *connection);
-    /* Unread output has fallen from above unread_bytes_max to below half of it. May be NULL. */
+    /* Reports that the unread output has fallen from above unread_bytes_max to below half of it.
+     * May be NULL. */
     void (*drained)(void *context, struct line_connection *connection);
-    /* Once for each opened; the connection is gone afterwards. */
+    /* Is called once for each connection that was opened. The connection is gone afterwards. */
     void (*closed)(void *context, struct line_connection *connection);
 };
 
-struct line_limits {           /* 0 takes the default */
-    uint32_t connections_max;  /* more are refused; default 10000, or half of RLIMIT_NOFILE */
-    uint32_t line_bytes_max;   /* without the newline; default 64 KiB */
-    uint32_t unread_bytes_max; /* of output; while there is more, no input is read; default 1 MiB */
+struct line_limits {          /* 0 takes the default */
+    uint32_t connections_max; /* more are refused; default 10000, or half of RLIMIT_NOFILE */
+    uint32_t line_bytes_max;  /* without the newline; default 64 KiB */
+    /* While more output than this is unread, no input is read. The default is 1 MiB. */
+    uint32_t unread_bytes_max;
     uint32_t finish_ms; /* how long the client may take to read the last output; default 10 s */
 };
 
 uint32_t line_server_connections_default(void);
 
-/* handler and limits are copied; limits may be NULL, and so may logger, which is borrowed. Errors:
- * NOMEM. */
+/* Makes a server. `handler` and `limits` are copied, and `logger` is borrowed. The last two may be
+ * NULL. Errors: NOMEM. */
 int line_server_open(struct line_server **ret_server, uv_loop_t *loop,
                      const struct line_handler *handler, const struct line_limits *limits,
                      const struct logger *logger);
 
-/* Called once. host is a name or an address; a name is looked up, which blocks. Port 0 takes a free
- * one. tls is copied; NULL: plain. Errors: libuv's. */
+/* Starts to listen; call it only once. `host` is an address, or a name, whose lookup blocks. Port 0
+ * picks a free port. `tls` is copied, and is NULL for a port without TLS. Returns 0 or libuv's
+ * error. */
 int line_server_listen(struct line_server *server, const char *host, uint16_t port,
                        const struct tls_policy *tls, uint16_t *ret_port);
 
@@ -78,32 +83,32 @@ void line_server_close(struct line_server *server, void (*closed)(void *context)
 
 /* ---- a connection ---- */
 
-/* A pointer for the handler; NULL at first. */
+/* These set and get a pointer for the handler's own use, which is NULL at first. */
 void line_set_data(struct line_connection *connection, void *data);
 void *line_data(const struct line_connection *connection);
 
-/* The certificate is known when the first line has come. */
+/* Gets the client's address and name. Its certificate is known once the first line has come. */
 void line_peer(const struct line_connection *connection, struct channel_peer *ret_peer);
 
 /* Writes bytes to the client, which are copied. A newline is not added. */
 void line_write(struct line_connection *connection, const void *bytes, size_t size);
 
-/* The same, formatted. */
+/* Works like line_write(), with the formatting of printf(). */
 __attribute__((format(printf, 2, 3))) void line_printf(struct line_connection *connection,
                                                        const char *format, ...);
 
-/* How many bytes of output the system has not taken yet. */
+/* Returns the bytes of output that the kernel has not taken yet. */
 size_t line_unread(const struct line_connection *connection);
 
-/* For line() and counted(): the next size bytes go to counted(), in one piece; size may be 0. They
- * are kept in memory until they are complete, so the caller has to bound size. */
+/* Call this from line() or counted() to get the next `size` bytes in one call of counted(). `size`
+ * may be 0. The bytes are kept in memory until they are complete, so the caller has to limit it. */
 void line_read_counted(struct line_connection *connection, size_t size);
 
-/* Hands over no more until line_resume(); each pause needs its own resume. */
+/* Stops delivering input until line_resume(). Each pause needs its own resume. */
 void line_pause(struct line_connection *connection);
 void line_resume(struct line_connection *connection);
 
-/* Hands over no more, and closes the connection when all output is written. */
+/* Stops delivering input, and closes the connection when all output is written. */
 void line_finish(struct line_connection *connection);
 
 /* Closes the connection at once. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_backend.c -- proposals go straight to the engine: server and node share the loop's thread. */
+/* log_backend.c -- see log_backend.h. Proposals go straight to the engine, because server and node
+ * share the loop's thread. */
 #include "log_backend.h"
 
 #include "arithmetic.h"
@@ -63,8 +64,8 @@ static uint64_t lowest_needed(const struct log_backend *backend)
     return lowest;
 }
 
-/* The store and the log are applied in one order, so all members reach the same decision about the
- * rights. */
+/* Applies a command if its user has the right. The store and the log are applied in one order, so
+ * all members reach the same decision about that. */
 static void *apply(void *context, decree_slot slot, const uint8_t *data, uint32_t size)
 {
     struct log_backend *backend = context;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_backend.h -- the ordered log on a node of this process: the log itself, and its engine. */
+/* log_backend.h -- connects the ordered log with a node of this process: it keeps the items,
+ * applies commands, and proposes new ones. */
 #ifndef DECREE_SERVER_LOG_BACKEND_H
 #define DECREE_SERVER_LOG_BACKEND_H
 
@@ -18,19 +19,20 @@ struct log_backend {
     struct backend *store; /* the store with the users; NULL if the member has none */
     struct ordered_log *items;
     struct list_link readings; /* the running saves for checkpoints, streams and snapshots */
-    /* The limits that this member wants. With 0 it accepts those of the others. */
+    /* The limits for the log's size that this member wants. With 0 it accepts those of the
+     * others. */
     struct log_limits limits;
-    bool limits_due;                  /* `limits` must still be compared and proposed */
+    bool limits_due;                  /* `limits` must still be proposed */
     struct ordered_log_result result; /* the result of the last applied command */
     const struct machines *machines;  /* all machines of the member, for the status */
-    struct roster roster;             /* is used while there is no host */
+    struct roster roster;             /* used while there is no host */
     decree_node_id self;
     bool takes_changes;      /* clients may change the members */
     uint32_t item_bytes_max; /* the limit for a whole command */
 };
 
-/* cluster and self are used until a host is attached. `machines` is borrowed, and the log's machine
- * is added to it. Errors: NOMEM. */
+/* Makes an empty log. `cluster` and `self` describe the members until a host is attached.
+ * `machines` is borrowed, and the log's machine is added to it. Errors: NOMEM. */
 int log_backend_init(struct log_backend *backend, const struct cluster_spec *cluster,
                      decree_node_id self, struct machines *machines);
 void log_backend_release(struct log_backend *backend);
@@ -47,8 +49,8 @@ struct log_reading {
     bool is_lost;          /* another state was loaded, so the save must not be used */
 };
 
-bool log_reading_begin(struct log_reading *reading,
-                       struct log_backend *backend); /* false: no memory */
+/* Begins a save. Returns false when out of memory. */
+bool log_reading_begin(struct log_reading *reading, struct log_backend *backend);
 void log_reading_end(struct log_reading *reading);
 
 /* Returns the member's name, or "#" and its id if it has left or has no name yet. The result is
@@ -78,8 +80,9 @@ int log_backend_make(const struct log_backend *backend, const struct command_cal
                      uint64_t request_id, const struct decree_log_value *values,
                      uint32_t value_count, struct decree_value **ret_command);
 
-/* done gets a const struct ordered_log_result, borrowed for the call; its error is REFUSED if the caller
- * lacks the right when the command is applied. Errors: FULL, also while there is no node. */
+/* Proposes a command. done() gets a const struct ordered_log_result, which is borrowed for the
+ * call. Its error is REFUSED if the caller lacks the right when the command is applied. Errors:
+ * FULL, also while there is no node. */
 int log_backend_propose(struct log_backend *backend, struct decree_value *command,
                         decree_done *done, void *argument);
 int log_backend_read(struct log_backend *backend, decree_done *done, void *argument);

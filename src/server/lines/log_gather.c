@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* log_gather.c -- from lines to requests: one line each, but values may follow, counted or by the
- * line.
+/* log_gather.c -- assembles the log service's requests from lines. A request is one line, but its
+ * values may follow as further lines or as counted bytes.
  *
  *     PROP 1 hello            a request
  *     PROP 2 $5 | 5 bytes, in pieces | the end of a line
  *     MPROP 3 2 | a value | $4 | 4 bytes | the end of a line
  *
- * A mistake in a request of several lines is told of when all of it was read, so that what follows
- * is understood again. Where it cannot be known what belongs to it, the connection ends.
+ * An error in a request of several lines is reported only when all of it was read, so that the next
+ * request is understood. If the end of the request cannot be known, the connection ends.
  */
 #include <assert.h>
 #include <inttypes.h>
@@ -41,7 +41,7 @@ void log_gather_release(struct log_session *session)
     byte_buffer_release(&gather->sizes);
 }
 
-/* ---- a request of several lines, whole ---- */
+/* ---- completing a request of several lines ---- */
 
 static void enter_values(struct log_session *session)
 {
@@ -110,7 +110,8 @@ static size_t gathered_bytes_max(const struct log_service *service)
     return (size_t)store->memory->budget.requests / 2;
 }
 
-/* Room for size more bytes, if the item is not too large with them. */
+/* Reserves room for `size` more bytes of values. It notes an error instead if the item would be too
+ * large, or all sessions together have too much. */
 static void expect_bytes(struct log_session *session, size_t size)
 {
     struct log_gather *gather = &session->gather;
@@ -180,8 +181,9 @@ static void begin(struct log_session *session, const struct log_line *line, uint
     gather->state = GATHER_VALUE;
 }
 
-/* A web page can make a browser send requests in the body of a POST, with the browser's certificate. This header
- * precedes the body, whereas the first line may be skipped as too long. */
+/* Returns true if the line is HTTP's Host header. A web page can make a browser send requests in
+ * the body of a POST, with the browser's certificate. This header precedes the body, whereas the
+ * first line may be skipped as too long. */
 static bool gather_is_http(const uint8_t *bytes, size_t size)
 {
     return size >= strlen("Host:") &&
@@ -194,7 +196,7 @@ static void take_request(struct log_session *session, const uint8_t *bytes, size
     struct log_line line;
 
     if (size == 0)
-        return; /* somebody pressed the key once more */
+        return; /* an empty line is ignored */
     if (gather_is_http(bytes, size)) {
         log_complain(&gather->complaint, LOG_ERROR_UNKNOWN,
                      "this port speaks the log's line protocol, not HTTP");
@@ -202,7 +204,7 @@ static void take_request(struct log_session *session, const uint8_t *bytes, size
         return;
     }
     log_line_parse(bytes, size, &line, &gather->complaint);
-    /* A stranger must not fill the engine with reads. */
+    /* A client without a user must not fill the engine with reads. */
     if ((line.verb == LOG_GET || line.verb == LOG_SYNC) &&
         log_rights_judge(session, line.verb) == KV_USER_EMPTY)
         log_rights_complain(&gather->complaint, line.verb, KV_USER_EMPTY);
@@ -212,7 +214,8 @@ static void take_request(struct log_session *session, const uint8_t *bytes, size
     } else if (line.verb == LOG_MPROP && line.count >= 1 && line.count <= DECREE_LOG_VALUES_MAX) {
         begin(session, &line, line.count);
     } else if (line.verb == LOG_MPROP) {
-        log_session_give_up(session, &gather->complaint); /* who knows how many values follow */
+        /* The session ends, because it is unknown how many values follow. */
+        log_session_give_up(session, &gather->complaint);
     } else if (gather->complaint.code != LOG_ERROR_NONE) {
         log_session_refuse(session, &gather->complaint);
         gather->complaint.code = LOG_ERROR_NONE;

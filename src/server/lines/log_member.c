@@ -42,7 +42,7 @@ struct log_member {
     bool stopping;
     bool host_closing;
     struct repair_limit repairs;
-    enum engine_fate fate; /* the fate that stops the member */
+    enum engine_fate fate; /* why the node has ended */
     char fate_text[SENTENCE_BYTES];
 };
 
@@ -57,7 +57,8 @@ static void flush_service(void *context)
         log_service_flush(member->service);
 }
 
-/* The timer will close the node, and reopen it if a restart repairs it. */
+/* Is called when the node has ended. The timer will close it, and reopen it if a restart repairs
+ * it. */
 static void log_member_on_fate(void *context, enum engine_fate fate, const char *text)
 {
     struct log_member *member = context;
@@ -310,7 +311,8 @@ static int log_member_serve(struct log_member *member, char *error_text)
 {
     int error = log_member_open_tls(member, error_text);
 
-    if (error == 0) /* before the node, to find a busy port early */
+    /* The port opens before the node, so that a busy port is found early. */
+    if (error == 0)
         error = open_service(member, error_text);
     if (error == 0)
         error = log_member_open_node(member, error_text);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_member.h -- a member that serves only the ordered log, on one loop. */
+/* log_member.h -- runs a member that serves only the ordered log, on one loop. */
 #ifndef DECREE_SERVER_LOG_MEMBER_H
 #define DECREE_SERVER_LOG_MEMBER_H
 
@@ -10,7 +10,8 @@
 
 struct fs;
 
-#define LOG_MEMBER_TOKEN "decree-log" /* members of another kind of cluster are refused */
+/* This cluster token makes the members refuse those of another kind of cluster. */
+#define LOG_MEMBER_TOKEN "decree-log"
 
 struct log_member_options { /* borrowed until log_member_run() returns; 0 takes the default */
     struct cluster_spec cluster;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_protocol.c -- reading lines with care and writing them without surprises. */
+/* log_protocol.c -- see log_protocol.h. */
 #include "log_protocol.h"
 
 #include <assert.h>
@@ -8,10 +8,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PLAIN_BYTES_MAX 16384u /* longer values are counted, so that lines stay short */
-#define WORD_BYTES_MAX 24u     /* shown of a word that is wrong */
+/* A longer value is written as "$size" and its bytes, so that lines stay short. */
+#define PLAIN_BYTES_MAX 16384u
+/* An error text shows at most this much of a wrong word. */
+#define WORD_BYTES_MAX 24u
 
-struct words { /* what is left of a line */
+struct words { /* the unparsed rest of a line, or one word */
     const uint8_t *at, *end;
 };
 
@@ -21,7 +23,7 @@ void log_complain(struct log_complaint *complaint, enum log_error_code code, con
     va_list arguments;
 
     if (complaint->code != LOG_ERROR_NONE)
-        return; /* the first one is the one to tell */
+        return; /* only the first error is reported */
     complaint->code = code;
     va_start(arguments, format);
     vsnprintf(complaint->sentence, sizeof(complaint->sentence), format, arguments);
@@ -30,7 +32,7 @@ void log_complain(struct log_complaint *complaint, enum log_error_code code, con
 
 /* ---- reading ---- */
 
-/* The next word; empty at the end of the line. One space after it is taken, too. */
+/* Takes the next word, and one space after it. The word is empty at the end of the line. */
 static struct words next_word(struct words *line)
 {
     struct words word;
@@ -51,7 +53,7 @@ static size_t word_size(struct words word)
     return (size_t)(word.end - word.at);
 }
 
-/* A word that somebody else wrote, to be shown: printable, and not long. */
+/* Copies a client's word for an error text. It is truncated, and unprintable bytes become '?'. */
 static const char *shown(struct words word, char *text)
 {
     size_t size = word_size(word) < WORD_BYTES_MAX ? word_size(word) : WORD_BYTES_MAX;
@@ -92,7 +94,8 @@ static uint64_t parse_number(struct words word, const char *what, uint64_t least
     return number;
 }
 
-/* True for a mark and digits: what a plain value must not look like. */
+/* Returns true if the bytes are '$' or '*' followed by digits. A plain value must not look like
+ * that. */
 static bool is_marked(const uint8_t *bytes, size_t size)
 {
     if (size < 2 || (bytes[0] != '$' && bytes[0] != '*'))
@@ -193,7 +196,7 @@ static const struct change_form {
     {0},
 };
 
-/* Returns false if the word is missing or not printable. */
+/* Takes the next word as an argument. Returns false if it is missing or not printable. */
 static bool take_argument(struct words *line, struct log_form *argument)
 {
     struct words word = next_word(line);
@@ -225,7 +228,7 @@ static void parse_change(struct words *line, struct log_line *ret_line,
     expect_end(line, complaint);
 }
 
-/* The error quotes no word, since any may be a secret. */
+/* Parses the token of AUTH. The error quotes no word, since any may be a secret. */
 static void parse_token(struct words *line, struct log_line *ret_line,
                         struct log_complaint *complaint)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_protocol.h -- the lines of the log service, read and written; docs/log-protocol.md defines
+/* log_protocol.h -- parses and writes the lines of the log service; docs/log-protocol.md defines
  * them.
  *
  *     PROP 7 hello             the value is the rest of the line
@@ -14,9 +14,10 @@
 
 #define LOG_SENTENCE_BYTES 256u
 #define LOG_TOKEN_BYTES_MAX 8192u
-#define LOG_COUNTED_BYTES_MAX (UINT32_C(1) << 30) /* more is no size, but a mistake */
+/* A larger size after "$" is taken for a mistake, so its bytes are not skipped. */
+#define LOG_COUNTED_BYTES_MAX (UINT32_C(1) << 30)
 
-/* X(name, word, arguments, help) in the order of HELP */
+/* Each row is X(name, word, arguments, help). HELP lists them in this order. */
 #define LOG_VERB_TABLE(X)                                                                        \
     X(PROP, "PROP", "<reqid> <value>", "enter an item; answer: CHOSEN <index> <reqid> <value>")  \
     X(MPROP, "MPROP", "<reqid> <count>",                                                         \
@@ -41,7 +42,7 @@ enum log_verb {
 #undef LOG_VERB_ENUM
 };
 
-/* X(name, word) of ERROR lines */
+/* Each row is X(name, word), for the code in an ERROR line. */
 #define LOG_ERROR_TABLE(X)    \
     X(UNKNOWN, "unknown")     \
     X(SYNTAX, "syntax")       \
@@ -66,24 +67,27 @@ struct log_complaint {
     char sentence[LOG_SENTENCE_BYTES];
 };
 
-struct log_form {        /* of a value */
-    bool counted;        /* size bytes follow the line; above LOG_COUNTED_BYTES_MAX: who knows */
-    const uint8_t *data; /* else: borrowed from the line */
+struct log_form { /* how a value is sent */
+    /* If this is set, `size` bytes follow the line. A size above LOG_COUNTED_BYTES_MAX means that
+     * their number is unknown. */
+    bool counted;
+    /* Otherwise the value is in the line, and this points to it. */
+    const uint8_t *data;
     size_t size;
 };
 
 struct log_line {
     enum log_verb verb;
-    uint64_t request_id;            /* PROP, MPROP */
-    struct log_form value;          /* PROP; AUTH: the token */
-    uint64_t count;                 /* MPROP: of values; GET: of items */
-    uint64_t index;                 /* GET, WAIT */
-    enum decree_change_kind change; /* CHANGE */
-    struct log_form member, to;     /* CHANGE: words; size 0: none */
+    uint64_t request_id;            /* for PROP and MPROP */
+    struct log_form value;          /* the value of PROP, or the token of AUTH */
+    uint64_t count;                 /* the number of values for MPROP, or of items for GET */
+    uint64_t index;                 /* for GET and WAIT */
+    enum decree_change_kind change; /* for CHANGE */
+    struct log_form member, to;     /* the arguments of CHANGE; size 0 if absent */
 };
 
-/* Reads a request. If it is wrong, complaint says so; ret_line->verb and value are set as far as
- * they were understood, so that bytes that follow can be skipped. */
+/* Parses a request. If it is invalid, ret_complaint has the error. The line's verb and value are
+ * then set as far as they were understood, so that bytes that follow can be skipped. */
 void log_line_parse(const uint8_t *bytes, size_t size, struct log_line *ret_line,
                     struct log_complaint *ret_complaint);
 
@@ -95,10 +99,11 @@ __attribute__((format(printf, 3, 4))) void log_complain(struct log_complaint *co
                                                         enum log_error_code code,
                                                         const char *format, ...);
 
-/* True: the value can stand at the end of a line as it is. */
+/* Returns true if the value can be written in a line as it is, and needs no "$size". */
 bool log_value_is_plain(const uint8_t *data, size_t size);
 
-/* Writes values, and the end of the line: one in either form, several as *<count> and lines. */
+/* Writes an item's values and the final newline. Several values are written as "*count", and then
+ * one after the other. */
 void log_write_values(struct line_connection *connection, struct log_command *item);
 
 void log_write_complaint(struct line_connection *connection, const struct log_complaint *complaint);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_rights.c -- the user of a session of the log service, and the right that each request needs.
+/* log_rights.c -- finds the user of a session of the log service, and checks the right that each
+ * request needs.
  *
  * A proposal is checked when it arrives, and again when it is applied (log_backend.c). All other
  * requests are checked whenever a part of their answer is written. Users and items change in one order,

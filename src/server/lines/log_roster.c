@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_roster.c -- the requests MEMBERS and CHANGE of the log service. */
+/* log_roster.c -- handles the requests MEMBERS and CHANGE of the log service. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

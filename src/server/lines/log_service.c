@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_service.c -- all sessions of the log service: which of them get answers now, which wait for
- * an item, and which for room in the engine. */
+/* log_service.c -- manages all sessions of the log service. It tracks which of them can be answered
+ * now, which wait for an item, and which wait for room in the engine. */
 #include <assert.h>
 
 #include "log_service_inside.h"
@@ -63,8 +63,9 @@ static void on_client_closed(void *context, struct line_connection *connection)
 
 /* ---- the flush ---- */
 
-/* Called after a completion, or by the timer: asking a full engine in every turn would keep the
- * loop awake for nothing. */
+/* Offers the requests of stalled sessions to the engine again. It is called only after a completion
+ * or by the timer, because asking a full engine in every turn would keep the loop awake for
+ * nothing. */
 static void retry_stalled(struct log_service *service)
 {
     service->room = false;
@@ -103,7 +104,7 @@ static void advance_all(struct list_link *sessions, bool parked)
                                           ? list_owner(turn.next, struct log_session, parked_link)
                                           : list_owner(turn.next, struct log_session, touched_link);
 
-        log_session_advance(session); /* takes it off the list */
+        log_session_advance(session); /* this also takes the session off the list */
     }
 }
 

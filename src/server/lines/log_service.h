@@ -25,7 +25,7 @@ struct log_service;
 int log_service_open(struct log_service **ret_service, uv_loop_t *loop, struct log_backend *backend,
                      struct auth_state *auth, const struct logger *logger);
 
-/* See line_server_listen(). */
+/* Works like line_server_listen(). */
 int log_service_listen(struct log_service *service, const char *host, uint16_t port,
                        const struct tls_policy *tls, uint16_t *ret_port);
 

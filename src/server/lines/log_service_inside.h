@@ -12,8 +12,10 @@
 
 #define LOG_UNREAD_BYTES_MAX (1024u * 1024)
 #define LOG_LINE_BYTES_MAX (64u * 1024)
-#define LOG_GATHERED_BYTES_MAX ((size_t)256 << 20) /* of incomplete requests of all sessions */
-#define LOG_REQUESTS_MAX 8192u                     /* of a session, unanswered */
+/* The limit for the values of all sessions' incomplete requests. */
+#define LOG_GATHERED_BYTES_MAX ((size_t)256 << 20)
+/* The limit for a session's unanswered requests. */
+#define LOG_REQUESTS_MAX 8192u
 
 struct log_service {
     struct loop_part part; /* its timer runs while a session is stalled */
@@ -28,7 +30,7 @@ struct log_service {
     struct list_link stalled; /* sessions whose newest request found no room, oldest first */
     uint64_t last_seen;       /* the log's last item when the parked sessions were checked last */
     uint32_t under_way;       /* proposals and reads in the engine */
-    size_t gathered_bytes;    /* announced in requests that are not complete yet */
+    size_t gathered_bytes;    /* the size of the values of incomplete requests */
     bool room;                /* the engine has completed an operation since it was full */
     bool draining;
     void (*drained)(void *context);
@@ -40,38 +42,39 @@ struct log_service {
 struct log_request {
     struct log_request *next;
     struct log_service *service;
-    struct log_session *session; /* NULL: it has ended; the completion frees this request */
-    enum log_verb verb;          /* NONE: an invalid request, with its error text */
+    /* It is NULL if the session has ended. The completion then frees this request. */
+    struct log_session *session;
+    enum log_verb verb; /* NONE: an invalid request, with its error text */
     bool asks_engine;
     bool ready;               /* the engine has answered */
     bool begun;               /* GET: the first line of the answer is written */
-    int error;                /* of the engine or the log */
-    enum log_error_code code; /* of an invalid request */
+    int error;                /* the error from the engine or the log */
+    enum log_error_code code; /* why the request is invalid */
     uint64_t request_id;
-    uint64_t index;               /* of the item; GET: the next to be written */
-    uint64_t count;               /* GET: still to be written */
+    uint64_t index;               /* the item's index; for GET, the next one to write */
+    uint64_t count;               /* GET: the number of items still to write */
     bool broken;                  /* GET: the answer has ended early */
     struct decree_value *command; /* PROP, MPROP: its values are a part of the answer */
-    char sentence[];              /* AUTH: the token */
+    char sentence[];              /* an error text, or the token of AUTH */
 };
 
 enum gather_state {
-    GATHER_NOTHING = 1, /* a line is a request */
-    GATHER_VALUE,       /* a line is a value, or says how many bytes are one */
+    GATHER_NOTHING = 1, /* the next line is a request */
+    GATHER_VALUE,       /* the next line is a value, or the size of one */
     GATHER_BYTES,
-    GATHER_END, /* the empty line after bytes */
+    GATHER_END, /* the newline after counted bytes is next */
     GATHER_OVER /* all further input is ignored */
 };
 
-/* A request of several lines, while it is read. */
+/* The state of reading a request that has several lines. */
 struct log_gather {
     enum gather_state state;
     uint64_t request_id;
     uint64_t wanted; /* values still to come */
     uint32_t count;
-    struct byte_buffer bytes; /* of the values */
-    struct byte_buffer sizes; /* a size_t each */
-    size_t charged_bytes;     /* of service->gathered_bytes */
+    struct byte_buffer bytes; /* the values so far, end to end */
+    struct byte_buffer sizes; /* the size of each value, as a size_t */
+    size_t charged_bytes;     /* this request's share of service->gathered_bytes */
     size_t left;              /* bytes of this value still to come */
     size_t value_size;
     struct log_complaint complaint;
@@ -80,18 +83,19 @@ struct log_gather {
 struct log_session {
     struct log_service *service;
     struct line_connection *connection;
-    struct list_link link;         /* service->sessions */
-    struct list_link touched_link; /* service->touched, or alone */
-    struct list_link parked_link;  /* service->parked, or alone */
-    struct list_link stalled_link; /* service->stalled, or alone */
+    struct list_link link;         /* in service->sessions */
+    struct list_link touched_link; /* in service->touched, or in no list */
+    struct list_link parked_link;  /* in service->parked, or in no list */
+    struct list_link stalled_link; /* in service->stalled, or in no list */
     struct log_request *first, **last;
-    struct log_request *newest; /* while stalled: the one that found no room */
+    struct log_request *newest; /* while stalled, the request that found no room */
     uint32_t request_count;
-    bool crowded; /* LOG_REQUESTS_MAX: the connection is paused */
+    bool crowded; /* the connection is paused at LOG_REQUESTS_MAX */
     bool ended;   /* the client sends no more */
     struct log_gather gather;
     struct caller caller;
-    bool sent_token; /* then the certificate names no user, even if the token was bad */
+    /* The client has sent AUTH. Its certificate then names no user, even if the token was bad. */
+    bool sent_token;
 };
 
 /* ---- log_session.c ---- */
@@ -105,14 +109,15 @@ void log_session_free(struct log_session *session);
 /* Begins a valid request. */
 void log_session_ask(struct log_session *session, const struct log_line *line);
 
-/* Begins a request that enters an item. */
+/* Begins a request that appends an item to the log. */
 void log_session_enter(struct log_session *session, uint64_t request_id,
                        const struct decree_log_value *values, uint32_t value_count);
 
 /* Answers an invalid request, after those before it. */
 void log_session_refuse(struct log_session *session, const struct log_complaint *complaint);
 
-/* The same, and then ends the session, because it is unclear where the next request begins. */
+/* Works like log_session_refuse(), and then ends the session, because it is unclear where the next
+ * request begins. */
 void log_session_give_up(struct log_session *session, const struct log_complaint *complaint);
 
 /* Writes the answers that are due. */
@@ -121,19 +126,21 @@ void log_session_advance(struct log_session *session);
 /* Offers the newest request to the engine again. Returns false if there is still no room. */
 bool log_session_retry(struct log_session *session);
 
-/* Tries stalled sessions again, when the engine has completed an operation, or after RETRY_MS. */
+/* Arranges that stalled sessions are tried again when the engine has completed an operation, or
+ * after RETRY_MS. */
 void log_service_note_stalled(struct log_service *service);
 
 /* ---- log_rights.c ---- */
 
-/* The session's user, which is borrowed from it; nobody while authentication is off. */
+/* Returns the session's user, which is borrowed from the session. It is nobody while authentication
+ * is off. */
 struct command_caller log_rights_caller(struct log_session *session);
 
-/* Judges a request by this member's store as it is now. */
+/* Checks the session's right to make a request, by this member's store as it is now. */
 enum kv_error log_rights_judge(struct log_session *session, enum log_verb verb);
 void log_rights_complain(struct log_complaint *complaint, enum log_verb verb, enum kv_error error);
 
-/* Whether a GET must wait for a linearizable read before it is judged. */
+/* Returns true if a GET must wait for a linearizable read before its rights are checked. */
 bool log_rights_need_read(const struct log_service *service);
 
 /* Returns true once after each change that may take a right away. */

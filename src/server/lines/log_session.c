@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* log_session.c -- the requests of one connection, and their answers in order.
+/* log_session.c -- queues the requests of one connection, and answers them in order.
  *
  *     first -> [PROP ready] -> [GET] -> [PROP under way] -> [WAIT] -> last
  *                  |
  *                  v  the answers that are due
  *
- * Proposals and reads go to the engine when they come; whatever else is asked is looked at when
- * its turn to be answered comes, so a GET behind a PROP shows the item.
+ * Proposals and reads go to the engine when they come. Other requests are evaluated only when it is
+ * their turn to be answered, so a GET behind a PROP shows the item.
  */
 #include <assert.h>
 #include <inttypes.h>
@@ -26,7 +26,8 @@ static void free_request(struct log_request *request)
     free(request);
 }
 
-/* Room for a sentence, with its end; NULL: no memory, and the connection goes. */
+/* Allocates a request with sentence_bytes for its text, including the final zero. If memory runs
+ * out, it drops the connection and returns NULL. */
 static struct log_request *new_request(struct log_session *session, enum log_verb verb,
                                        size_t sentence_bytes)
 {
@@ -70,7 +71,8 @@ static void remove_first(struct log_session *session)
 
 /* ---- the engine ---- */
 
-/* The answers are written after the turn, for all completions of it together. */
+/* Marks the session as having answers. They are written after the turn, for all of its completions
+ * together. */
 static void touch(struct log_session *session)
 {
     if (list_alone(&session->touched_link))
@@ -98,7 +100,7 @@ static void on_done(void *argument, int error, decree_slot slot, void *result)
         free_request(request);
 }
 
-/* Gives the request to the engine; false: there is no room. */
+/* Gives the request to the engine. Returns false if that has no room. */
 static bool hand_to_engine(struct log_request *request)
 {
     struct log_backend *backend = request->service->backend;
@@ -120,7 +122,7 @@ static void begin(struct log_session *session, struct log_request *request)
     append(session, request);
     if (list_alone(&service->stalled) && hand_to_engine(request))
         return;
-    assert(session->newest == NULL); /* the connection was paused then */
+    assert(session->newest == NULL); /* a stalled session reads no further request */
     session->newest = request;
     list_append(&service->stalled, &session->stalled_link);
     line_pause(session->connection);
@@ -199,7 +201,8 @@ static bool park(struct log_session *session)
     return false;
 }
 
-/* Returns true if it has answered. The item has the bytes of the command, and may be dropped. */
+/* Writes the answer CHOSEN, or returns false if it has to wait. The values come from the request's
+ * own command, because the log may have dropped the item. */
 static bool answer_chosen(struct log_session *session, const struct log_request *request)
 {
     struct log_user user;
@@ -208,7 +211,8 @@ static bool answer_chosen(struct log_session *session, const struct log_request 
     bool readable;
 
     if (request->index > ordered_log_last(session->service->backend->items))
-        return park(session); /* the node was opened again, and does not know it yet */
+        /* The node was reopened, and does not have the item yet. */
+        return park(session);
     readable = log_command_decode(request->command->data + head, request->command->size - head,
                                   &item);
     assert(readable);
@@ -252,7 +256,8 @@ static void begin_get(struct log_session *session, struct log_request *request)
     line_printf(session->connection, "ITEMS %" PRIu64 " %" PRIu64 "\n", request->count, last);
 }
 
-/* As many as the client has room for; the others follow when he has read. */
+/* Writes the items of a GET, as many as the client has room for. The others follow when it has read
+ * those. Returns true when the answer is complete. */
 static bool answer_get(struct log_session *session, struct log_request *request)
 {
     const struct ordered_log *items = session->service->backend->items;
@@ -276,7 +281,8 @@ static bool answer_get(struct log_session *session, struct log_request *request)
             return false;
         }
         if (request->index > ordered_log_last(items))
-            return park(session); /* the node was opened again, and does not know it yet */
+            /* The node was reopened, and does not have the item yet. */
+            return park(session);
         if (line_unread(session->connection) > LOG_UNREAD_BYTES_MAX)
             return false;
         item = ordered_log_item(items, request->index, NULL);
@@ -379,7 +385,7 @@ static bool answer_denied(struct log_session *session, struct log_request *reque
     return !request->broken;
 }
 
-/* False: its time has not come. */
+/* Writes the answer to a request. Returns false if that is not possible or not complete yet. */
 static bool answer(struct log_session *session, struct log_request *request)
 {
     enum kv_error error;
@@ -430,7 +436,7 @@ void log_session_advance(struct log_session *session)
         line_finish(session->connection);
 }
 
-/* ---- asking ---- */
+/* ---- beginning requests ---- */
 
 void log_session_ask(struct log_session *session, const struct log_line *line)
 {
@@ -445,7 +451,8 @@ void log_session_ask(struct log_session *session, const struct log_line *line)
         session->gather.state = GATHER_OVER;
     if (line->verb == LOG_CHANGE)
         begin_change(request, line);
-    if (line->verb == LOG_AUTH) { /* later requests wait, since they are those of the new user */
+    /* Later requests wait for AUTH, because they belong to the new user. */
+    if (line->verb == LOG_AUTH) {
         memcpy(request->sentence, line->value.data, line->value.size);
         line_pause(session->connection);
     }

@@ -5,7 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
-/* The page calls all members, and members may join while it is open. */
+/* The page may connect to any host, because it calls all members, and members may join while it is
+ * open. */
 #define CONSOLE_POLICY PAGE_POLICY "script-src 'self'; connect-src http: https:"
 
 void console_answer(const struct page *page, struct http_call *call)
@@ -18,7 +19,8 @@ void console_answer(const struct page *page, struct http_call *call)
     } else if (page->file_count == 0) {
         http_call_fail(call, 404, "This decree was built without the console.\n" PAGE_ADVICE);
     } else if (rest[0] == '\0') {
-        /* The page's links need the slash. A relative target also works behind a proxy. */
+        /* Redirect to the path with a final slash, which the page's relative links need. A relative
+         * target also works behind a proxy. */
         http_call_add_header(call, (struct http_field){"Location", "." CONSOLE_PATH "/"});
         http_call_fail(call, 302, "The console is at " CONSOLE_PATH "/");
     } else {

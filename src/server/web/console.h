@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* console.h -- the console's page, at /console/ of the client port.
+/* console.h -- serves the console's page at /console/ of the client port.
  *
  * Its files are the same in every cluster, so they need no user. The page reads all data through
  * the public API, with the rights of the user who logs in.

@@ -135,7 +135,8 @@ static void on_pieces_gone(struct http_call *call, void *context)
 {
     struct gateway_question *question = context;
 
-    on_pieces_writable(call, context); /* the method learns of it with its next piece */
+    /* This wakes the method, which finds the client gone when it sends its next piece. */
+    on_pieces_writable(call, context);
     question->call = NULL;
 }
 
@@ -156,8 +157,8 @@ static int on_piece(void *context, struct grpc_call *sender, const struct grpc_p
     return gateway_pieces_write(&question->pieces, question->gateway, question->call, piece);
 }
 
-/* The HTTP status has been sent already, so only a broken connection can show that the answer is
- * incomplete. */
+/* Ends an answer that was sent in pieces. The HTTP status has been sent already, so after an error
+ * only a broken connection can show that the answer is incomplete. */
 static void end_pieces(struct gateway_question *question, enum grpc_status status)
 {
     if (question->call != NULL && status != GRPC_OK)
@@ -284,7 +285,7 @@ static void ask(struct gateway *gateway, struct http_call *call, const char *met
         gateway_fail(call, GRPC_RESOURCE_EXHAUSTED, "decree: no memory for a request");
 }
 
-/* Returns NULL if no method has this path. */
+/* Returns the method for an HTTP path, or NULL if there is none. */
 static const struct method *find_route(const char *path)
 {
     if (strncmp(path, "/v3/", 4) == 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway.h -- etcd's API as JSON over HTTP: each method under a path of its own.
+/* gateway.h -- serves etcd's API as JSON over HTTP, with a path for each method.
  *
  *     POST /v3/kv/put {"key": "Zm9v", "value": "YmFy"}
  *       -> message of /etcdserverpb.KV/Put -> the same handler that gRPC clients reach
@@ -25,19 +25,19 @@ struct gateway {
     uv_loop_t *loop;
     struct grpc_server *grpc;       /* borrowed */
     struct backend *backend;        /* borrowed */
-    struct arena arena;             /* of messages that are translated */
+    struct arena arena;             /* memory for the messages that are converted */
     struct list_link large_waiting; /* large answers before their conversion, oldest first */
     uint32_t large_converting;
 };
 
 void gateway_init(struct gateway *gateway, uv_loop_t *loop, struct grpc_server *grpc,
                   struct backend *backend);
-void gateway_release(struct gateway *gateway); /* after the loop has ended */
+void gateway_release(struct gateway *gateway); /* call it after the loop has ended */
 
 /* Answers a request for "/v3/..." or "/v3beta/...", now or later. */
 void gateway_handle(struct gateway *gateway, struct http_call *call);
 
-/* The HTTP status that stands for the code, by the table of the gRPC gateway. */
+/* Returns the HTTP status for a gRPC code, by the table of the gRPC gateway. */
 unsigned gateway_http_status(enum grpc_status status);
 
 #endif

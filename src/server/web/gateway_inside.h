@@ -2,7 +2,7 @@
 /* gateway_inside.h -- declarations that only the files of the gateway share.
  *
  *     gateway.c         paths; methods that answer once
- *     gateway_large.c   large answers of these
+ *     gateway_large.c   large answers of such methods
  *     gateway_pieces.c  messages that come in pieces
  *     gateway_stream.c  methods that answer with a stream
  */
@@ -40,7 +40,7 @@ int gateway_pieces_write(struct gateway_pieces *pieces, struct gateway *gateway,
                          struct http_call *call, const struct grpc_piece *piece);
 void gateway_pieces_release(struct gateway_pieces *pieces);
 
-/* The memory for one unpacked message. */
+/* The limit for the memory of one unpacked message. */
 #define GATEWAY_MESSAGE_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 #define GATEWAY_LARGE_BYTES ((size_t)64 * 1024)
 

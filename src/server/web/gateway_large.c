@@ -23,8 +23,8 @@
 
 struct gateway_large {
     uv_work_t work;
-    /* This is open while chunks are sent, and keeps the loop awake while the client accepts
-     * more. */
+    /* This loop part is open while chunks are sent, and keeps the loop awake while the client
+     * accepts more. */
     struct loop_part part;
     struct gateway *gateway;
     struct list_link link; /* in gateway->large_waiting */
@@ -39,7 +39,7 @@ struct gateway_large {
 
 /* ---- the end ---- */
 
-/* This runs on a thread of the pool. */
+/* Frees the large buffers, on a thread of the pool. */
 static void large_release(uv_work_t *work)
 {
     struct gateway_large *large = work->data;
@@ -50,7 +50,7 @@ static void large_release(uv_work_t *work)
 
 static void large_released(uv_work_t *work, int status)
 {
-    if (status != 0) /* it was cancelled */
+    if (status != 0) /* the work was cancelled */
         large_release(work);
     free(work->data);
 }
@@ -60,7 +60,7 @@ static void large_free(void *context)
     struct gateway_large *large = context;
     int error = uv_queue_work(large->gateway->loop, &large->work, large_release, large_released);
 
-    assert(error == 0); /* it refuses only calls without a function */
+    assert(error == 0); /* libuv refuses only work without a function */
     (void)error;
 }
 
@@ -125,7 +125,7 @@ static void large_begin(struct gateway_large *large)
 
 static void large_convert_next(struct gateway *gateway);
 
-/* This runs on a thread of the pool. */
+/* Converts the message to JSON, on a thread of the pool. */
 static void large_convert(uv_work_t *work)
 {
     struct gateway_large *large = work->data;
@@ -171,7 +171,7 @@ static void large_convert_next(struct gateway *gateway)
     list_remove(&large->link);
     gateway->large_converting++;
     error = uv_queue_work(gateway->loop, &large->work, large_convert, large_converted);
-    assert(error == 0); /* it refuses only calls without a function */
+    assert(error == 0); /* libuv refuses only work without a function */
     (void)error;
 }
 

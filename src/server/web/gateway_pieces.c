@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway_pieces.c -- messages that a method sends in pieces: each piece is converted and written at once. */
+/* gateway_pieces.c -- converts a message to JSON while its method sends it in pieces, and writes
+ * each piece at once. */
 #include <assert.h>
 
 #include <decree/error.h>
@@ -20,7 +21,7 @@ static void gateway_convert_piece(struct gateway_pieces *pieces, struct gateway 
         byte_buffer_append(&pieces->text, "}\n", 2);
 }
 
-/* A piece that found no room comes again, and its text is kept until then. */
+/* After FULL the caller offers the same piece again, so its JSON is kept until then. */
 int gateway_pieces_write(struct gateway_pieces *pieces, struct gateway *gateway,
                          struct http_call *call, const struct grpc_piece *piece)
 {

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway_stream.c -- methods that answer with a stream: an answer in chunks, one object a line.
+/* gateway_stream.c -- serves the methods that answer with a stream, as a chunked answer with one
+ * JSON object on each line.
  *
  *     {"result":{...}}
  *     {"error":{"grpc_code":14,"http_code":503,"message":"...","http_status":"Service Unavailable",
  *               "code":14,"details":[]}}      the last line, if it did not end well
  *
- * Each line is a chunk of its own and sent at once, because clients take a chunk for an object. Only
- * a message that is too large for the budget of memory takes several chunks. Who does not read
- * is waited for: the method finds no room, as over HTTP/2.
+ * Each line is a chunk of its own and sent at once, because clients take a chunk for an object.
+ * Only a message that is too large for the budget of memory takes several chunks. If the client
+ * does not read, the method finds no room and waits, as over HTTP/2.
  *
- * While authentication is on, the head waits for the first line, so that a refusal has its HTTP status.
+ * While authentication is on, the HTTP headers wait for the first line, so that a refusal has its
+ * HTTP status.
  */
 #include "gateway_inside.h"
 
@@ -52,8 +54,8 @@ static void put_text(struct byte_buffer *out, const char *text)
     byte_buffer_append(out, text, strlen(text));
 }
 
-/* FULL if the client has not read what came before; otherwise it is done with. Without memory the
- * connection breaks: a line that is missing would be worse. */
+/* Sends a line, and frees it. Returns FULL if the client has not read the earlier ones. If memory
+ * has run out, it breaks the connection, because a missing line would be worse. */
 static int send_line(struct gateway_stream *stream, struct byte_buffer *line)
 {
     int error = 0;
@@ -121,7 +123,8 @@ static void on_ended(void *context, enum grpc_status status, const char *text)
         http_stream_break(stream->call);
     } else if (status != GRPC_OK) {
         put_error(&line, status, text);
-        (void)send_line(stream, &line); /* a client that does not read is cut off without it */
+        /* A client that does not read loses this line. */
+        (void)send_line(stream, &line);
     }
     http_stream_end(stream->call);
     gateway_pieces_release(&stream->pieces);

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* gateway_wait.c -- methods that wait for as long as the client does: one answer, at some time.
+/* gateway_wait.c -- serves the methods that give one answer, but may wait for it as long as the
+ * client does.
  *
  *     grpc_local_stream() -> message -> ended -> answer
  *                \-- the client is gone --> grpc_local_cancel()
  *
- * Within they are streams of one message (grpc_stream_handler.answers_once), so that the method hears of
- * a client that gives up.
+ * Internally they are streams of one message (grpc_stream_handler.answers_once), so that the method
+ * learns when its client gives up.
  */
 #include "gateway_inside.h"
 

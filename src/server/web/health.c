@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* health.c -- see health.h. A request names the checks that it wants; they are made one after
- * another, and the outcome of each is a line.
+/* health.c -- see health.h. A request names the checks that it wants. They run one after another,
+ * and each adds a line to the answer.
  *
  *     serializable_read   this member reads its own store
  *     linearizable_read   this member reads what the cluster has decided, and commands are being decided
  *     data_corruption     no alarm says that the members' stores differ
  *     non_learner         this member has a vote
  *
- * /health, before its one check, fails while an alarm rings, unless it has exclude=NOSPACE or
- * exclude=CORRUPT. A member that refuses writes for lack of disk or memory fails it as under the alarm NOSPACE. But not with
- * serializable=true: liveness probes use that, and a restart frees no room.
+ * /health makes only one check. It also fails while an alarm is set, unless the request has
+ * exclude=NOSPACE or exclude=CORRUPT. A member that refuses writes for lack of disk or memory fails
+ * it as under the alarm NOSPACE. That does not apply with serializable=true, because liveness
+ * probes use that, and a restart frees no room.
  */
 #include "health.h"
 
@@ -27,7 +28,8 @@
 
 #define TEXT "text/plain; charset=utf-8"
 
-/* A member knows of most troubles after six seconds. A read that has begun just before that must end by the tenth. */
+/* A member notices most troubles within six seconds. With this timeout, a check that began just
+ * before that still fails within ten. */
 #define READ_TIMEOUT_MS 4000u
 
 enum check { SERIALIZABLE_READ = 1, LINEARIZABLE_READ, DATA_CORRUPTION, NON_LEARNER };
@@ -39,19 +41,20 @@ static const char *const CHECK_NAMES[] = {
     [NON_LEARNER] = "non_learner",
 };
 
-/* One request. */
+/* The state of one request while its checks run. */
 struct examination {
     struct web *web;
     struct http_call *call;
     enum check checks[HEALTH_CHECKS + 1]; /* ends with 0 */
-    unsigned at;                          /* of them */
+    unsigned at;                          /* the index of the current check */
     bool as_json;                         /* /health answers in JSON, the others in text */
-    struct health_tally *tallies;         /* of its path; NULL for /health */
+    struct health_tally *tallies;         /* the counters of its path; NULL for /health */
     bool verbose, failed;
     char lines[1024];
 };
 
-/* Whether the query has the name, and, unless value is NULL, with this value. */
+/* Returns true if the query has a parameter of this name. Unless `value` is NULL, it must also have
+ * this value. */
 static bool query_has(const char *query, const char *name, const char *value)
 {
     size_t name_size = strlen(name);
@@ -83,7 +86,7 @@ static void add_line(struct examination *examination, const char *format, const 
     snprintf(examination->lines + used, sizeof(examination->lines) - used, format, name, reason);
 }
 
-/* ---- the end ---- */
+/* ---- answering ---- */
 
 static void answer_json(struct examination *examination)
 {
@@ -215,7 +218,7 @@ static void on_read(void *context, enum grpc_status status, const char *text,
     go_on(examination);
 }
 
-/* False: it could not even be asked. */
+/* Begins a read of one key, as a client would. Returns false if the call could not be started. */
 static bool read_as_client(struct examination *examination, bool serializable)
 {
     /* A RangeRequest: key = "health", limit = 1, serializable = true. */
@@ -254,8 +257,10 @@ static bool is_corrupt(const struct examination *examination)
     return false;
 }
 
-/* Without a leader, or while a checkpoint arrives, a read would only wait. A stalled member could read, but not write.
- * /health treats a full disk as an alarm, which a liveness probe can exclude. */
+/* Returns the reason why a linearizable check must fail, or NULL if it has to read. Without a
+ * leader, or while a checkpoint arrives, a read would only wait. A stalled member could read, but
+ * not write. /health skips the test for a full disk here, and treats that as an alarm, which a
+ * probe can exclude. */
 static const char *known_failure(const struct examination *examination)
 {
     struct backend *backend = examination->web->backend;
@@ -272,7 +277,8 @@ static const char *known_failure(const struct examination *examination)
     return status.expects_leader ? status.stall : etcd_error_text(ETCD_NO_LEADER);
 }
 
-/* Returns true if the answer will come later. */
+/* Begins a check that reads, and returns true. If the check fails at once, it notes that and
+ * returns false. */
 static bool read_is_begun(struct examination *examination, bool serializable)
 {
     const char *reason = serializable ? NULL : known_failure(examination);
@@ -322,7 +328,7 @@ static struct examination *begin(struct http_call *call)
     return examination;
 }
 
-/* Of the first alarm that is not excluded; NULL: there is none. */
+/* Returns the text for the first alarm that the query does not exclude, or NULL. */
 static const char *alarm_reason(const struct examination *examination, const char *query)
 {
     size_t count;
@@ -337,7 +343,8 @@ static const char *alarm_reason(const struct examination *examination, const cha
     return NULL;
 }
 
-/* Such a member refuses writes as under the alarm NOSPACE. NULL: it has room, or the query excludes that alarm. */
+/* Returns a text if the member's disk or memory is full, so that it refuses writes as under the
+ * alarm NOSPACE. Returns NULL if it has room, or if the query excludes that alarm. */
 static const char *no_room_reason(const struct examination *examination,
                                   const struct backend_status *status, const char *query)
 {
@@ -372,7 +379,7 @@ void health(struct http_call *call)
     examination->checks[0] = serializable ? SERIALIZABLE_READ : LINEARIZABLE_READ;
     examination->web->backend->ops->status(examination->web->backend, &status);
     if (reason == NULL && !serializable &&
-        status.is_disk_full) /* It may be why no leader is known. */
+        status.is_disk_full) /* A full disk may be why no leader is known. */
         reason = no_room_reason(examination, &status, http_call_request(call)->query);
     if (reason == NULL && !serializable && !status.expects_leader)
         reason = "RAFT NO LEADER";
@@ -384,7 +391,8 @@ void health(struct http_call *call)
         go_on(examination);
 }
 
-/* The checks that the path and the query leave of all. */
+/* Runs the checks of `all` that the sub-path selects, or else those that the query does not
+ * exclude. */
 static void examine(struct http_call *call, const char *path, const enum check *all,
                     struct health_tally *tallies)
 {

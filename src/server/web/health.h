@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* health.h -- whether this member can do its work, for load balancers and supervisors.
+/* health.h -- the HTTP paths that report whether this member can do its work, for load balancers
+ * and supervisors.
  *
  *     GET /health      {"health":"true","reason":""}, or 503 with "false" and the reason
- *                      ?serializable=true asks this member alone, ?exclude=NOSPACE passes an alarm over
- *     GET /livez       ok: the process serves; a supervisor starts it again if not
- *     GET /readyz      ok: its cluster also decides commands; a load balancer sends nobody here if not
+ *                      ?serializable=true asks this member alone, ?exclude=NOSPACE ignores an alarm
+ *     GET /livez       ok: the process serves; otherwise a supervisor restarts it
+ *     GET /readyz      ok: its cluster also decides commands; otherwise a load balancer avoids it
  *                      both take ?verbose and ?exclude=NAME, and have their checks as sub-paths:
  *                      /readyz/linearizable_read
  *

@@ -11,7 +11,7 @@
 /* A field up to this size is gathered and converted whole. Larger messages and bytes are converted
  * as they arrive. */
 #define SMALL_FIELD_BYTES ((size_t)4 << 10)
-#define HEAD_BYTES_MAX 20u /* a tag and a number */
+#define HEAD_BYTES_MAX 20u /* a field's tag, and its length or value */
 #define WIRE_VARINT 0u
 #define WIRE_LENGTH 2u
 
@@ -92,7 +92,8 @@ static void pieces_put_base64(struct byte_buffer *out, const uint8_t *data, size
     byte_buffer_grew(out, base64_encoded_size(size));
 }
 
-/* Returns the number of bytes that it took. */
+/* Converts the next bytes of a large `bytes` field to base64. Returns the number of bytes that it
+ * took. */
 static size_t pieces_add_bytes(struct json_pieces *pieces, const uint8_t *data, size_t size,
                                struct byte_buffer *out)
 {
@@ -119,7 +120,7 @@ static size_t pieces_add_bytes(struct json_pieces *pieces, const uint8_t *data, 
 
 /* ---- fields ---- */
 
-/* Returns false if the bytes end within the number. */
+/* Reads a varint. Returns false if the bytes end within it. */
 static bool pieces_read_number(const struct byte_buffer *bytes, size_t *at, uint64_t *ret_number)
 {
     uint64_t number = 0;
@@ -134,7 +135,8 @@ static bool pieces_read_number(const struct byte_buffer *bytes, size_t *at, uint
     return false;
 }
 
-/* Returns false if the head is not complete yet, or wrong. etcd's messages have no numbers of fixed size. */
+/* Reads a field's tag, and its length or value. Returns false if these are incomplete or invalid.
+ * Numbers of fixed size are refused, because etcd's messages have none. */
 static bool pieces_read_head(struct json_pieces *pieces, struct field_head *ret_head)
 {
     const struct json_level *level = pieces_level(pieces);
@@ -168,7 +170,8 @@ static void pieces_open_field(struct json_pieces *pieces, const struct field_hea
     pieces->bytes_left = head->body_size;
 }
 
-/* The text is {"name":VALUE} or {"name":[VALUE]}, or {} for a value that JSON leaves out. */
+/* Converts a complete small field, by cutting its value from the JSON of a message with only this
+ * field. That is {"name":VALUE} or {"name":[VALUE]}, or {} for a value that JSON leaves out. */
 static void pieces_convert_field(struct json_pieces *pieces, const ProtobufCFieldDescriptor *field,
                                  struct arena *arena, struct byte_buffer *out)
 {
@@ -190,7 +193,8 @@ static void pieces_convert_field(struct json_pieces *pieces, const ProtobufCFiel
     pieces_close_levels(pieces, out);
 }
 
-/* Returns the number of bytes that it took. */
+/* Gathers bytes of the next field, and converts or opens it as soon as possible. Returns the number
+ * of bytes that it took. */
 static size_t pieces_add_to_field(struct json_pieces *pieces, const uint8_t *data, size_t size,
                                   struct arena *arena, struct byte_buffer *out)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* json_pieces.h -- converts a message to JSON while its bytes arrive in pieces; pure.
+/* json_pieces.h -- converts a message to JSON while its bytes arrive in pieces. It is pure.
  *
  * The JSON is that of protobuf_json_write(), with the fields in the order in which they arrive. Small fields
  * are gathered and converted whole. Large messages within the message, and large fields of bytes, are
@@ -18,19 +18,21 @@ struct json_level;
 struct json_pieces {
     struct json_level *levels; /* the open messages, the outermost first */
     size_t depth, level_capacity;
-    /* The bytes so far of the next field, or of a group of three for base64. */
+    /* The bytes that have arrived of the next field, or of the next three bytes to encode as
+     * base64. */
     struct byte_buffer field;
     struct byte_buffer text;
     size_t bytes_left; /* the remaining bytes of a large `bytes` field */
     bool failed;
 };
 
-/* `pieces` must be all zero, or have completed its last message. `size` must not be 0. */
+/* Begins a message of `size` bytes. `pieces` must be all zero, or have completed its last message.
+ * `size` must not be 0. */
 void json_pieces_begin(struct json_pieces *pieces, const ProtobufCMessageDescriptor *descriptor,
                        size_t size, struct byte_buffer *out);
 
-/* Appends the JSON for the next bytes. arena is used and reset. out fails if the message is malformed, or
- * memory runs out. */
+/* Appends the JSON for the next bytes. The arena is used and reset. If the message is malformed or
+ * memory runs out, it sets out->failed. */
 void json_pieces_add(struct json_pieces *pieces, const uint8_t *data, size_t size,
                      struct arena *arena, struct byte_buffer *out);
 

@@ -76,7 +76,8 @@ static void put_known_peers(const struct roster *roster, uint64_t member_id,
     }
 }
 
-/* The id is derived from the flags of the first members, so two clusters can share it. */
+/* Writes the cluster's id and its random identity. The id alone is not enough, because it is
+ * derived from the founders' flags, so two clusters can share it. */
 static void put_cluster_info(const struct roster *roster, struct byte_buffer *out)
 {
     char labels[METRICS_LABELS_BYTES];
@@ -203,7 +204,7 @@ static struct tls_status side_status(const struct tls_context *context)
     return status;
 }
 
-/* A side without TLS is NULL, and has no numbers. */
+/* Writes the TLS metrics of both sides. A side without TLS is NULL, and is left out. */
 static void metrics_tls_put(const struct tls_context *clients, const struct tls_context *peers,
                             struct byte_buffer *out)
 {

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics.h -- GET /metrics: what this member counts, in the text form of Prometheus.
+/* metrics.h -- answers GET /metrics with this member's metrics, in Prometheus' text format.
  *
  *     # HELP etcd_server_has_leader Whether ...
  *     # TYPE etcd_server_has_leader gauge
  *     etcd_server_has_leader 1
  *
- * Names are etcd's where the meaning is the same, so that dashboards made for it fill; what only
- * decree has begins with decree_.
+ * Names are etcd's where the meaning is the same, so that its dashboards work. Metrics that only
+ * decree has begin with decree_.
  */
 #ifndef DECREE_SERVER_METRICS_H
 #define DECREE_SERVER_METRICS_H
@@ -20,11 +20,11 @@ struct metrics_grpc {
     char (*labels)[256];
 };
 
-/* False: no memory. */
+/* Returns false when out of memory. */
 bool metrics_grpc_init(struct metrics_grpc *metrics, const struct grpc_server *grpc);
-void metrics_grpc_release(struct metrics_grpc *metrics); /* also of one that was zeroed */
+void metrics_grpc_release(struct metrics_grpc *metrics); /* all zero is fine */
 
-/* A handler; the context is a struct web. */
+/* The HTTP handler for /metrics. Its context is a struct web. */
 void metrics(struct http_call *call);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics_grpc.c -- what is counted of gRPC's calls, under the names of go-grpc-prometheus, which etcd
- * has: by grpc_type, grpc_service, grpc_method and grpc_code.
+/* metrics_grpc.c -- the metrics of gRPC calls. They have the names and labels of
+ * go-grpc-prometheus, which etcd uses: grpc_type, grpc_service, grpc_method and grpc_code.
  *
- * Every method has its lines from the start, with zeros, as there: who graphs a rate needs the first
- * call too. Only the times of methods that nobody calls are left out.
+ * As in etcd, every method has its lines from the start, with zeros, so that a graph of a rate
+ * includes the first call. Only the durations of methods that were never called are left out.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +28,7 @@ static const char *type_name(enum proto_method method)
     return "unary";
 }
 
-/* "/package.Service/Method" taken apart. */
+/* Writes the labels for a method with the path "/package.Service/Method". */
 static void write_labels(const char *path, enum proto_method method, char *ret_labels)
 {
     const char *slash = strchr(path + 1, '/');
@@ -62,7 +62,7 @@ void metrics_grpc_release(struct metrics_grpc *metrics)
     metrics->labels = NULL;
 }
 
-/* The lines of one method in a family. */
+/* A function of this type writes one method's lines of a metric family. */
 typedef void put_method(struct byte_buffer *out, const char *name, const char *labels,
                         const struct grpc_method_counters *counters);
 
@@ -152,7 +152,7 @@ void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_serv
     put_versions(out, grpc);
 }
 
-/* ---- what follows from how the calls of some methods went ---- */
+/* ---- metrics that are derived from the counters of certain methods ---- */
 
 void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum)

@@ -21,7 +21,8 @@
 void metrics_grpc_put(const struct metrics_grpc *metrics, const struct grpc_server *grpc,
                       bool is_brief, struct byte_buffer *out);
 
-/* The counters of the methods with this metric in one; the times are those of the last. */
+/* Adds up the counters of all methods that have this metric. The durations are only those of the
+ * last such method. */
 void metrics_grpc_sum(const struct grpc_server *grpc, enum method_metric metric,
                       struct grpc_method_counters *ret_sum);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics_process.c -- what the system knows of this process, under the names of Prometheus' clients.
+/* metrics_process.c -- the metrics of the process, such as its CPU time, under the names that
+ * Prometheus' client libraries use.
  *
  *     /proc/self/stat     ... 14 utime 15 stime ... 22 starttime, in ticks ... 23 vsize 24 rss in pages
  *     /proc/stat          btime: when the machine started
@@ -44,7 +45,8 @@ enum {
     FIELDS
 };
 
-/* The name, which may hold anything, ends with the last parenthesis. */
+/* Reads /proc/self/stat. The fields follow its last parenthesis, because the program's name before
+ * that may hold any character. */
 static bool read_process(struct process *ret_process)
 {
     char text[TEXT_BYTES], *at;
@@ -56,8 +58,8 @@ static bool read_process(struct process *ret_process)
         at = strchr(at, ' ');
         if (at == NULL)
             return false;
-        fields[i] = strtoull(++at, NULL,
-                             10); /* the state, a letter, and what is negative are not used */
+        /* Fields with a letter or a negative number are misread here, but not used. */
+        fields[i] = strtoull(++at, NULL, 10);
     }
     ret_process->cpu_ticks = fields[FIELD_USER] + fields[FIELD_SYSTEM];
     ret_process->start_ticks = fields[FIELD_START];
@@ -90,7 +92,7 @@ static uint64_t open_descriptors(void)
     for (struct dirent *entry; (entry = readdir(directory)) != NULL;)
         count += entry->d_name[0] != '.';
     closedir(directory);
-    return count > 0 ? count - 1 : 0; /* without the directory itself */
+    return count > 0 ? count - 1 : 0; /* without the descriptor that reads the directory */
 }
 
 static uint64_t descriptors_max(void)

@@ -11,7 +11,7 @@
 #define MS_PER_SECOND 1e3
 #define NAME_BYTES 48u
 
-/* Families of one maintenance method each, without labels. */
+/* Each of these metric families has the durations of one maintenance method, and no labels. */
 static const struct {
     enum method_timed timed;
     const char *name, *help;
@@ -34,7 +34,8 @@ static struct histogram times_of_successes(const struct grpc_method_counters *co
     return times;
 }
 
-/* Adds the label success to labels that are empty or end with a comma. As in etcd, a series begins with its first request. */
+/* Writes one histogram for failed requests and one for successful ones. `labels` is empty or ends
+ * with a comma. As in etcd, a series appears with its first request. */
 static void put_by_success(struct byte_buffer *out, const char *name, const char *labels,
                            const struct grpc_method_counters *counters)
 {
@@ -64,7 +65,7 @@ static void put_requests(const struct grpc_server *grpc, struct byte_buffer *out
     }
 }
 
-/* A range is not applied, and has a family of its own. */
+/* Writes the durations of writes. Ranges are not applied, and have a family of their own. */
 static void put_applies(const struct grpc_server *grpc, struct byte_buffer *out)
 {
     static const char NAME[] = "etcd_server_apply_duration_seconds";

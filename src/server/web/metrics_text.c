@@ -30,7 +30,7 @@ void metrics_family(struct byte_buffer *out, const char *name, const char *type,
     put(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
 
-/* The name of a line, with its labels and one more. */
+/* Writes the start of a line: the name with its suffix, and the labels if there are any. */
 static void put_name(struct byte_buffer *out, const char *name, const char *suffix,
                      const char *labels)
 {

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* metrics_text.h -- the text form of Prometheus: families of numbers, one after another.
+/* metrics_text.h -- writes metrics in Prometheus' text format.
  *
  *     # HELP name what it is
  *     # TYPE name counter
  *     name{label="value"} 7
  *
- * Labels are given as they are written, without the braces; NULL: there are none.
+ * The caller passes labels as they are written, without the braces, or NULL if there are none.
  */
 #ifndef DECREE_SERVER_METRICS_TEXT_H
 #define DECREE_SERVER_METRICS_TEXT_H
@@ -19,15 +19,16 @@ void metrics_family(struct byte_buffer *out, const char *name, const char *type,
 void metrics_number(struct byte_buffer *out, const char *name, const char *labels, uint64_t number);
 void metrics_real(struct byte_buffer *out, const char *name, const char *labels, double number);
 
-/* A whole family that has one number, without labels. */
+/* Writes a whole family that has one number and no labels. */
 void metrics_single(struct byte_buffer *out, const char *name, const char *type, const char *help,
                     uint64_t number);
 
-/* Buckets, sum and count. unit: how many of the histogram's make one of the reader's. */
+/* Writes a histogram's buckets, sum and count. Its values are divided by `unit`, such as 1000 for
+ * milliseconds that are shown as seconds. */
 void metrics_histogram(struct byte_buffer *out, const char *name, const char *labels,
                        const struct histogram *histogram, double unit);
 
-/* A label's value with what has to be escaped; cut if it does not fit. */
+/* Escapes the value of a label, and truncates it if it does not fit. */
 void metrics_escape(const char *value, char *ret_escaped, size_t size);
 
 #endif

@@ -84,8 +84,9 @@ static const struct http_route METRICS_ROUTES[] = {
     {NULL, NULL, NULL},
 };
 
-/* A browser presents its certificate for the requests of any page. So, as in etcd, the gateway
- * takes no user from a certificate. */
+/* Returns true if a gateway request must be refused because its certificate names a user. A browser
+ * presents its certificate for the requests of any page, so, as in etcd, the gateway takes no user
+ * from one. */
 static bool web_refuses_common_name(const struct web *web, struct http_call *call)
 {
     const char *path = http_call_request(call)->path;
@@ -108,7 +109,8 @@ static unsigned web_admit(struct http_call *call, const char **ret_text)
     return web_access_admit(&web->access, call, ret_text);
 }
 
-/* A request in JSON is a third larger than in Protocol Buffers, plus the names of its fields. */
+/* Returns the limit for an HTTP body. A request in JSON is a third larger than in Protocol Buffers,
+ * plus the names of its fields. */
 static uint32_t body_bytes_max(size_t request_bytes_max)
 {
     size_t bytes = request_bytes_max + request_bytes_max / 2 + BODY_OVERHEAD_BYTES;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: MIT */
-/* web.h -- what the client port says in HTTP, beside gRPC.
+/* web.h -- routes the plain HTTP requests that the client port serves beside gRPC.
  *
  *     POST /v3/...   /v3beta/...   the API as JSON            gateway.h
  *     GET  /                       leads to the console, or lists these
  *     GET  /console/...            a page for operators       console.h
- *     GET  /version                what is spoken here
+ *     GET  /version                the versions of server and cluster
  *     GET  /health /livez /readyz  whether this member can do its work     health.h
- *     GET  /metrics                what it counts, for Prometheus          metrics.h
+ *     GET  /metrics                its metrics, for Prometheus             metrics.h
  *
- * The last two may also be had at a port of their own.
+ * Health and metrics can also be served on a port of their own.
  */
 #ifndef DECREE_SERVER_WEB_H
 #define DECREE_SERVER_WEB_H
@@ -31,19 +31,19 @@ struct watch_hub;
 struct web {
     struct backend *backend; /* borrowed */
     const struct auth_state *auth;
-    const struct page *console; /* NULL: it is off */
+    const struct page *console; /* NULL if the console is off */
     const struct system_ports *system;
     struct grpc_server *grpc;
     struct grpc_port *port;
     struct http1_server *http1;
-    struct http1_server *metrics; /* of the port for metrics; NULL: there is none */
+    struct http1_server *metrics; /* the server of the ports for metrics, or NULL */
     struct http1_limits limits;
     const struct tls_context *client_tls, *peer_tls; /* borrowed; may be NULL */
     uv_loop_t *loop;
     const struct logger *logger;
     struct gateway gateway;
     struct watch_hub *watch_hub;     /* borrowed */
-    const struct services *services; /* likewise */
+    const struct services *services; /* borrowed */
     struct metrics_grpc calls;
     struct space_meter *space;
     struct web_access access;
@@ -51,20 +51,21 @@ struct web {
     struct health_tallies health_checks;
 };
 
-/* Opens the HTTP/1.1 server that grpc_port_options.http1 gets. Errors: NOMEM, INVALID: one
- * of the origins is none. */
+/* Opens the HTTP/1.1 server that grpc_port_options.http1 gets. Errors: NOMEM; INVALID, if a CORS
+ * origin is malformed. */
 int web_open(struct web *web, uv_loop_t *loop, const struct etcd_front_options *options);
 
-/* Where metrics are served beside; see http1_listen(). web->metrics is to be closed by the caller, with
- * the gRPC server, and then freed by web_release(). */
+/* Listens on a separate port for metrics and health; see http1_listen(). The caller closes
+ * web->metrics together with the gRPC server, and web_release() then frees it. */
 int web_listen_metrics(struct web *web, const char *host, uint16_t port,
                        const struct tls_policy *tls, uint16_t *ret_port);
 
-/* What is served and counted; before anybody connects. */
+/* Connects the routes with the services that they call and count. Call it before any client
+ * connects. */
 void web_serve(struct web *web, struct etcd *etcd, struct grpc_port *port,
                const struct system_ports *system);
 
-/* After web->http1 was closed, by itself or with the gRPC server. */
+/* Call this after web->http1 was closed, by itself or with the gRPC server. */
 void web_release(struct web *web);
 
 #endif

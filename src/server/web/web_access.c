@@ -37,7 +37,7 @@ static bool has_item(char **list, const char *item, size_t size)
     return false;
 }
 
-/* A NULL list: all are welcome. Errors: NOMEM. */
+/* Splits a comma-separated list. *ret_list is NULL if all are allowed. Errors: NOMEM. */
 static int read_list(const char *text, char ***ret_list)
 {
     size_t count = 0;
@@ -105,7 +105,8 @@ void web_access_release(struct web_access *access)
     *access = (struct web_access){0};
 }
 
-/* NULL: the page may not read our answers. */
+/* Returns the value for the header Access-Control-Allow-Origin, or NULL if the page may not read
+ * the answers. */
 static const char *allowed_origin(const struct web_access *access, const char *origin)
 {
     if (access->origins == NULL)
@@ -127,7 +128,8 @@ static void add_cors_headers(struct http_call *call, const char *origin)
 
 /* ---- requests ---- */
 
-/* The name in "name", "name:port" or "[address]:port"; what looks otherwise is taken as it is. */
+/* Returns true if the list has the name in a Host header, which is "name", "name:port" or
+ * "[address]:port". Any other form is compared as a whole. */
 static bool host_allowed(const struct web_access *access, const char *host)
 {
     const char *colon, *bracket;

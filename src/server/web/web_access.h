@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* web_access.h -- who may ask by HTTP, as far as browsers are concerned.
+/* web_access.h -- decides which web pages may use the HTTP routes from a browser. There are two
+ * lists:
  *
- *     hosts    A page of a stranger may give our address a name of his own (DNS rebinding). With a list
+ *     hosts    A foreign page may point its own name at this member (DNS rebinding). With a list
  *              of names, a request whose Host is none of them is answered with 421. Over TLS any name
  *              is allowed, because the browser has checked it against the certificate.
- *     origins  A browser lets a page of another origin read our answers only if these say that it may
- *              (CORS). OPTIONS, with which it asks beforehand, is always 200; what counts is the
- *              headers that are there or not.
+ *     origins  A browser lets a page of another origin read the answers only if these allow it
+ *              (CORS). Its preflight request, OPTIONS, always gets 200, and only the headers of
+ *              that answer show whether the page is allowed.
  *
- * Both lists are by commas; without a list, or with an asterisk in it, all are welcome, as with etcd.
+ * Both lists are separated by commas. As in etcd, a missing list, or one with an asterisk, allows
+ * all.
  */
 #ifndef DECREE_SERVER_WEB_ACCESS_H
 #define DECREE_SERVER_WEB_ACCESS_H
@@ -16,15 +18,16 @@
 #include "http_call.h"
 
 struct web_access {
-    char **hosts;   /* end with NULL; NULL: all */
-    char **origins; /* likewise */
+    char **hosts;   /* ends with NULL; a NULL list allows all */
+    char **origins; /* has the same form as `hosts` */
 };
 
-/* Errors: NOMEM, INVALID: an origin is too long, or has characters that none has. */
+/* Parses the two lists. Errors: NOMEM; INVALID, if an origin is too long or has invalid
+ * characters. */
 int web_access_open(struct web_access *access, const char *origins, const char *hosts);
-void web_access_release(struct web_access *access); /* also of one that was zeroed */
+void web_access_release(struct web_access *access); /* all zero is fine */
 
-/* As http1_options.admit. */
+/* Checks a request against the lists; see http1_options.admit. */
 unsigned web_access_admit(const struct web_access *access, struct http_call *call,
                           const char **ret_text);
 
