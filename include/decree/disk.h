@@ -39,17 +39,21 @@ extern "C" {
 /* Says how far a state is. Store all 24 bytes as they are; the struct never grows. All zero: the empty state. The
  * node uses the last two fields to recognise a state that is not this member's. */
 struct decree_position {
-    decree_slot slot; /* of the last command; slots have gaps */
+    /* This is the slot of the last command. Successive commands may skip slots. */
+    decree_slot slot;
     uint64_t history; /* a checksum of all commands so far */
     uint64_t owner;   /* differs between the members, so leave it out of digests */
 };
 
-struct decree_entry {                /* a decided command; the struct never grows */
-    struct decree_position position; /* of the state after this command */
-    const uint8_t *data;             /* valid during the call */
+struct decree_entry { /* a decided command; the struct never grows */
+    /* This is the position of the state after this command. */
+    struct decree_position position;
+    const uint8_t *data; /* valid during the call */
     uint32_t size;
-    bool is_awaited; /* it was proposed at this node, and its completion gets result */
-    void *result;    /* for apply to set; must stay valid until the machine's next call */
+    /* The command was proposed at this node, and its completion gets `result`. */
+    bool is_awaited;
+    /* apply may set this. It must stay valid until the machine's next call. */
+    void *result;
 };
 
 struct decree_disk_machine {
@@ -69,8 +73,8 @@ struct decree_disk_machine {
      * journal. Called rarely. May be NULL if open and apply leave nothing that is not durable. */
     int (*sync)(void *context);
 
-    /* The rest runs only when a member needs commands that the journals have deleted. A machine has at most one
-     * save or one load at a time. */
+    /* The save and load functions below run only when a member needs commands that the journals
+     * have deleted. A machine has at most one save or one load at a time. */
 
     /* Begins to save the state as it is now, and sets about how many bytes it has. apply and sync are called between
      * the next calls, and later commands must not appear in the bytes. After an error the peer asks again. */

@@ -52,7 +52,8 @@ struct decree_groups;
 
 struct decree_groups_options { /* strings and structs are copied; 0 and NULL mean the default */
     size_t struct_size;
-    /* Of this process, and of its member in each group; default: the first in cluster. */
+    /* The name of this process, and of its member in each group. The default is the first name in
+     * cluster. */
     const char *name;
     /* "name=host:port,...": this process, and the others that groups name without an address. These are
      * also the default members of a new group. Default: "n1", a process without a network. */
@@ -60,11 +61,12 @@ struct decree_groups_options { /* strings and structs are copied; 0 and NULL mea
     const char *cluster_token; /* processes with another token are refused; default "decree" */
     const char *data_dir;      /* required; created if missing */
     const char *network;       /* "tcp", "http" or "grpc"; default tcp */
-    const char *listen;        /* as in decree_node_extras */
-    struct decree_hub *hub;    /* a network in memory instead */
+    const char *listen;        /* the address to listen on; see decree_node_extras */
+    struct decree_hub *hub;    /* a network in memory, instead of sockets */
     const struct decree_tls_options *tls;
-    uint32_t heartbeat_ms,
-        election_ms; /* of all groups; the same at all processes; default 100, 1000 */
+    /* These times apply to all groups, and must be the same at all processes. The defaults are 100
+     * and 1000. */
+    uint32_t heartbeat_ms, election_ms;
     enum decree_log_level log_level; /* default: WARN */
     /* Receives log lines, on any thread; NULL: standard error. Those of a group have its name. */
     void (*log)(void *context, enum decree_log_level level, const char *line);
@@ -116,7 +118,8 @@ int decree_group_open(struct decree_node **ret_node, struct decree_groups *group
  * Errors: NOT_FOUND, INVALID, CONFLICT, CORRUPT, IO, NOMEM. */
 int decree_group_remove(struct decree_groups *groups, const char *name, char **ret_error_text);
 
-/* decree_node_recover() for a closed group. Errors: its own, INVALID, CONFLICT, FULL. */
+/* Works like decree_node_recover(), for a closed group. Errors: those of that function, INVALID,
+ * CONFLICT, FULL. */
 int decree_group_recover(struct decree_groups *groups, const char *name,
                          struct decree_recovery *ret_recovery, char **ret_error_text);
 
@@ -128,8 +131,9 @@ int decree_groups_list(struct decree_groups *groups, int (*each)(void *context, 
 
 struct decree_groups_metrics {
     size_t struct_size;
-    uint64_t open, awake; /* groups, now */
-    /* Of the shared journal, up to a heartbeat ago: its syncs since the open, and its size. */
+    /* The numbers of groups that are open now, and that are not asleep. */
+    uint64_t open, awake;
+    /* The syncs of the shared journal since the open, and its size. Both may be a heartbeat old. */
     uint64_t syncs, journal_bytes;
 };
 

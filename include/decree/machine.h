@@ -113,8 +113,9 @@ int decree_node_switch(struct decree_node *node, uint32_t version, uint64_t time
 int decree_node_save(struct decree_node *node, uint64_t timeout_ms, decree_machine_done *done,
                      void *argument);
 
-/* The same two, blocking. After an error ret_error_text, unless it is NULL, receives a sentence that the caller frees
- * with free(). Errors: all of the above; MISUSE on the loop thread. */
+/* These work like decree_node_switch() and decree_node_save(), but wait for the outcome. After an
+ * error ret_error_text, unless it is NULL, receives a sentence that the caller frees with free().
+ * Errors: those of the two functions; MISUSE on the loop thread. */
 int decree_node_switch_wait(struct decree_node *node, uint32_t version, uint64_t timeout_ms,
                             char **ret_error_text);
 int decree_node_save_wait(struct decree_node *node, uint64_t timeout_ms, char **ret_error_text);

@@ -49,15 +49,16 @@ struct decree_sim_outcome {
     int error;
     uint32_t client, node;
     bool is_query;
-    const uint8_t *data; /* as command or query has written them */
+    const uint8_t *data; /* the bytes that the option command or query wrote */
     size_t size;
-    /* The rest is 0 and NULL after an error. */
+    /* The following fields are 0 and NULL after an error. */
     decree_slot slot;
     void *result; /* the pointer that apply returned; NULL for a query */
     void *state;  /* the context of the node's machine; reading it is linearizable */
 };
 
-/* With any of these left out, the end of a run still takes some nodes away, and then restarts all. */
+/* The kinds of faults, which the option `without` can leave out. Even then, the end of a run takes
+ * some nodes away, and then restarts all. */
 enum decree_sim_faults {
     DECREE_SIM_CRASHES = 1, /* crashes, power failures and freezes */
     DECREE_SIM_NETWORK = 2, /* partitions; lost, late, reordered and duplicated packets */
@@ -67,9 +68,10 @@ enum decree_sim_faults {
 
 /* Each level includes the levels before it. The level does not change a run. */
 enum decree_sim_trace {
-    DECREE_SIM_TRACE_SEEDS = 1, /* a line before each run: after a crash, the last has the seed */
-    DECREE_SIM_TRACE_MACHINE,   /* requests, applies, saves, loads and faults */
-    DECREE_SIM_TRACE_PROTOCOL   /* promises, votes and decisions */
+    /* Prints a line before each run. If the program crashes, the last line has the seed. */
+    DECREE_SIM_TRACE_SEEDS = 1,
+    DECREE_SIM_TRACE_MACHINE, /* requests, applies, saves, loads and faults */
+    DECREE_SIM_TRACE_PROTOCOL /* promises, votes and decisions */
 };
 
 /* 0 and NULL mean the default. Only open and command are required. In all callbacks, context is that
@@ -107,8 +109,8 @@ struct decree_sim_options {
     void (*done)(void *context, struct decree_sim *sim, const struct decree_sim_outcome *outcome);
     /* The first call of a run. Reset your checker here, so that no run depends on an earlier one. */
     void (*begin)(void *context, struct decree_sim *sim, uint64_t seed);
-    /* The last call of a run, but for the close of state. state has applied all decided commands; it
-     * is NULL if the run has failed. */
+    /* Called at the end of a run; only the close of state follows. state has applied all decided
+     * commands. It is NULL if the run has failed. */
     void (*end)(void *context, struct decree_sim *sim, void *state);
     /* Writes a command as a string, for traces and failures. Default: text as it is, and other bytes
      * in hexadecimal. */
@@ -116,11 +118,13 @@ struct decree_sim_options {
     /* Receives the lines of the trace, without line ends. Default: standard error. */
     void (*log)(void *context, const char *line);
 
-    uint64_t seed;     /* the first; default 1 */
-    uint64_t seeds;    /* how many; default 100, or 1 if seed is set */
-    uint32_t nodes;    /* default: each seed chooses, from 1 to 7 */
-    uint32_t clients;  /* default: each seed chooses, from 1 to 16 */
-    uint32_t requests; /* the aim for a run; faults prevent some. Default 200, at most 2000 */
+    uint64_t seed;    /* the first seed; default 1 */
+    uint64_t seeds;   /* the number of seeds; default 100, or 1 if seed is set */
+    uint32_t nodes;   /* default: each seed chooses, from 1 to 7 */
+    uint32_t clients; /* default: each seed chooses, from 1 to 16 */
+    /* A run aims at this many requests, but faults prevent some. The default is 200, and the limit
+     * 2000. */
+    uint32_t requests;
     uint32_t command_bytes_max; /* default 4096, at most 65536 */
     uint32_t without;           /* a sum of enum decree_sim_faults to leave out */
     uint32_t trace;             /* an enum decree_sim_trace; default: none */
@@ -135,20 +139,21 @@ struct decree_sim_options {
 struct decree_sim_result {
     /* The last seed. It is set before its run, so a debugger or a signal handler can read it. */
     uint64_t seed;
-    decree_slot slot; /* of a failure; 0: none */
-    uint32_t node;    /* of a failure; 0: none */
+    decree_slot slot; /* the slot of a failure; 0: none */
+    uint32_t node;    /* the node of a failure; 0: none */
     /* For people: a summary, the mistake in the options, or a failure with its likely cause and the
      * way to repeat it. It may have several lines, and has no line end after the last. */
     char text[2044];
 
     /* Sums over all runs. */
-    uint64_t seeds;                /* that have passed */
-    uint64_t commands, queries;    /* that ended without an error */
-    uint64_t unknown;              /* commands that ended with LOST */
-    uint64_t applies;              /* at all nodes, with those after restarts */
-    uint64_t comparisons;          /* of two states; 0 without digest and save functions */
-    uint64_t saves, loads;         /* complete ones, of nodes */
-    uint64_t applies_during_saves; /* between save_begin and save_end */
+    uint64_t seeds;             /* seeds that have passed */
+    uint64_t commands, queries; /* requests that ended without an error */
+    uint64_t unknown;           /* commands that ended with LOST */
+    uint64_t applies;           /* commands applied at all nodes, replays included */
+    /* Comparisons of two states. There are none without digest and save functions. */
+    uint64_t comparisons;
+    uint64_t saves, loads;         /* saves and loads that nodes have completed */
+    uint64_t applies_during_saves; /* commands applied between save_begin and save_end */
     uint64_t transfers;            /* loads of a peer's state */
     uint64_t crashes, partitions, leaders, member_changes;
     uint64_t disk_faults; /* failed writes and syncs, and repaired and wiped disks */
@@ -157,8 +162,9 @@ struct decree_sim_result {
     uint64_t refusals;    /* times that the old program was refused, or has ended as unfit */
 };
 
-/* decree_sim_run() for bindings, with the sizes of their structs. The structs grow only at their ends.
- * An option that this library does not know must be 0, and a count that it does not know is 0. */
+/* Works like decree_sim_run(), for bindings, which pass the sizes of their structs. The structs
+ * grow only at their ends. An option that this library does not know must be 0, and a count that it
+ * does not know is 0. */
 int decree_sim_run_sized(const struct decree_sim_options *options, size_t options_size,
                          struct decree_sim_result *ret_result, size_t result_size);
 
@@ -176,7 +182,7 @@ static inline int decree_sim_run(const struct decree_sim_options *options,
 typedef void *decree_sim_make(void *context, struct decree_sim *sim, uint32_t node,
                               const char *folder);
 
-/* decree_sim_run_disk() for bindings. */
+/* Works like decree_sim_run_disk(), for bindings, which pass the sizes of their structs. */
 int decree_sim_run_disk_sized(const struct decree_sim_options *options, size_t options_size,
                               const struct decree_disk_machine *machine, decree_sim_make *make,
                               struct decree_sim_result *ret_result, size_t result_size);

@@ -35,7 +35,7 @@ extern "C" {
  * the functions of disk.h do. After an error of create or write, the node logs it,
  * stops voting, and tries again; after -ENOSPC it also frees what it can. An error of sync ends the node with
  * DECREE_FATE_FAILED. */
-struct decree_storage { /* copied */
+struct decree_storage { /* the node copies this struct */
     size_t struct_size;
     void *context;
     /* Makes an empty file. The name is not in use. */
@@ -56,7 +56,7 @@ struct decree_storage { /* copied */
     int (*list)(void *context, void (*each)(void *argument, const char *name), void *argument);
 };
 
-/* decree_node_recover() for a member with this storage. */
+/* Works like decree_node_recover(), for a member with this storage. */
 int decree_storage_recover(const struct decree_storage *storage,
                            struct decree_recovery *ret_recovery, char **ret_error_text);
 
@@ -67,9 +67,11 @@ int decree_storage_recover(const struct decree_storage *storage,
  * write takes any size and offset; a gap reads as zeros. Or else set cut_power. */
 struct decree_storage_trial {
     size_t struct_size;
-    uint64_t seed;   /* the same seed makes the same calls */
-    uint32_t rounds; /* each ends with a restart, most with a power cut; default 500 */
-    /* Only restarts the storage, for one that can use neither way. Then the test cannot find a missing sync. */
+    uint64_t seed; /* the same seed makes the same calls */
+    /* The number of rounds; default 500. Each ends with a restart, most with a power cut. */
+    uint32_t rounds;
+    /* The test only restarts the storage, and so cannot find a missing sync. Set this if the
+     * storage can use neither the simulated disk nor cut_power. */
     bool without_power_cuts;
     void *context;
     /* Opens the storage with the data that it has, as a start of your program would. At first it must be empty.
