@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* array.c -- see array.h. */
+/* array.c -- arrays that grow; see array.h. */
 #include "array.h"
 
 #include <assert.h>

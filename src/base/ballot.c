@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* ballot.c -- the public name of ballot_compare(). */
+/* ballot.c -- exports ballot_compare() under its public name. */
 #include "ballot.h"
 
 int decree_ballot_compare(struct decree_ballot a, struct decree_ballot b)

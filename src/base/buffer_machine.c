@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* buffer_machine.c -- the six functions that save and load a machine, for a state in one buffer: DECREE_MACHINE(). */
+/* buffer_machine.c -- saves and loads a machine whose state fits into one buffer. DECREE_MACHINE()
+ * uses these six functions. */
 #include <decree/node.h>
 
 #include "byte_buffer.h"

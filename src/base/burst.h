@@ -10,13 +10,14 @@
 #define BURST_CHECK_NS UINT64_C(200000000)
 #define BURST_BYTES_PER_CHECK_MIN (UINT64_C(2) << 20)
 
-/* A burst starts as all zeros, when the count of bytes is 0. */
+/* This struct starts as all zeros, when the count of bytes is 0. */
 struct burst {
     uint64_t checked_ns, checked_bytes;
     bool goes_on;
 };
 
-/* The beginning of a burst is noticed at once, and its end BURST_CHECK_NS later. */
+/* Returns true during a burst. Its beginning is noticed at once, and its end BURST_CHECK_NS
+ * later. */
 static inline bool burst_goes_on(struct burst *burst, uint64_t bytes, uint64_t now_ns)
 {
     bool is_fast = bytes >= burst->checked_bytes + BURST_BYTES_PER_CHECK_MIN;

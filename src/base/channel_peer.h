@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* channel_peer.h -- the other side of a connection. */
+/* channel_peer.h -- describes the other side of a connection: its address, and the name in its
+ * certificate. */
 #ifndef DECREE_BASE_CHANNEL_PEER_H
 #define DECREE_BASE_CHANNEL_PEER_H
 

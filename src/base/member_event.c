@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* member_event.c -- see member_event.h. */
+/* member_event.c -- reports a member's events as data; see member_event.h. */
 #include "member_event.h"
 
 #include <stddef.h>

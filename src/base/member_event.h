@@ -15,8 +15,8 @@
 
 #include "logger.h"
 
-/* A machine reports this text as its `rot` (scrub.h) if only a read error forces it to rebuild its
- * state. Its member then reports no damage. */
+/* A machine reports this text in the field `rot` of struct scrub_slice if only a read error forces
+ * it to rebuild its state. Its member then reports no damage. */
 #define MEMBER_ROT_UNREAD "the disk has failed to read keys in a slab file"
 
 /* Each comment says what has happened. The words in capitals are the fields that the event has. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* membership.c -- see membership.h. */
+/* membership.c -- the members that vote, and their quorums; see membership.h. */
 #include "membership.h"
 
 bool membership_init(struct membership *members, const decree_node_id *ids, uint32_t count,

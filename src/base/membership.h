@@ -43,8 +43,8 @@ static inline void membership_set_learners(struct membership *members, uint32_t 
     members->voters = ((1u << members->count) - 1) & ~learners;
 }
 
-/* 0 takes a majority. Returns false if a vote quorum might miss a prepare quorum, or if a size
- * exceeds the number of voters. */
+/* Sets the sizes of the quorums; 0 stands for a majority. Returns false if a vote quorum might miss
+ * a prepare quorum, or if a size exceeds the number of voters. */
 bool membership_set_quorums(struct membership *members, uint32_t prepare_quorum,
                             uint32_t vote_quorum);
 
@@ -67,7 +67,7 @@ static inline bool membership_votes(const struct membership *members)
     return (members->voters & (1u << members->self)) != 0;
 }
 
-/* The index of a member; DECREE_MEMBERS_MAX if the node is not one. */
+/* Returns the index of a member, or DECREE_MEMBERS_MAX if the node is not one. */
 static inline uint32_t membership_index(const struct membership *members, decree_node_id node)
 {
     for (uint32_t i = 0; i < members->count; i++)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* pages.h -- the port to memory that costs only the pages that are written to.
+/* pages.h -- an allocator for large tables, of which only the pages that are written to take
+ * memory.
  *
  * A member has tables for 31 members and for thousands of open commands, and mostly uses their first entries. The C
  * library may fill such a table with zeros, which makes all of it resident. Fresh pages of the system are zeros already.
@@ -10,7 +11,7 @@
 #include <stdlib.h>
 
 struct pages {
-    void *(*take)(size_t size); /* all zeros; NULL without memory */
+    void *(*take)(size_t size); /* returns zeroed memory, or NULL */
     void (*give)(void *memory, size_t size);
     /* Returns the pages of a block that have only zeros to the system. No other thread may write to it meanwhile. */
     void (*trim)(void *memory, size_t size);

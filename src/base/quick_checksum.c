@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* quick_checksum.c -- two lanes; each step multiplies two words, and folds the product's halves. The last 32 bytes
- * may overlap those before them. */
+/* quick_checksum.c -- computes the checksum in two lanes. Each step multiplies two words, and folds
+ * the product's halves. The last 32 bytes may overlap those before them. */
 #include "quick_checksum.h"
 
 #include "checksum.h"

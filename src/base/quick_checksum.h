@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* quick_checksum.h -- a checksum for each command and record in memory.
+/* quick_checksum.h -- a checksum that is cheap enough for each command and record in memory.
  *
  * For a few hundred bytes it takes a third of the instructions of checksum.h, whose long form has a costly
  * beginning and end. It is equal on all machines. Members compare sums of it, and checkpoints hold one, so it must

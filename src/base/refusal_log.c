@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* refusal_log.c -- see refusal_log.h. */
+/* refusal_log.c -- logs refused connections at a bounded rate; see refusal_log.h. */
 #include "refusal_log.h"
 
 #include <inttypes.h>

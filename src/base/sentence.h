@@ -10,7 +10,7 @@
 __attribute__((format(printf, 3, 4))) int sentence_fail(char *sentence, int error,
                                                         const char *format, ...);
 
-/* The same with decree_error_text(). Writes nothing if error is 0. */
+/* Writes the text of decree_error_text(), and returns error. Writes nothing if error is 0. */
 int sentence_explain(char *sentence, int error);
 
 #endif

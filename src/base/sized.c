@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* sized.c -- see sized.h. */
+/* sized.c -- copies public structs that begin with their size; see sized.h. */
 #include "sized.h"
 
 #include <assert.h>
@@ -10,7 +10,8 @@
 
 #include "sentence.h"
 
-#define STRUCT_BYTES_MAX 4096u /* a larger number is an uninitialized field */
+/* A struct_size above this is taken for an uninitialized field. */
+#define STRUCT_BYTES_MAX 4096u
 
 static bool size_is_plausible(size_t size)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* state_stream.c -- elements in portions; state_stream.h defines the bytes. */
+/* state_stream.c -- writes and reads a machine's saved state in portions; state_stream.h defines
+ * the bytes. */
 #include "state_stream.h"
 
 #include <decree/error.h>

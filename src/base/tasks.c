@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* tasks.c -- see tasks.h. */
+/* tasks.c -- the queue of deferred work; see tasks.h. */
 #include "tasks.h"
 
 #include "arithmetic.h"
@@ -42,7 +42,8 @@ void task_init(struct task *task, void (*run)(struct task *task), void (*drop)(s
 
 /* ---- adding ---- */
 
-/* Takes the task out of its place. Returns false if it was dropped, and may be freed. */
+/* Prepares a task for queueing, and removes it from its present list. Returns false if it was
+ * dropped because the queue has stopped; it may be freed then. */
 static bool tasks_accept(const struct tasks *tasks, struct task *task)
 {
     task_cancel(task);
@@ -53,7 +54,8 @@ static bool tasks_accept(const struct tasks *tasks, struct task *task)
     return false;
 }
 
-/* Only the first task of a list can change the time of the next turn. */
+/* Inserts a task into a list, and wakes the owner if needed. Only the first task of a list can
+ * change the time of the next turn. */
 static void tasks_insert(struct tasks *tasks, const struct list_link *list,
                          struct list_link *before, struct task *task)
 {
@@ -85,7 +87,7 @@ void tasks_poll(struct tasks *tasks, struct task *task)
     tasks_insert(tasks, &tasks->polling, &tasks->polling, task);
 }
 
-/* Each part of a program has one such task at most, so the list is short. */
+/* The sorted insert is cheap, because each part of a program has at most one timed task. */
 void tasks_add_in(struct tasks *tasks, struct task *task, uint64_t delay_ms)
 {
     struct list_link *before;
@@ -141,7 +143,8 @@ static void run_first(struct list_link *list)
     task->run(task);
 }
 
-/* The first task always runs, even if the timers have used up the budget. */
+/* Runs due tasks until the turn's budget is used up. The first one always runs, even if the timers
+ * have used it up. */
 static void tasks_run_rounds(struct tasks *tasks)
 {
     struct list_link *first = tasks->round_is_first ? &tasks->round : &tasks->retries;

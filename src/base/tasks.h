@@ -33,7 +33,7 @@
 struct task_clock {
     void *context;
     uint64_t (*now_ms)(void *context); /* This is cheap, and may not advance during a turn. */
-    uint64_t (*now_ns)(void *context); /* exact */
+    uint64_t (*now_ns)(void *context); /* This is exact. */
     /* The queue calls this outside of turns, when tasks_next_ms() may have become earlier. It may
      * be NULL if the owner calls tasks_next_ms() after everything that it does. */
     void (*wake)(void *context);
@@ -58,12 +58,14 @@ struct tasks {
     uint64_t poll_ms;
     uint64_t until_ns; /* This time and steps_left are the budget of the present turn. */
     uint32_t steps_left, steps_max;
-    uint64_t bulk_ns;               /* the time spent on bulk work since the last pause */
-    uint64_t bulk_ended_ns;         /* when the last turn with bulk work ended */
-    uint64_t rested_ns;             /* see tasks_rest_ms() */
+    uint64_t bulk_ns;       /* the time spent on bulk work since the last pause */
+    uint64_t bulk_ended_ns; /* when the last turn with bulk work ended */
+    /* Bulk work that is not urgent rests until this time; see tasks_rest_ms(). */
+    uint64_t rested_ns;
     uint64_t writes, writes_end_ms; /* see tasks_note_bulk() */
     bool is_turning, is_stopped, has_bulk;
-    bool round_is_first; /* the retries have used up the last turn */
+    /* The retries have used up the last turn, so the other tasks come first in the next. */
+    bool round_is_first;
 };
 
 /* steps_max limits a turn even if the clock does not advance. 0 selects the default. */
@@ -83,7 +85,7 @@ static inline void task_cancel(struct task *task)
     task->is_due = false;
 }
 
-/* Returns false while the task runs. */
+/* Returns true while the task waits in the queue, and false while it runs. */
 static inline bool task_is_queued(const struct task *task)
 {
     return !list_alone(&task->link);
@@ -109,7 +111,7 @@ uint32_t tasks_bulk_slices(const struct tasks *tasks, uint32_t most);
  * rest. */
 uint64_t tasks_rest_ms(struct tasks *tasks, uint64_t began_ns);
 
-/* Returns true once for each pause that is due. */
+/* Returns true once for each short pause that the owner should make after bulk work. */
 bool tasks_take_pause(struct tasks *tasks);
 
 /* Returns when the next turn is due, or 0 if it is due at once. */

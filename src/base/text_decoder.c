@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* text_decoder.c -- bytes -> code units -> UTF-8 -> line ends -> marks -> output. */
+/* text_decoder.c -- converts text to UTF-8 in stages: bytes become code units, then UTF-8; then
+ * line ends are unified, and byte order marks removed. */
 #include "text_decoder.h"
 
 #include <assert.h>
@@ -96,7 +97,7 @@ static void decoder_take_unit(struct text_decoder *decoder, const uint8_t *bytes
         decoder_take_character(decoder, unit);
 }
 
-/* The rules are those of YAML 1.2, section 5.2. */
+/* Detects the encoding from the first bytes, by the rules of YAML 1.2, section 5.2. */
 static void decoder_detect(struct text_decoder *decoder, bool has_ended)
 {
     const uint8_t *first = decoder->input;
@@ -122,7 +123,8 @@ static void decoder_take_input(struct text_decoder *decoder)
     }
 }
 
-/* `echo >>` adds UTF-8 to a file in UTF-16. Those bytes look like Chinese, and only their line end betrays them. */
+/* Checks the end of the text. `echo >>` adds UTF-8 to a file in UTF-16. Those bytes look like
+ * Chinese, and only their line end betrays them. */
 static void decoder_finish(struct text_decoder *decoder)
 {
     bool is_cut = decoder->input_size > (decoder->last_input == CONTROL_Z ? 1u : 0u);

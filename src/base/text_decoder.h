@@ -26,7 +26,8 @@
 struct text_decoder { /* begins as all zero */
     char output[16];  /* the output of the last push */
     size_t output_size;
-    const char *problem; /* the cause and its remedy; no output follows once it is set */
+    /* This describes an error and its remedy. No output follows once it is set. */
+    const char *problem;
 
     uint8_t input[4]; /* an incomplete code unit, or the first bytes of the text */
     size_t input_size;

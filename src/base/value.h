@@ -8,7 +8,8 @@
 
 #include <decree/paxos.h>
 
-/* decree_value_ref() and decree_value_unref(), for the loops that each command passes. */
+/* These are inline forms of decree_value_ref() and decree_value_unref(), for the loops that each
+ * command passes. */
 static inline struct decree_value *value_ref(struct decree_value *value)
 {
     if (value == NULL)
@@ -32,13 +33,14 @@ static inline void value_free(struct decree_value *value)
     free(value);
 }
 
-/* The bytes of a value from value_new(), for its maker to write. */
+/* Returns the bytes of a value from value_new(), for the caller to fill. */
 static inline uint8_t *value_room(struct decree_value *value)
 {
     return (uint8_t *)(value + 1);
 }
 
-/* Returns a value with one reference, or NULL if memory runs out. Its maker may lower the size. */
+/* Returns a value with one reference and room for size bytes, or NULL if memory runs out. The
+ * caller may lower its size. */
 static inline struct decree_value *value_new(size_t size)
 {
     struct decree_value *value = malloc(sizeof(*value) + size);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* version.c -- see decree/version.h. */
+/* version.c -- returns the release of the library; see decree/version.h. */
 #include <decree/version.h>
 
 const char *decree_version(void)

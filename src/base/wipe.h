@@ -9,7 +9,8 @@ static inline void wipe(void *bytes, size_t size)
 {
     if (size > 0)
         memset(bytes, 0, size);
-    __asm__ __volatile__("" : : "r"(bytes) : "memory"); /* counts as a reader of the zeros */
+    /* The compiler must assume that this reads the zeros. */
+    __asm__ __volatile__("" : : "r"(bytes) : "memory");
 }
 
 #endif

@@ -34,10 +34,10 @@ struct journal_piece {
 /* The node's knowledge of its cluster, which is stored beside the journal. */
 struct journal_members {
     struct decree_value *contents;
-    /* From now on, programs that do not read these contents must refuse the directory. */
+    /* From now on, a release that does not read these contents must refuse the directory. */
     bool binding;
     bool repaired; /* The files that were set aside after damage can be deleted. */
-    /* Those files may be the last copy, so they are kept under other names instead. */
+    /* The files that were set aside may be the last copy, so they are kept under other names. */
     bool recovered;
 };
 
@@ -133,7 +133,8 @@ struct journal_sink {
      * size of a finished checkpoint, and otherwise 0. If error is not 0, the checkpoint was
      * abandoned, and `what` says why. May be NULL if the node writes no checkpoints. */
     void (*checkpointed)(void *context, uint64_t bytes, int error, const char *what);
-    /* The piece is borrowed for the call. May be NULL if none is read. */
+    /* Answers read_checkpoint(). The piece is borrowed for the call. May be NULL if the node reads
+     * none. */
     void (*checkpoint_read)(void *context, decree_node_id to, const struct journal_piece *piece);
 };
 

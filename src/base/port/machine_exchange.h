@@ -37,14 +37,15 @@
 enum exchange_step {
     EXCHANGE_DONE = 0,
     EXCHANGE_MORE, /* call again in the next turn */
-    EXCHANGE_WAIT  /* call again in a millisecond: another thread works */
+    EXCHANGE_WAIT  /* call again in a millisecond, because another thread is at work */
 };
 
 /* A machine with mend_begin may return this from apply: it is damaged, and has not applied the command. The engine
  * offers the same command again from time to time, and keeps the later ones (holder.h). */
 #define EXCHANGE_HELD ((void *)1)
 
-/* Only the machine interprets a hint. A size of 0 asks for the whole state. */
+/* A hint tells the sender what the receiver has already. Only the machine interprets it. A size of
+ * 0 asks for the whole state. */
 struct exchange_hint {
     size_t size;
     uint8_t bytes[EXCHANGE_HINT_BYTES_MAX];
@@ -75,8 +76,9 @@ struct machine_exchange {
 
     /* ---- the sender; it may have a stream for each peer, and a checkpoint under way ---- */
 
-    /* Begins a stream of the state as it is now, for a receiver with this hint, which may be any bytes. Later commands
-     * must not show in it. Returns a pointer for the next calls; NULL: not now, and the receiver asks again. */
+    /* Begins a stream of the state as it is now, for a receiver with this hint, which may be any
+     * bytes. Later commands must not show in it. Returns a pointer for the next calls, or NULL if
+     * it cannot begin now; the receiver then asks again. */
     void *(*give_begin)(void *context, const struct exchange_hint *hint);
     /* Writes the next bytes, perhaps none. size is at least EXCHANGE_ROOM_BYTES_MIN. Returns a step; DONE comes with or
      * after the last bytes. */
@@ -90,8 +92,9 @@ struct machine_exchange {
 
     /* ---- the receiver; it has one stream, and gets no command from take_begin to take_end ---- */
 
-    /* Describes the present state in the hint, which is empty at first. If wants_all is set, the last stream was
-     * refused, and the hint must ask for the whole state. Returns a pointer for the next calls; NULL: not now. */
+    /* Describes the present state in the hint, which is empty at first. If wants_all is set, the
+     * last stream was refused, and the hint must ask for the whole state. Returns a pointer for the
+     * next calls, or NULL if it cannot begin now. */
     void *(*take_begin)(void *context, bool wants_all, struct exchange_hint *hint);
     /* Consumes some of the next bytes, and sets ret_taken to their number. Returns a step. MORE and
      * DONE mean the same here: the engine calls again with the remaining bytes. WAIT slows the
