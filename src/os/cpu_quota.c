@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* cpu_quota.c -- see cpu_quota.h. Version 2 of control groups has quota and period in one file, and version 1
- * in two. A container may see its own group as the root, so missing folders are skipped. */
+/* cpu_quota.c -- reads the CPU quota of this process; see cpu_quota.h. Version 2 of control groups
+ * has quota and period in one file, and version 1 in two. A container may see its own group as the
+ * root, so missing folders are skipped. */
 #include "cpu_quota.h"
 
 #include <limits.h>
@@ -9,7 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Numbers that are missing, or "max", are 0. */
+/* Reads up to two numbers from the first line of a file. A number that is missing, or "max",
+ * becomes 0. */
 static void quota_read(const char *folder, const char *name, long long ret_numbers[2])
 {
     char path[PATH_MAX + 32], line[64] = "", *next;
@@ -57,7 +59,8 @@ static uint64_t quota_of_group(const char *root, const char *group, bool is_vers
     return lowest;
 }
 
-/* A line is "NUMBER:CONTROLLERS:GROUP"; version 2 names no controllers. */
+/* Returns the quota for a line of /proc/self/cgroup, which is "NUMBER:CONTROLLERS:GROUP". Version 2
+ * names no controllers. */
 static uint64_t quota_of_line(const char *root, char *line)
 {
     char *controllers, *name;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* memory_limit.c -- see memory_limit.h.
+/* memory_limit.c -- finds how much memory this process may use; see memory_limit.h.
  *
  * /proc/self/cgroup names the process' group in each hierarchy. /proc/self/mountinfo shows where a
  * hierarchy is mounted, and which of its groups is the top of that mount: a container often sees only its
@@ -73,7 +73,7 @@ static void limit_of_folder(struct memory_limit *limit, const char *folder, bool
         return;
     }
     limit_lower(limit, limit_read(folder, "memory.limit_in_bytes", ""), MEMORY_CGROUP_V1);
-    /* This one includes the parents that the mount does not show. */
+    /* This limit includes those of parent groups that the mount does not show. */
     limit_lower(limit, limit_read(folder, "memory.stat", "hierarchical_memory_limit "),
                 MEMORY_CGROUP_V1);
 }
@@ -90,7 +90,8 @@ static void limit_of_mount(struct limit_search *search, const char *place, const
     if (strncmp(group, top, skipped) != 0 || (group[skipped] != '/' && group[skipped] != '\0'))
         return;
     group += skipped;
-    if (strncmp(group, "/../", 4) == 0 || strcmp(group, "/..") == 0) /* outside of the namespace */
+    /* The group lies outside of this process's cgroup namespace. */
+    if (strncmp(group, "/../", 4) == 0 || strcmp(group, "/..") == 0)
         return;
     if (snprintf(folder, sizeof(folder), "%s%s%s/", search->root, place, group) >=
         (int)sizeof(folder))
@@ -111,7 +112,8 @@ static bool limit_names_memory(char *list)
     return false;
 }
 
-/* A line is "NUMBER:CONTROLLERS:GROUP"; version 2 names no controllers. */
+/* Notes the group in a line of /proc/self/cgroup, which is "NUMBER:CONTROLLERS:GROUP". Version 2
+ * names no controllers. */
 static void limit_take_group(struct limit_search *search, char *line)
 {
     char *controllers;
@@ -126,7 +128,7 @@ static void limit_take_group(struct limit_search *search, char *line)
         (void)snprintf(search->groups[is_version_1], PATH_MAX, "%s", line);
 }
 
-/* The kernel writes a space in a path as \040, and a backslash as \134. */
+/* Undoes the kernel's escapes in a path, in place: \040 for a space, \134 for a backslash. */
 static char *limit_unescape(char *path)
 {
     char *to = path;
@@ -143,7 +145,8 @@ static char *limit_unescape(char *path)
     return path;
 }
 
-/* A line is "ID PARENT DEVICE TOP PLACE OPTIONS ... - TYPE SOURCE OPTIONS". */
+/* Reads the limits for a line of /proc/self/mountinfo, which is "ID PARENT DEVICE TOP PLACE OPTIONS
+ * ... - TYPE SOURCE OPTIONS". */
 static void limit_take_mount(struct limit_search *search, char *line)
 {
     char *rest = strstr(line, " - "), *top = NULL, *place, *type;
@@ -180,7 +183,8 @@ static void limit_each_line(struct limit_search *search, const char *name,
     (void)fclose(file);
 }
 
-/* The C libraries do not agree on the type of a resource, so it is no argument. */
+/* Returns RLIMIT_AS or RLIMIT_DATA. The resource is no argument, because the C libraries do not
+ * agree on its type. */
 static uint64_t limit_of_resource(bool is_address_space)
 {
     struct rlimit limit;

@@ -25,10 +25,8 @@ struct memory_limit {
     uint64_t data_bytes, address_bytes;
 };
 
-/*
- * `root` is "", or a folder that stands in for /, with a proc/ and a sys/ of its own. option_bytes
- * is the user's limit, or 0.
- */
+/* Returns the lowest limit. `root` is "", or a folder that stands in for /, with a proc/ and a sys/
+ * of its own. option_bytes is the user's limit, or 0. */
 struct memory_limit memory_limit_find(const char *root, uint64_t option_bytes);
 
 /* Returns one word for logs and labels. */

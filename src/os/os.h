@@ -36,8 +36,8 @@ void os_begin_write_back(int file, uint64_t offset, uint64_t size);
 /* Returns the bytes written, which may be fewer than asked for. */
 ssize_t os_write_at(int file, const struct iovec *pieces, int count, uint64_t offset);
 
-/* Claims the space for the first bytes of a file in one step; new bytes are zeros. -EOPNOTSUPP: the file system
- * cannot. */
+/* Claims the space for the first bytes of a file in one step; new bytes are zeros. Returns
+ * -EOPNOTSUPP if the file system cannot do that. */
 int os_reserve(int file, uint64_t bytes);
 
 /* Works like os_reserve() for an empty file on any file system, and writes zeros if it must. */
@@ -161,7 +161,7 @@ void os_event_raise(const struct os_event *event);
 void os_event_clear(const struct os_event *event);
 void os_event_close(struct os_event *event);
 
-/* ---- threads, and chance ---- */
+/* ---- threads and random numbers ---- */
 
 /* Like pthread_create(), with a stack of at least 1 MiB. The name has at most 15 bytes. */
 int os_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *argument),
@@ -170,7 +170,8 @@ int os_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *
 /* Initialises a condition variable for os_condition_wait(). */
 void os_condition_init(pthread_cond_t *condition);
 
-/* The deadline is in nanoseconds of CLOCK_MONOTONIC. Returns 0 or -ETIMEDOUT. */
+/* Waits for the condition until the deadline, which is in nanoseconds of CLOCK_MONOTONIC. Returns 0
+ * or -ETIMEDOUT. */
 int os_condition_wait(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline_ns);
 
 /* Returns false if the system gives no random number, as in some sandboxes. */

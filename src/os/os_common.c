@@ -20,7 +20,8 @@
 /* A deadline is limited to this, because time_t may have 32 bits. */
 #define WAIT_S_MAX UINT64_C(0x7fffffff)
 
-/* The locks of fcntl() would not do: they belong to the process, so two nodes in one could share a folder. */
+/* This uses flock(). The locks of fcntl() belong to the process, so two nodes in one process could
+ * share a folder. */
 int os_lock(int file)
 {
     return flock(file, LOCK_EX | LOCK_NB) == 0 ? 0 : -errno;
@@ -105,7 +106,7 @@ void os_tcp_probes(int socket, int interval_s, int count)
     (void)setsockopt(socket, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
 }
 
-/* Eight bytes suit an eventfd and a pipe. A pipe that is full is readable already. */
+/* Writing eight bytes suits both an eventfd and a pipe. A pipe that is full is readable already. */
 void os_event_raise(const struct os_event *event)
 {
     static const uint64_t one = 1;
@@ -114,7 +115,7 @@ void os_event_raise(const struct os_event *event)
         continue;
 }
 
-/* An eventfd gives eight bytes, so it needs one read. */
+/* An eventfd returns only eight bytes, so the loop ends after one read. A pipe may need more. */
 void os_event_clear(const struct os_event *event)
 {
     uint64_t counts[32];

@@ -72,8 +72,9 @@ int os_open_unnamed(const char *directory)
 
 /* ---- direct writes: O_DIRECT, O_DSYNC and asynchronous I/O ---- */
 
-/* O_DSYNC is a request that each file system serves in its own way. FUSE with direct_io only passes the flag to
- * its daemon, and so do virtiofs and 9p to their host. overlayfs hides which file system is below it. tmpfs keeps
+/* These file systems are known by name, and is_durable says whether direct writes are used on them.
+ * Each serves O_DSYNC in its own way. FUSE with direct_io only passes the flag to its daemon, and
+ * so do virtiofs and 9p to their host. overlayfs hides which file system is below it. tmpfs keeps
  * nothing. The others are left out because they gain little from direct writes. */
 static const struct {
     uint32_t magic; /* see statfs(2) */
@@ -176,7 +177,8 @@ int os_direct_begin(struct os_direct_queue *queue, int file, const void *bytes, 
     return syscall(SYS_io_submit, queue->context, 1L, requests) == 1 ? 0 : -errno;
 }
 
-/* A context is the address of this ring, which the kernel fills and a process may empty itself. */
+/* The context of Linux's asynchronous I/O is the address of this ring of events. The kernel fills
+ * it, and a process may empty it without a system call. */
 struct event_ring {
     unsigned id, size;
     atomic_uint head, tail;

@@ -24,7 +24,8 @@
 _Static_assert(sizeof(off_t) == 8, "files may be larger than 2 GiB");
 
 #ifdef __APPLE__
-/* OpenSSL keeps a callback into the library, and the linker of macOS has no option against unloading. */
+/* Keeps this library from being unloaded. OpenSSL keeps a callback into it, and the linker of macOS
+ * has no option against unloading. */
 __attribute__((constructor)) static void stay_loaded(void)
 {
     static const char inside = 0;
@@ -49,9 +50,9 @@ static int sync_with(int (*sync)(int file), int file)
 #ifdef __APPLE__
 
 /*
- * fsync() leaves the data in the disk's cache. So it is only the fallback for file systems that
- * know nothing stronger, such as those of networks. After any other failure, a sync that succeeds
- * would hide a loss.
+ * On macOS, fsync() leaves the data in the disk's cache. So it is only the fallback for file
+ * systems that know nothing stronger, such as those of networks. After any other failure, a sync
+ * that succeeds would hide a loss.
  */
 static int sync_fully(int file)
 {
@@ -97,7 +98,7 @@ int os_sync_whole(int file)
     return sync_with(fsync, file);
 }
 
-/* ZFS answers EINVAL. */
+/* ZFS cannot reserve space, and reports that as EINVAL. */
 int os_reserve(int file, uint64_t bytes)
 {
     int error;
@@ -184,7 +185,8 @@ void *os_map_sparse(size_t size)
     return os_map_zeros(size);
 }
 
-/* A failed mmap() may leave a hole, in which the next access would crash. */
+/* This aborts if mmap() fails, because that may leave a hole in which the next access would
+ * crash. */
 void os_drop_zeros(void *pages, size_t size)
 {
     if (mmap(pages, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) ==
@@ -210,7 +212,8 @@ size_t os_block_bytes(void *block)
 
 /* ---- sockets and events ---- */
 
-/* A program that another thread starts before this call inherits the descriptor. */
+/* Sets close-on-exec, and O_NONBLOCK unless `blocks` is set. A program that another thread starts
+ * before this call inherits the descriptor. */
 static bool prepare_descriptor(int descriptor, bool blocks)
 {
     return fcntl(descriptor, F_SETFD, FD_CLOEXEC) != -1 &&
