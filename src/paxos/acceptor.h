@@ -31,7 +31,7 @@
 
 struct acceptor {
     struct decree_ballot promised;
-    struct decree_ballot durable; /* the latest promise that messages may name */
+    struct decree_ballot durable; /* the latest durable promise; messages name no later one */
     struct log *log;
 };
 
@@ -44,7 +44,7 @@ void acceptor_on_p2a(struct acceptor *acceptor, const struct decree_message *mes
 void acceptor_learn(struct acceptor *acceptor, const struct decree_pvalue *pvalue,
                     struct outbox *outbox);
 
-/* Notes that the promise under which this answer was held is now durable. */
+/* Notes that the promise of this answer, which has waited for the journal, is now durable. */
 void acceptor_on_durable(struct acceptor *acceptor, const struct held *held);
 
 /* Builds the answer to a prepare (p1b) or to an accept (p2b), once it no longer has to wait for the

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* catchup.c -- asks for decided runs, and sends them to peers; see catchup.h. */
+/* catchup.c -- asks peers for missing decisions, and answers their requests; see catchup.h. */
 #include "catchup.h"
 
 #include <assert.h>
@@ -101,7 +101,8 @@ void catchup_on_progress(struct catchup *catchup, bool answered, struct outbox *
         catchup_on_unasked(catchup, outbox);
     } else if (catchup->reached >= catchup->asked) {
         catchup_set_grace(catchup, catchup->grace_ns / 2, outbox);
-        catchup->turn += outbox->members.count - 1; /* the same peer again: it has just answered */
+        /* Asks the same peer again, because it has just answered. */
+        catchup->turn += outbox->members.count - 1;
         catchup_ask_and_wait(catchup, outbox);
     }
     catchup->reached_ns = catchup->waited_ns = outbox->now_ns;
@@ -181,7 +182,7 @@ static void catchup_give(struct catchup *catchup, uint32_t member, struct outbox
         if (last >= log->first)
             last = log->first - 1;
         if (last > log->settled)
-            last = log->settled; /* above it the journal may hold an earlier pvalue */
+            last = log->settled; /* above it, the journal may hold a replaced pvalue */
         if (first > last)
             return;
         outbox->fetches[outbox->fetch_count++] = (struct decree_fetch){

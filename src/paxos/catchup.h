@@ -22,13 +22,14 @@ struct catchup {
     decree_slot decided[DECREE_MEMBERS_MAX];
     decree_slot wanted[DECREE_MEMBERS_MAX]; /* first slot that a member asks for; 0: none */
     decree_slot wanted_last[DECREE_MEMBERS_MAX];
-    bool wanted_again[DECREE_MEMBERS_MAX]; /* The member has asked for the same slots before. */
-    decree_slot asked;                     /* first slot of this node's open question; 0: none */
-    uint32_t turn;                         /* index of the member asked last */
-    decree_slot reached;                   /* the value of log.decided after its last change */
-    uint64_t reached_ns;                   /* the time of that change */
-    uint64_t waited_ns; /* when this node began to lack a slot; valid while the timer runs */
-    uint64_t grace_ns;  /* the grace period */
+    /* The member has asked for the same slots before. */
+    bool wanted_again[DECREE_MEMBERS_MAX];
+    decree_slot asked;   /* first slot of this node's open question; 0: none */
+    uint32_t turn;       /* index of the member asked last */
+    decree_slot reached; /* the value of log.decided after its last change */
+    uint64_t reached_ns; /* the time of that change */
+    uint64_t waited_ns;  /* when this node began to lack a slot; valid while the timer runs */
+    uint64_t grace_ns;   /* the grace period */
     /* This node asks for nothing, because its host fetches a snapshot or the decisions. */
     bool is_guest;
     struct log *log;
@@ -38,7 +39,7 @@ struct catchup {
 void catchup_note(struct catchup *catchup, const struct decree_message *message,
                   struct outbox *outbox);
 
-/* The core calls this after every message, because log.decided may have advanced. answered means
+/* Updates the catch-up after every message, because log.decided may have advanced. answered means
  * that the message has a run of slots that this node asked for. The node then asks for the next
  * run, if the peer has more. */
 void catchup_on_progress(struct catchup *catchup, bool answered, struct outbox *outbox);
@@ -47,15 +48,15 @@ void catchup_on_timer(struct catchup *catchup, struct outbox *outbox);
 void catchup_on_catch_up(struct catchup *catchup, const struct decree_message *message,
                          struct outbox *outbox);
 
-/* Moves the entries to the places that their members have in the next configuration; see
- * requests_move(). */
+/* Reorders the arrays that are indexed by member, for the next configuration. requests_move()
+ * explains `before`. */
 void catchup_move(struct catchup *catchup, const uint32_t before[DECREE_MEMBERS_MAX]);
 
 /* Returns true if the member has asked for the same slots before. */
 bool catchup_is_again(const struct catchup *catchup, decree_node_id to,
                       const struct outbox *outbox);
 
-/* Sends the runs that peers have asked for. */
+/* Sends peers the decided slots that they have asked for. */
 void catchup_flush(struct catchup *catchup, struct outbox *outbox);
 
 #endif

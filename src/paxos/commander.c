@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* commander.c -- collects votes; see commander.h, also for where "preempted" is. */
+/* commander.c -- sends the p2a messages of phase 2, and counts the votes; see commander.h. */
 #include "commander.h"
 
 #include <assert.h>
@@ -114,7 +114,7 @@ static void commander_send_decision(const struct commander *commander, uint32_t 
     }
 }
 
-/* All peers know the latest decisions from the messages of this flush. */
+/* Notes that the messages of this flush have announced the latest decisions to all peers. */
 static void commander_mark_announced(struct commander *commander, struct outbox *outbox)
 {
     commander->announced = commander->log->decided;

@@ -35,14 +35,14 @@ struct commander {
     decree_slot announced; /* peers know that slots up to it are decided */
     uint32_t origins;      /* members whose commands were decided since the last flush */
     bool is_prompt;        /* see paxos_announce_promptly() */
-    /* counts successive flushes with proposals that each came soon after the one before */
+    /* The number of successive flushes with proposals that each came soon after the one before. */
     uint32_t streak;
     uint64_t proposed_ns; /* when the last flush with proposals happened */
     decree_slot overdue;  /* slots up to it have waited since the last retry */
     /* The next flush repeats the p2a of overdue slots. The log may change until then. */
     bool retry;
     decree_slot reached; /* log.decided at the last retry */
-    /* how often the time between retries has doubled since log.decided advanced */
+    /* The time between retries has doubled this many times since log.decided advanced. */
     uint32_t doublings;
     uint32_t *votes; /* members that have voted, by slot; a ring as large as the log */
     struct log *log;
@@ -50,8 +50,8 @@ struct commander {
 
 void commander_start(struct commander *commander, struct decree_ballot ballot, decree_slot next);
 
-/* The leader has proposed a command for slot next. Its own acceptor votes with a p2b, like the
- * others. */
+/* Notes that the leader has proposed a command for the slot `next`. The leader's own acceptor votes
+ * with a p2b, like the others. */
 void commander_proposed(struct commander *commander);
 
 /* Counts the votes. Returns true if a slot was decided. */
@@ -65,11 +65,11 @@ bool commander_decide(struct commander *commander, const struct outbox *outbox);
 /* Announces the decisions to all other members at once. There must be room for the messages. */
 void commander_announce_all(struct commander *commander, struct outbox *outbox);
 
-/* No p2a has announced the latest decisions in time: the next flush does it. */
+/* Makes the next flush announce the latest decisions, because no p2a has done so in time. */
 void commander_on_announce_timer(struct commander *commander, struct outbox *outbox);
 
 /* Sends p2a for new slots and for those to be repeated, and announces decisions. Returns false if
- * there was no room for all messages: then take again. */
+ * there was no room for all messages. The caller must then take the effects, and flush again. */
 bool commander_flush(struct commander *commander, struct outbox *outbox);
 
 /* The next flush repeats the p2a of slots that have waited since the last retry, to the members

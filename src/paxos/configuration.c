@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* configuration.c -- see configuration.h. */
+/* configuration.c -- encodes, decodes and checks configurations; see configuration.h. */
 #include "configuration.h"
 
 #include <assert.h>

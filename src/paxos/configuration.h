@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* configuration.h -- the members, as the value of a command and in snapshots.
+/* configuration.h -- encodes the list of members and their quorums, for a command or a snapshot.
  *
  *     byte 0   4  version of this form: 1
  *          4   4  number of members
@@ -23,7 +23,7 @@
 size_t configuration_size(const struct decree_members *members);
 void configuration_write(const struct decree_members *members, struct writer *writer);
 
-/* Errors: CORRUPT. notes points into data. */
+/* Decodes a configuration. ret_members->notes points into data. Errors: CORRUPT. */
 int configuration_decode(const uint8_t *data, size_t size, struct decree_members *ret_members);
 
 /* Checks the configuration and returns it as node self sees it. Errors: INVALID, QUORUM, TOO_LARGE. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* core.h -- the state of a core: its roles and their outbox. open.c opens and closes it, paxos.c
- * takes events in, take.c hands effects out. */
+/* core.h -- the state of a Paxos core: its roles and their outbox. open.c opens and closes it,
+ * paxos.c processes events, and take.c returns their effects to the caller. */
 #ifndef DECREE_PAXOS_CORE_H
 #define DECREE_PAXOS_CORE_H
 
@@ -16,20 +16,22 @@
 #include "replica.h"
 #include "scout.h"
 
-/* A leader's ballot has ended with its configuration; see leadership_succeed(). */
+/* This describes a leader whose ballot has ended because the configuration changed, and that now
+ * scouts in the new one; see leadership_succeed(). */
 struct succession {
-    struct decree_ballot ballot; /* bottom: none */
-    decree_slot decided;         /* when it ended */
+    struct decree_ballot ballot; /* the ballot that has ended; all zero: none */
+    decree_slot decided;         /* the last decided slot at that time */
     uint64_t until_ns;           /* the next scout must have begun by then */
 };
 
 struct decree_paxos {
     struct decree_config config;
-    const struct pages *pages; /* see rest.h; may be NULL */
+    const struct pages *pages; /* allocates the tables (rest.h); may be NULL */
     bool started;
     bool speaking; /* the BOOT record is durable, so this node may send messages of its own */
-    bool passive;  /* see paxos_set_passive() */
-    uint64_t reluctance_ns; /* see paxos_set_reluctance() */
+    bool passive;  /* the core starts no scout */
+    /* The core waits this much longer than others before it scouts. */
+    uint64_t reluctance_ns;
     /* From this time on, the node could have scouted but has let others go first. It is 0 if the
      * node is not waiting. */
     uint64_t could_scout_ns;
@@ -40,8 +42,9 @@ struct decree_paxos {
     decree_slot configured;  /* the first slot that these members govern, as far as is known */
     decree_lsn decide_lsn;   /* the lsn of a DECIDE record that is not durable yet, or 0 */
     decree_slot decide_slot; /* the slot of that record */
-    decree_lsn recorded_lsn; /* the lsn of the latest DECIDE record, which may be a later one */
-    decree_slot traced;      /* decisions are traced up to this slot */
+    /* This is the lsn of the latest DECIDE record, which may be later than decide_lsn. */
+    decree_lsn recorded_lsn;
+    decree_slot traced; /* decisions are traced up to this slot */
     struct numbers numbers;
     struct outbox outbox;
     struct log log;

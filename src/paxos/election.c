@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* election.c -- heartbeats and suspicion; see election.h. */
+/* election.c -- exchanges heartbeats, and detects a failed leader; see election.h. */
 #include "election.h"
 
 #include <assert.h>
@@ -69,8 +69,8 @@ void election_send_heartbeats(struct election *election, struct decree_ballot le
     }
 }
 
-/* If this node yields to another node's scout, it continues to do so: that scout may be the reason
- * why the old leader has resigned. */
+/* Forgets the leader, and schedules this node's scout. If the node is waiting for another node's
+ * scout, it continues to wait: that scout may be the reason why the old leader has resigned. */
 static void election_lose_leader(struct election *election, struct outbox *outbox)
 {
     uint64_t yield_ns = election->yield_until_ns > outbox->now_ns
@@ -201,7 +201,8 @@ void election_back_off(struct election *election, struct decree_ballot higher,
         election->backoff_ns = 2 * backoff_ns;
 }
 
-/* The members, this node included, that have answered this heartbeat round or a later one. */
+/* Returns the members, this node included, that have answered this heartbeat round or a later
+ * one. */
 static uint32_t election_answered_since(const struct election *election, uint64_t round,
                                         const struct membership *members)
 {

@@ -24,14 +24,15 @@
 #include "outbox.h"
 
 struct election {
-    /* The highest ballot that is known to lead; bottom: none. */
+    /* The highest ballot that is known to lead; all zero if none is known. */
     struct decree_ballot leader;
     uint64_t followed_ns; /* when this node first heard of that ballot */
     uint64_t heard_ns;    /* when that leader last spoke to any node, as far as known; 0: never */
     uint64_t direct_ns;   /* when it last spoke to this node; 0: never */
     decree_node_id via;   /* the member that reported it last */
     uint32_t detour;      /* index of the member that election_detour() returned last */
-    /* The ballot that each member's latest heartbeat named; bottom: none. */
+    /* The ballot that each member's latest heartbeat named. It is all zero if the heartbeat named
+     * none. */
     struct decree_ballot named[DECREE_MEMBERS_MAX];
     uint64_t named_ns[DECREE_MEMBERS_MAX];
     uint64_t round; /* the round of the last heartbeat that this node has sent */
@@ -52,7 +53,7 @@ struct election {
 
 void election_start(struct election *election, uint64_t incarnation, struct outbox *outbox);
 
-/* leading is the ballot in which this node leads, or bottom. */
+/* Sends a heartbeat to each peer. `leading` is the ballot in which this node leads, or all zero. */
 void election_send_heartbeats(struct election *election, struct decree_ballot leading,
                               decree_slot decided, struct outbox *outbox);
 /* Answers a heartbeat with the ballot `promised`, which is acceptor.durable. Returns the answer,
@@ -64,7 +65,7 @@ void election_on_heartbeat_ack(struct election *election, const struct decree_me
                                struct outbox *outbox);
 void election_on_unreachable(struct election *election, decree_node_id node, struct outbox *outbox);
 
-/* This node has lost its ballot: the next scout waits, longer each time. */
+/* Delays the next scout, because this node has lost its ballot. The delay is longer each time. */
 void election_back_off(struct election *election, struct decree_ballot higher,
                        struct outbox *outbox);
 
@@ -86,8 +87,8 @@ bool election_hears_leader(const struct election *election, const struct outbox 
  * if no leader is heard. */
 void election_wait(struct election *election, struct outbox *outbox);
 
-/* Another node scouts, and asks again at least once a heartbeat. This node does not scout
- * meanwhile. */
+/* Postpones this node's scout, because another node is scouting. That node repeats its p1a at least
+ * once per heartbeat. */
 void election_yield(struct election *election, struct outbox *outbox);
 
 /* Notes that this node begins to scout. If it had yielded to another scout and heard of no leader,
@@ -96,14 +97,14 @@ void election_yield(struct election *election, struct outbox *outbox);
  * election timeout. */
 void election_scout(struct election *election, const struct outbox *outbox);
 
-/* This node leads, so it follows no other. */
+/* Stops following another leader, because this node leads now. */
 void election_lead(struct election *election, struct outbox *outbox);
 
 /* Gives up the leader, because it has no vote in the next configuration. */
 void election_end_leader(struct election *election, struct outbox *outbox);
 
-/* Moves the entries to the places that their members have in the next configuration; see
- * requests_move(). */
+/* Reorders the arrays that are indexed by member, for the next configuration. requests_move()
+ * explains `before`. */
 void election_move(struct election *election, const uint32_t before[DECREE_MEMBERS_MAX]);
 
 /* Forgets a leader that has been silent too long. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* give_way.c -- see give_way.h. */
+/* give_way.c -- a leader that gets nothing decided asks another member to lead; see give_way.h. */
 #include "give_way.h"
 
 #include "arithmetic.h"
@@ -128,7 +128,8 @@ static uint32_t give_way_linked(const struct decree_paxos *paxos)
     return linked;
 }
 
-/* The copies for all peers may share one line. */
+/* Returns how long these bytes may take on a slow line, if the copies for all peers share that
+ * line. */
 static uint64_t give_way_transit_ns(const struct decree_paxos *paxos, uint64_t bytes)
 {
     return bytes * (paxos->outbox.members.count - 1) * (SECOND_NS / SLOW_BYTES_PER_SECOND);
@@ -225,7 +226,7 @@ void give_way_on_ack(struct decree_paxos *paxos, const struct decree_message *ac
     struct give_way_peer *peer = &paxos->give_way.peers[member];
 
     if (ack->round != paxos->election.acked_round[member])
-        return; /* a later answer has overtaken it */
+        return; /* a later answer has overtaken this one */
     peer->flags = ack->count;
     if ((peer->flags & ACK_RELAYS_IN_VAIN) == 0 || !paxos->leader.active)
         peer->horizon = 0;
@@ -236,7 +237,7 @@ void give_way_on_ack(struct decree_paxos *paxos, const struct decree_message *ac
 
 /* ---- the leader ---- */
 
-/* The other voters that could vote for the next slot. */
+/* Returns the set of the other voters that could vote for the next slot. */
 static uint32_t give_way_able_voters(const struct decree_paxos *paxos)
 {
     const struct membership *members = &paxos->outbox.members;
@@ -289,8 +290,8 @@ static bool give_way_is_due(const struct decree_paxos *paxos)
                give_way_patience_ns(paxos, may_arrive ? give_way->transit_ns : 0);
 }
 
-/* Rates a member as the next leader. Each condition outweighs all later ones together. A witness
- * has shown that it receives commands. */
+/* Rates a member as the next leader. Each condition outweighs all later ones together. A member
+ * with is_witness has shown that it receives commands. */
 static uint32_t give_way_merit(const struct decree_paxos *paxos, uint32_t member)
 {
     const struct give_way_peer *peer = &paxos->give_way.peers[member];
@@ -300,7 +301,8 @@ static uint32_t give_way_merit(const struct decree_paxos *paxos, uint32_t member
            (peer->decided >= paxos->log.decided ? 4u : 0u) + (peer->is_witness ? 2u : 0u) + 1u;
 }
 
-/* The search begins behind the member that was asked last, so that equal members take turns. */
+/* Returns the best member of `able` to lead next. The search begins after the member that was asked
+ * last, so that equal members take turns. */
 static decree_node_id give_way_successor(const struct decree_paxos *paxos, uint32_t able)
 {
     const struct membership *members = &paxos->outbox.members;

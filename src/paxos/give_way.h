@@ -37,8 +37,9 @@ enum ack_flag {
 struct give_way_peer {
     uint32_t flags;      /* the flags of the peer's latest HEARTBEAT_ACK */
     decree_slot decided; /* the last decided slot, according to its latest heartbeat */
-    /* The leader's first unused slot when the peer began to complain; 0: it does not complain. A command that the leader had
-     * received by then is in an earlier slot. */
+    /* While the peer complains that a relayed command is stuck, this is the slot that was the
+     * leader's first unused one when the complaint began. Otherwise it is 0. A command that the
+     * leader had received by then is in an earlier slot. */
     decree_slot horizon;
     bool is_witness; /* The peer has performed all slots before the horizon, and still complains. */
     /* The connection to the peer has failed during this node's present wait. */
@@ -47,9 +48,11 @@ struct give_way_peer {
 
 /* A command that this node has relayed to the leader, and has not performed yet. */
 struct relayed_command {
-    struct decree_command name; /* It has no value. If its origin is 0, there is no such command. */
-    uint64_t origin_start;      /* changes when the origin restarts, and so forgets the command */
-    uint64_t transit_ns;        /* how long its message may take on a slow line */
+    /* This identifies the command, without its value. The origin is 0 if there is no such
+     * command. */
+    struct decree_command name;
+    uint64_t origin_start; /* changes when the origin restarts, and so forgets the command */
+    uint64_t transit_ns;   /* how long its message may take on a slow line */
     uint64_t waited_ns;
 };
 
@@ -69,24 +72,25 @@ struct give_way {
     /* These describe the last time that this node has given way. */
     uint32_t times; /* how often it has given way; 0 means never, or long ago */
     uint64_t given_ns;
-    uint64_t stuck_sequence; /* the sequence of its oldest open command at that time, or 0 */
+    /* The sequence of this node's oldest open command at that time, or 0. */
+    uint64_t stuck_sequence;
 };
 
 /* The core calls this once per heartbeat. Returns the member that should be asked to lead now, or
  * 0. */
 decree_node_id give_way_tick(struct decree_paxos *paxos);
 
-/* ack is this node's answer to the heartbeat, and gets its flags. */
+/* Notes the sender's progress, and sets this node's flags in `ack`, its answer to the heartbeat. */
 void give_way_on_heartbeat(struct decree_paxos *paxos, const struct decree_message *heartbeat,
                            struct decree_message *ack);
 void give_way_on_ack(struct decree_paxos *paxos, const struct decree_message *ack);
 void give_way_on_relay(struct decree_paxos *paxos, const struct decree_message *propose);
 
-/* Another node leads now, or this one does. */
+/* Resets the waits and complaints when the leader changes. */
 void give_way_on_change(struct decree_paxos *paxos);
 
-/* Moves the entries to the places that their members have in the next configuration; see
- * requests_move(). */
+/* Reorders the arrays that are indexed by member, for the next configuration. requests_move()
+ * explains `before`. */
 void give_way_move(struct give_way *give_way, const uint32_t before[DECREE_MEMBERS_MAX]);
 
 /* The transport has lost its connection for commands to this peer, or could not make one. This is only a hint, and may come

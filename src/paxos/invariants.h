@@ -29,15 +29,15 @@ struct invariants_past {
     decree_slot decided, delivered;
 };
 
-/* One core alone: A2, L1, R2, R5. */
+/* Checks the invariants that concern one core alone: A2, L1, R2 and R5. */
 const char *invariants_core(const struct decree_paxos *paxos);
 
 /* Checks A1 and R4 by comparing a core with its earlier state, and then stores the present state in
  * past. */
 const char *invariants_growth(const struct decree_paxos *paxos, struct invariants_past *past);
 
-/* All cores of a cluster, NULL for those that are down: A4, A5, R1, and invariants_core() for
- * each. */
+/* Checks A4, A5 and R1 across the cores of a cluster, and calls invariants_core() for each. A core
+ * that is down is NULL. */
 const char *invariants_cluster(const struct decree_paxos *const *cores, uint32_t count);
 
 #endif

@@ -26,7 +26,8 @@
 
 struct leader {
     bool active;
-    bool closed; /* a new configuration is proposed: nothing follows it */
+    /* The leader has proposed a new configuration, and proposes nothing after it. */
+    bool closed;
     struct decree_ballot ballot;
     decree_slot inherit_last; /* highest slot that phase 1 reported as accepted or decided */
     struct commander commander;

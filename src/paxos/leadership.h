@@ -16,7 +16,8 @@
 
 #include "core.h"
 
-/* This node's ballot while it leads and reaches a vote quorum, otherwise bottom. */
+/* Returns this node's ballot while it leads and reaches a vote quorum, and otherwise the zero
+ * ballot. */
 struct decree_ballot leadership_ballot(const struct decree_paxos *paxos);
 
 /* Sends a round of heartbeats, if there is room for the messages. */
@@ -28,28 +29,30 @@ bool leadership_may_scout(const struct decree_paxos *paxos);
 /* Starts a scout, in a ballot above all that this node has heard of. */
 void leadership_scout(struct decree_paxos *paxos);
 
-/* The paper's adopted: a prepare quorum has promised the scout's ballot, and this node leads. */
+/* Makes this node the leader, after a prepare quorum has promised the scout's ballot. This is the
+ * paper's message "adopted". */
 void leadership_adopt(struct decree_paxos *paxos);
 
 /* Stops scouting and leading. The next scout waits, and takes a ballot above higher. */
 void leadership_stop(struct decree_paxos *paxos, struct decree_ballot higher);
 
-/* This node has led until its configuration ended, and has a vote in the next one, so it scouts at once. Until that
- * scout ends, its heartbeats go on naming the last ballot: otherwise the followers would scout too, and one could
- * win. That is safe, because such a heartbeat is the same as a delayed one. `last` is the result of
- * leadership_ballot() when the configuration ended. */
+/* Makes this node scout at once, because it has led until its configuration ended, and has a vote
+ * in the next one. Until that scout ends, its heartbeats go on naming the last ballot: otherwise
+ * the followers would scout too, and one could win. That is safe, because such a heartbeat is the
+ * same as a delayed one. `last` is the result of leadership_ballot() when the configuration
+ * ended. */
 void leadership_succeed(struct decree_paxos *paxos, struct decree_ballot last);
 
-/* The paper's preempted: stops scouting and leading if a message or this node's acceptor names a
- * higher ballot. */
+/* Stops scouting and leading if a message or this node's acceptor names a higher ballot. This is
+ * the paper's message "preempted". */
 void leadership_check_preempted(struct decree_paxos *paxos, struct decree_ballot seen);
 
-/* Another node leads now: proposals and reads that the last leader has not completed go to the new
- * one. */
+/* Makes unfinished proposals and reads go to the new leader, after the leader has changed. */
 void leadership_changed(struct decree_paxos *paxos);
 
-/* The leader has decided none of this node's proposals for a while. Its heartbeats arrive, but
- * larger messages may be lost. So every second retry goes through a peer that hears the leader. */
+/* Sends this node's proposals again, because the leader has decided none of them for a while. The
+ * leader's heartbeats arrive, but larger messages may be lost. So every second retry goes through a
+ * peer that hears the leader. */
 void leadership_retry_proposals(struct decree_paxos *paxos);
 
 /* Starts a scout on request, even if another node leads. */

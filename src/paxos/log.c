@@ -58,7 +58,7 @@ void log_keep_recent(struct log *log)
     log->busy_shift = RECENT_SHIFT;
 }
 
-/* Invariant R5. */
+/* This keeps invariant R5 of invariants.h: no slot is used that is more than a window ahead. */
 bool log_fits(const struct log *log, decree_slot slot)
 {
     decree_slot base = log->recorded < log->delivered ? log->recorded : log->delivered;
@@ -169,7 +169,8 @@ void log_load(struct log *log, decree_slot slot)
     log->loaded = slot;
     if (log->end <= slot)
         log->end = 0;
-    log->kept_bytes = 0; /* It counts delivered slots, and none of them is left. */
+    /* kept_bytes counts delivered slots, and none of them is left. */
+    log->kept_bytes = 0;
     log->delivered = slot;
     log->decided = max_u64(log->decided, slot);
     log->recorded = max_u64(log->recorded, slot);

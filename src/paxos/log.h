@@ -39,12 +39,15 @@
 
 struct log {
     struct decree_pvalue *pvalues;
-    uint32_t capacity;   /* the number of allocated slots, a power of two */
-    uint32_t ring;       /* the number of slots that the ring uses now, a power of two */
-    uint32_t busy_shift; /* decides when the ring doubles; see above */
-    uint32_t window;     /* half of the capacity, in slots */
+    uint32_t capacity; /* the number of allocated slots, a power of two */
+    uint32_t ring;     /* the number of slots that the ring uses now, a power of two */
+    /* The ring doubles when more than ring >> busy_shift slots are not yet settled and
+     * delivered. */
+    uint32_t busy_shift;
+    uint32_t window; /* half of the capacity, in slots */
     decree_slot first, loaded, settled, delivered, decided, recorded, last;
-    decree_slot end;      /* 0: none */
+    /* A decided slot that changes the configuration and is not delivered yet, or 0. */
+    decree_slot end;
     uint64_t kept_bytes;  /* the size of the values in [first, delivered] */
     uint64_t ahead_bytes; /* the size of the values after delivered */
 };
@@ -60,7 +63,7 @@ void log_shrink(struct log *log);
  * way. */
 void log_keep_recent(struct log *log);
 
-/* The pvalue of a slot in [first, first + ring). */
+/* Returns the pvalue of a slot in [first, first + ring). */
 static inline struct decree_pvalue *log_at(const struct log *log, decree_slot slot)
 {
     assert(slot - log->first < log->ring);

@@ -14,7 +14,8 @@
  * never overflow. */
 #define NUMBER_MAX (UINT64_MAX / 2)
 
-/* window is the largest number of slots that a message may carry. */
+/* Returns true if the message may be given to the roles. `window` is the largest number of slots
+ * that a message may carry. */
 bool message_is_sane(const struct decree_message *message, uint32_t window,
                      const struct outbox *outbox);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* numbers.c -- see numbers.h. */
+/* numbers.c -- keeps a node from reusing a number; see numbers.h. */
 #include "numbers.h"
 
 #include <assert.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* numbers.h -- a node uses no number twice: not in a start that lasts for years, and not on an old copy of
- * its journal.
+/* numbers.h -- ensures that a node never reuses the number of a command, heartbeat or read, even if
+ * it runs for years or starts on an old copy of its journal.
  *
  * Rounds of heartbeats and batches of reads count from incarnation * 2^32. A busy node needs 2^32 of them in
  * three days. So it records the next incarnation in time, and counts on into the range of that one. Its
@@ -22,7 +22,7 @@ struct numbers {
     uint64_t skipped_rounds;
     uint64_t recorded;       /* the highest incarnation that has a record */
     decree_lsn recorded_lsn; /* the lsn of that record until it is durable, and then 0 */
-    uint64_t round_end;      /* rounds and batches stay below it */
+    uint64_t round_end;      /* heartbeat rounds and read batches stay below this */
     uint64_t ballot_leap;    /* the next scout skips so many rounds */
     bool holds_proposals, holds_reads;
 };
@@ -39,7 +39,8 @@ void numbers_start(struct decree_paxos *paxos);
 /* Records the next incarnation if the range of rounds nears its end. Each take calls this. */
 void numbers_extend(struct decree_paxos *paxos);
 
-/* Returns false while the next round or batch waits for that record. */
+/* Returns false while the next heartbeat round or read batch must wait until a new incarnation is
+ * durable. */
 bool numbers_have_round(const struct decree_paxos *paxos);
 
 /* ---- for the engine ---- */
@@ -48,26 +49,30 @@ bool numbers_have_round(const struct decree_paxos *paxos);
  * less than 2^32. */
 void paxos_skip_numbers(struct decree_paxos *paxos, uint64_t sequences, uint64_t rounds);
 
-/* The ballot of the next scout is so many rounds higher than it has to be. */
+/* Makes the ballot of the next scout this many rounds higher than it has to be. */
 void paxos_leap_ballot(struct decree_paxos *paxos, uint64_t rounds);
 
-/* While they are held, this node's commands are neither proposed nor sent to the leader. */
+/* Pauses or resumes this node's commands. During the pause they are neither proposed nor sent to
+ * the leader. */
 void paxos_hold_proposals(struct decree_paxos *paxos, bool hold);
 
-/* While reads are held, this node sends out no batch of reads. */
+/* Pauses or resumes this node's reads. During the pause it sends out no batch of reads. */
 void paxos_hold_reads(struct decree_paxos *paxos, bool hold);
 
-/* The highest incarnation that has a record. */
+/* Returns the highest incarnation that has a record in the journal. */
 uint64_t paxos_last_incarnation(const struct decree_paxos *paxos);
 
-/* The highest incarnation of a twin in the slots that were delivered or loaded since START; 0: none. */
+/* Returns the highest incarnation of a twin in the slots that were delivered or loaded since START,
+ * or 0. A twin is a start of this node that its journal does not know. */
 uint64_t paxos_twin(const struct decree_paxos *paxos);
 
-/* Looks for a twin in the bytes of decree_paxos_save(), before they are loaded. In save.c. */
+/* Checks the bytes of decree_paxos_save(), before they are loaded, for commands from a start of
+ * this node that its journal does not know. It is in save.c. */
 void paxos_look_for_twin(struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
-/* Like a step: appends a BOOT record that repeats the last incarnation, and carries the caller's value. A
- * core ignores that value at a restart. Returns false if there is no room before the next take. */
+/* Appends a BOOT record that repeats the last incarnation, and carries the caller's value. A core
+ * ignores that value at a restart. Call it like a step. Returns false if there is no room before
+ * the next take. */
 bool paxos_append_memo(struct decree_paxos *paxos, struct decree_value *value);
 
 #endif

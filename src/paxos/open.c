@@ -160,7 +160,8 @@ static size_t core_bytes(const struct decree_config *config)
     return sizeof(struct decree_paxos) + (size_t)2 * DECREE_MEMBERS_MAX * config->proposals_max / 8;
 }
 
-/* The sets of one member are adjacent, so few members use few pages. */
+/* Assigns the bits behind the core to its two sets of requests. The bits of one member are
+ * adjacent, so a small cluster touches few pages. */
 static void core_place_requests(struct decree_paxos *paxos)
 {
     uint32_t words = paxos->config.proposals_max / 64;
@@ -272,7 +273,8 @@ int decree_paxos_open_guest(struct decree_paxos **ret_paxos, const struct decree
 static void core_drop_values(struct decree_paxos *paxos)
 {
     decree_value_unref(paxos->configuration);
-    if (paxos->outbox.held == NULL) /* open has failed, or the core rests: no table has values */
+    /* The open has failed, or the tables were freed while idle. So no table holds values. */
+    if (paxos->outbox.held == NULL)
         return;
     outbox_release(&paxos->outbox);
     log_release(&paxos->log);
@@ -295,7 +297,7 @@ void decree_paxos_close(struct decree_paxos *paxos)
         core_deallocate(&config, paxos);
 }
 
-/* ---- rest ---- */
+/* ---- freeing the tables of an idle core (rest.h) ---- */
 
 bool paxos_is_calm(const struct decree_paxos *paxos)
 {
@@ -345,7 +347,8 @@ bool paxos_rise(struct decree_paxos *paxos)
 {
     if (paxos->outbox.held != NULL)
         return true;
-    paxos->outbox.taken = true; /* as before the rest */
+    /* Restores the state from before paxos_rest(). */
+    paxos->outbox.taken = true;
     return core_take_tables(paxos);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* outbox.h -- everything that a role can do to the outside: effects, and replies that wait for the
- * journal.
+/* outbox.h -- collects the output of the Paxos roles: records, messages, timers, and replies that
+ * wait for the journal.
  *
  * A role appends records, writes messages, holds replies and sets timers. It does not know where
  * they go.
@@ -14,7 +14,7 @@
  *
  * Votes for adjacent runs that are held in one turn become one vote.
  *
- * A take hands out the arrays. The next call empties them.
+ * decree_paxos_take() lends the arrays to its caller. The next call of the core empties them.
  */
 #ifndef DECREE_PAXOS_OUTBOX_H
 #define DECREE_PAXOS_OUTBOX_H
@@ -82,7 +82,8 @@ struct outbox {
     uint32_t records_max;
     uint32_t record_count, message_count, scratch_count, decision_count, read_count, fetch_count;
 
-    /* A ring: [held_first, held_released) may leave, [held_released, held_end) waits. */
+    /* This ring has the replies. Those in [held_first, held_released) may be sent, and those in
+     * [held_released, held_end) wait for the journal. */
     struct held *held;
     uint64_t held_first, held_released, held_end;
     decree_lsn appended, persisted;
@@ -98,7 +99,7 @@ struct outbox {
     uint64_t dropped_messages;
 };
 
-/* Before a step or a take: empties the arrays of the last take. */
+/* Empties the arrays that the last take has returned. Call it before a step or a take. */
 void outbox_begin(struct outbox *outbox);
 
 /* Returns true if there is room for a step that appends this many pvalues. */
@@ -106,7 +107,8 @@ bool outbox_has_room(const struct outbox *outbox, uint32_t pvalue_count);
 /* Returns true if there is room for this many messages. */
 bool outbox_has_messages(const struct outbox *outbox, uint32_t count);
 
-/* Appends a record, with a reference on its value until it is handed out. */
+/* Appends a record. The outbox keeps a reference on its value until the caller has taken the
+ * record. */
 void outbox_record(struct outbox *outbox, enum decree_record_type type,
                    const struct decree_pvalue *pvalue);
 
@@ -121,17 +123,18 @@ const struct decree_pvalue *outbox_keep(struct outbox *outbox, const struct decr
 /* Holds a reply until all records appended so far are durable. */
 void outbox_hold(struct outbox *outbox, const struct held *held);
 
-/* The journal has reached lsn. */
+/* Notes that the journal is durable up to lsn. */
 void outbox_persisted(struct outbox *outbox, decree_lsn lsn);
 
-/* Releases the next held reply whose record is durable, or returns NULL. The caller delivers those
- * for this node itself; the others wait for outbox_next_leaving(). Borrowed until the next hold. */
+/* Returns the next waiting reply whose record has become durable, or NULL. The caller delivers
+ * replies for this node itself; those for peers stay queued for outbox_next_leaving(). The result
+ * is valid until the next outbox_hold(). */
 const struct held *outbox_next_released(struct outbox *outbox);
 
-/* Removes the next released reply for a peer from the queue, or returns NULL. */
+/* Removes and returns the next reply for a peer whose record is durable, or returns NULL. */
 const struct held *outbox_next_leaving(struct outbox *outbox);
 
-/* An upper bound for the bytes of values that are not durable. */
+/* Returns an upper bound for the bytes of values that are not durable. */
 uint64_t outbox_waiting_bytes(const struct outbox *outbox);
 
 /* Returns true if a reply has waited for the journal longer than the election timeout. */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* paxos.c -- events in: each goes to the role that it concerns.
+/* paxos.c -- the entry of the core, which passes each event to the role that it concerns.
  *
  *   step     takes in one event: receive.c, restore.c, timers.c, leadership.c or a role
  *   settle   after each step: gives the durable replies of this node's acceptor to its scout and
  *            commander, and ends the node's ballot if a higher one was promised
- *   take     hands the effects out: take.c
+ *   take     returns the effects: take.c
  *   save     what a snapshot of the state machine needs: save.c
  *
  * The roles do not call each other. These files connect them. A node answers others, but sends
@@ -107,8 +107,8 @@ void core_settle(struct decree_paxos *paxos)
     }
 }
 
-/* The most pvalues that a message adds to the journal. Proposals need no bound: the leader takes as
- * many as fit. */
+/* Returns the largest number of pvalues that a message can add to the journal. Proposals need no
+ * bound: the leader takes as many as fit. */
 static uint32_t core_records_of(const struct decree_message *message)
 {
     return message->type == DECREE_P2A || message->type == DECREE_DECISION ? message->pvalue_count

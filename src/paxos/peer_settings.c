@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* peer_settings.c -- see peer_settings.h. */
+/* peer_settings.c -- compares the peers' settings with this node's; see peer_settings.h. */
 #include "peer_settings.h"
 
 #include <assert.h>
@@ -46,7 +46,7 @@ uint64_t peer_settings_heartbeat_ns(const struct peer_settings *settings,
     return least_ns;
 }
 
-/* Returns 0 if the member has the settings of this node, as far as is known. */
+/* Returns a member's packed settings, or 0 if it has those of this node, as far as is known. */
 static uint64_t settings_of(const struct peer_settings *settings, decree_node_id id)
 {
     for (uint32_t i = 0; i < settings->count; i++)
@@ -55,7 +55,8 @@ static uint64_t settings_of(const struct peer_settings *settings, decree_node_id
     return 0;
 }
 
-/* Also forgets members that have left, so there is always room. */
+/* Replaces a member's entry, or removes it if packed is 0. It also forgets members that have left,
+ * so there is always room. */
 static void settings_replace(struct peer_settings *settings, decree_node_id id, uint64_t packed,
                              const struct outbox *outbox)
 {

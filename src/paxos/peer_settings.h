@@ -34,11 +34,12 @@ struct peer_settings {
 /* Returns the settings as the number for the field `slot` of a heartbeat. */
 uint64_t peer_settings_pack(const struct decree_config *config);
 
-/* Notes the settings in a sane message. Returns false if its sender must be ignored. */
+/* Notes the settings in a message that has passed message_is_sane(). Returns false if its sender
+ * must be ignored. */
 bool peer_settings_admit(struct peer_settings *settings, const struct decree_message *message,
                          struct outbox *outbox);
 
-/* The time until the next round of heartbeats. */
+/* Returns the time until the next round of heartbeats. */
 uint64_t peer_settings_heartbeat_ns(const struct peer_settings *settings,
                                     const struct outbox *outbox);
 

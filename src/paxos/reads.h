@@ -44,12 +44,15 @@ struct read_round { /* a heartbeat round that confirms batches */
 };
 
 struct reads {
-    struct read *ring;         /* oldest first */
-    uint32_t capacity;         /* a power of two */
-    uint64_t first, open, end; /* positions: [first, open) are sent, [open, end) the open batch */
-    uint64_t batch;            /* number of the last batch sent */
-    uint64_t confirmed;        /* every read before this position has its slot */
-    uint64_t watched;          /* the timer expects this position to be confirmed */
+    struct read *ring; /* oldest first */
+    uint32_t capacity; /* a power of two */
+    /* These are positions in the ring. The reads in [first, open) are sent, and those in [open,
+     * end) form the open batch. */
+    uint64_t first, open, end;
+    uint64_t batch;     /* number of the last batch sent */
+    uint64_t confirmed; /* every read before this position has its slot */
+    /* The reads before this position should be confirmed when the timer fires. */
+    uint64_t watched;
     uint32_t doublings; /* how often the timer's interval has doubled since a read was confirmed */
     struct read_round rounds[READ_ROUNDS_MAX];
     uint32_t round_count;
@@ -64,13 +67,14 @@ bool reads_wait(const struct reads *reads);
 /* Closes the open batch and returns its number. */
 uint64_t reads_close_batch(struct reads *reads);
 
-/* The leader has started this heartbeat round for the batch. */
+/* Notes that the leader has started this heartbeat round for the batch. */
 void reads_expect(struct reads *reads, uint64_t round, uint64_t batch, decree_slot slot);
 
-/* A read quorum has answered this round. */
+/* Confirms the batches that have waited for this heartbeat round, which a read quorum has
+ * answered. */
 void reads_on_round(struct reads *reads, uint64_t round);
 
-/* Batches up to this one may be answered from the state at slot. */
+/* Notes that the batches up to this one may be answered from the state at slot. */
 void reads_confirm(struct reads *reads, uint64_t batch, decree_slot slot);
 
 /* Notes which reads have been sent by now, when the timer is set. */
@@ -78,7 +82,7 @@ void reads_watch(struct reads *reads);
 /* Returns true if the reads that reads_watch() has noted are confirmed. */
 bool reads_have_moved(const struct reads *reads);
 
-/* Reads without a confirmation go back to the open batch; peers ask again themselves. */
+/* Moves unconfirmed reads back to the open batch. Peers repeat their reads themselves. */
 void reads_again(struct reads *reads);
 
 /* Answers confirmed reads: those of the host when their slot is delivered, and those of peers at

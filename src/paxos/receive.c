@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* receive.c -- see receive.h. */
+/* receive.c -- passes each message to the role that it concerns; see receive.h. */
 #include "receive.h"
 
 #include <assert.h>
@@ -26,7 +26,7 @@ static void receive_p1b(struct decree_paxos *paxos, const struct decree_message 
         leadership_adopt(paxos);
 }
 
-/* The next page of this node's own promise. Returns false if a higher ballot was promised
+/* Builds the next page of this node's own promise. Returns false if a higher ballot was promised
  * meanwhile. */
 static bool receive_next_page(const struct decree_paxos *paxos, struct decree_message *page)
 {
@@ -88,8 +88,8 @@ static void receive_decision(struct decree_paxos *paxos, const struct decree_mes
     receive_hint(paxos, message);
 }
 
-/* Commands of a peer: a leader proposes them, another node forwards them if it hears the leader
- * itself. */
+/* Handles the commands of a peer. A leader proposes them; another node forwards them if it hears
+ * the leader itself. */
 static void receive_propose(struct decree_paxos *paxos, const struct decree_message *message)
 {
     struct leader *leader = &paxos->leader;
@@ -124,7 +124,7 @@ static void receive_read(struct decree_paxos *paxos, const struct decree_message
     if (paxos->leader.active ||
         (route != 0 && route == paxos->election.leader.node && route != message->from))
         (void)reads_add(&paxos->reads, message->round,
-                        message->from); /* FULL: the peer asks again */
+                        message->from); /* if the queue is full, the peer asks again */
 }
 
 static void receive_heartbeat(struct decree_paxos *paxos, const struct decree_message *message)
@@ -209,7 +209,9 @@ void receive_message(struct decree_paxos *paxos, const struct decree_message *me
         break;
     case DECREE_READ_OK:
         receive_hint(paxos, message);
-        if (message->round <= paxos->reads.batch) /* else it answers a twin; see numbers.h */
+        /* A higher batch number belongs to a start that this node's journal does not know; see
+         * numbers.h. */
+        if (message->round <= paxos->reads.batch)
             reads_confirm(&paxos->reads, message->round, message->slot);
         break;
     case DECREE_HAND_OVER:

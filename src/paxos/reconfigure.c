@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* reconfigure.c -- see reconfigure.h. */
+/* reconfigure.c -- switches the core to the next configuration; see reconfigure.h. */
 #include "reconfigure.h"
 
 #include <assert.h>
@@ -8,7 +8,8 @@
 #include "configuration.h"
 #include "leadership.h"
 
-/* The place that each of the next members has now; DECREE_MEMBERS_MAX if it is new. */
+/* Sets before[i] to the present index of the member that gets index i, or to DECREE_MEMBERS_MAX if
+ * that member is new. */
 static void reconfigure_find_places(const struct membership *now, const struct membership *next,
                                     uint32_t before[DECREE_MEMBERS_MAX])
 {
@@ -80,7 +81,8 @@ static void reconfigure_live(struct decree_paxos *paxos, const struct membership
     struct decree_ballot last = leadership_ballot(paxos);
 
     if (paxos->leader.active && outbox_has_messages(outbox, DECREE_MEMBERS_MAX))
-        commander_announce_all(&paxos->leader.commander, outbox); /* also to members that leave */
+        commander_announce_all(&paxos->leader.commander,
+                               outbox); /* this includes members that leave */
     if (reconfigure_keeps_ballot(paxos, next)) {
         reconfigure(paxos, next, epoch, value);
         paxos->leader.closed = false;
@@ -110,7 +112,8 @@ bool reconfigure_if_due(struct decree_paxos *paxos)
         return false;
     log->end = 0;
     paxos->replica.configured = NULL;
-    if (value == NULL) /* it was performed before */
+    /* The command was performed in an earlier slot already. */
+    if (value == NULL)
         return true;
     if (!configuration_of(&command, epoch, paxos->config.self, &next)) {
         decree_value_unref(value);

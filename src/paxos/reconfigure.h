@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* reconfigure.h -- from one configuration to the next.
+/* reconfigure.h -- switches the core from one configuration of members to the next.
  *
  *     slots      1 ........ s-1   s        s+1 ...
  *                configuration e  change   configuration e+1

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* repair.c -- see repair.h. */
+/* repair.c -- the core's part in the repair of a node that has lost records; see repair.h. */
 #include "repair.h"
 
 #include <assert.h>
@@ -42,7 +42,8 @@ void paxos_set_reluctance(struct decree_paxos *paxos, uint64_t reluctance_ns)
     paxos->reluctance_ns = reluctance_ns;
 }
 
-/* The engine ends the passive time only when all records are durable. */
+/* The engine makes the core active again only when all records are durable, so the promise is
+ * durable too. */
 void paxos_set_passive(struct decree_paxos *paxos, bool passive)
 {
     if (paxos->passive && !passive)

@@ -6,7 +6,8 @@
 
 #include <decree/paxos.h>
 
-/* The events LEARN and ADOPT. Errors: FULL, INVALID. */
+/* These handle the events LEARN (decisions) and ADOPT (another node's votes). Errors: FULL,
+ * INVALID. */
 int core_learn(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count);
 int core_adopt(struct decree_paxos *paxos, const struct decree_pvalue *pvalues, uint32_t count);
 
@@ -30,13 +31,14 @@ bool paxos_has_recorded(const struct decree_paxos *paxos);
  * next step or take. */
 const struct decree_pvalue *paxos_vote(const struct decree_paxos *paxos, decree_slot slot);
 
-/* The bytes of the values in slots that are not delivered. */
+/* Returns the size of the values in slots that are not delivered. */
 uint64_t paxos_ahead_bytes(const struct decree_paxos *paxos);
 
-/* All slots before the present configuration were chosen in this ballot, or in lower ones. */
+/* Returns the ballot that has chosen the present configuration. All earlier slots were chosen in
+ * this ballot, or in lower ones. */
 struct decree_ballot paxos_configured_ballot(const struct decree_paxos *paxos);
 
-/* The settings, with the defaults filled in. */
+/* Returns the settings, with the defaults filled in. */
 const struct decree_config *paxos_config(const struct decree_paxos *paxos);
 
 #endif

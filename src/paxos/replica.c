@@ -63,8 +63,8 @@ const struct decree_pvalue *replica_next_proposal(struct replica *replica)
     return NULL;
 }
 
-/* The number of proposals, from this one on, that are open, adjacent in memory and fit into a
- * message. */
+/* Returns the number of proposals, from `first` on, that are open, adjacent in memory and fit into
+ * a message. */
 static uint32_t replica_run(const struct replica *replica, const struct decree_pvalue *first,
                             uint64_t bytes_max)
 {
@@ -141,7 +141,7 @@ bool replica_decide(struct replica *replica, const struct outbox *outbox)
     return log->decided > before;
 }
 
-/* The command was proposed at this node and is performed: drops the proposal. */
+/* Drops the proposal for a command of this node that has just been performed. */
 static void replica_complete(struct replica *replica, const struct decree_command *command,
                              struct outbox *outbox)
 {
@@ -175,7 +175,8 @@ void replica_look_for_twin(struct replica *replica, uint64_t incarnation, uint64
         replica->twin = incarnation;
 }
 
-/* PMMC's perform: a command that was performed in an earlier slot becomes a no-op. */
+/* Appends a decision to the outbox, like "perform" in the paper. A command that was performed in an
+ * earlier slot becomes a no-op. */
 static void replica_perform(struct replica *replica, const struct decree_pvalue *decided,
                             struct outbox *outbox)
 {
@@ -190,7 +191,8 @@ static void replica_perform(struct replica *replica, const struct decree_pvalue 
                               decided->command.sequence, decided->command.sequence);
     if (origin == DECREE_MEMBERS_MAX ||
         requests_seen(&replica->performed, origin, &decided->command)) {
-        if (decided->slot != replica->log->end) /* its epoch shows that it is new */
+        /* A change of the configuration is kept, because its epoch shows that it is new. */
+        if (decided->slot != replica->log->end)
             decision->command = (struct decree_command){0};
         return;
     }
@@ -199,7 +201,7 @@ static void replica_perform(struct replica *replica, const struct decree_pvalue 
         replica_complete(replica, &decided->command, outbox);
 }
 
-/* Invariants R2 and R3: only decided slots, in order and without gaps. */
+/* This keeps invariants R2 and R3: it delivers only decided slots, in order and without gaps. */
 bool replica_deliver(struct replica *replica, struct outbox *outbox)
 {
     struct log *log = replica->log;

@@ -25,11 +25,14 @@ struct replica {
      * proposal has no value. */
     struct decree_pvalue *proposals;
     uint64_t incarnation;
-    uint64_t skipped;     /* sequences that this start has left out; see numbers.h */
-    uint64_t twin;        /* see paxos_twin() */
-    uint64_t first, next; /* sequences: oldest not performed, first unused */
-    uint64_t sent;        /* Proposals up to this sequence were sent to the present leader. */
-    uint64_t given;       /* Sending a proposal up to this sequence is a retransmission. */
+    uint64_t skipped; /* sequences that this start has left out; see numbers.h */
+    /* The highest incarnation of this node that is decided but not in its journal, or 0; see
+     * paxos_twin(). */
+    uint64_t twin;
+    /* The sequence of the oldest proposal that is not performed, and the first unused sequence. */
+    uint64_t first, next;
+    uint64_t sent;  /* Proposals up to this sequence were sent to the present leader. */
+    uint64_t given; /* Sending a proposal up to this sequence is a retransmission. */
     /* The wait before proposals are sent again has doubled this many times. Each performed proposal
      * takes one doubling back. */
     uint32_t doublings;
@@ -52,35 +55,36 @@ int replica_propose(struct replica *replica, struct decree_value *value, uint64_
 const struct decree_pvalue *replica_next_proposal(struct replica *replica);
 
 /* Sends the leader all proposals that it has not been sent. Returns false if there was no room for
- * all messages: then take again. */
+ * all messages. The caller must then take the effects, and call again. */
 bool replica_forward(struct replica *replica, decree_node_id to, struct outbox *outbox);
 
-/* Another node leads now: it must be sent all proposals that are not performed. */
+/* Marks all open proposals as unsent, because a new leader must get them. */
 void replica_anew(struct replica *replica, struct outbox *outbox);
 
 /* Call this when no proposal was performed for a while. The replica then sends all its open
  * proposals again, and waits longer before the next retry. */
 void replica_again(struct replica *replica, struct outbox *outbox);
 
-/* A leader reports that every slot up to this one is decided. So where the log has a pvalue of the
- * leader's ballot, that one is decided. */
+/* Notes a leader's report that every slot up to this one is decided. So where the log has a pvalue
+ * of the leader's ballot, that one is decided. */
 void replica_hint(struct replica *replica, struct decree_ballot ballot, decree_slot slot);
 
-/* Decides the slots that the hint covers. Returns true if there was one. */
+/* Decides the slots that replica_hint() has reported as decided. Returns true if there was one. */
 bool replica_decide(struct replica *replica, const struct outbox *outbox);
 
-/* Hands out decisions in order. Returns false if there was no room for all: then take again. */
+/* Puts the decisions into the outbox, in order. Returns false if there was no room for all. The
+ * caller must then take the effects, and call again. */
 bool replica_deliver(struct replica *replica, struct outbox *outbox);
 
-/* Checks whether a decided command with this node's id comes from a twin (numbers.h). The command
- * has this incarnation, and a sequence between low and high. */
+/* Checks whether a decided command with this node's id comes from a start that its journal does not
+ * know (numbers.h). The command has this incarnation, and a sequence between low and high. */
 void replica_look_for_twin(struct replica *replica, uint64_t incarnation, uint64_t low,
                            uint64_t high);
 
 /* Returns whether the proposal waits for its decision. */
 bool replica_is_open(const struct replica *replica, uint64_t sequence);
 
-/* The state machine was loaded from a snapshot: drops the proposals that it contains. */
+/* Drops the proposals that are contained in the snapshot that was just loaded. */
 void replica_drop_performed(struct replica *replica, struct outbox *outbox);
 
 void replica_release(struct replica *replica, uint32_t proposals_max);

@@ -36,7 +36,8 @@ bool requests_seen(const struct requests *requests, uint32_t member,
     return requests_bit(requests, window, command->sequence);
 }
 
-/* The pages of members that do not exist take no memory as long as nobody writes to them. */
+/* Writes the word only if it changes. So the pages for unused member places are never written, and
+ * take no memory. */
 static void requests_store(uint64_t *word, uint64_t bits)
 {
     if (*word != bits)

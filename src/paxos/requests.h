@@ -26,7 +26,7 @@ struct requests {
     uint32_t width; /* the number of bits in each window, a power of two */
 };
 
-/* The incarnation that is a part of the command's name. */
+/* Returns the command's incarnation, without the flag DECREE_CONFIGURES. */
 static inline uint64_t requests_incarnation(const struct decree_command *command)
 {
     return command->incarnation & ~DECREE_CONFIGURES;
@@ -35,7 +35,6 @@ static inline uint64_t requests_incarnation(const struct decree_command *command
 /* Returns true if the command is in the set. member: the index of its origin. */
 bool requests_seen(const struct requests *requests, uint32_t member,
                    const struct decree_command *command);
-/* Adds the command. */
 void requests_mark(struct requests *requests, uint32_t member,
                    const struct decree_command *command);
 /* Moves the sets to the places that their origins have in the next configuration. before[i] is the
@@ -44,7 +43,8 @@ void requests_mark(struct requests *requests, uint32_t member,
 void requests_move(struct requests *requests, const uint32_t before[DECREE_MEMBERS_MAX]);
 void requests_copy(struct requests *requests, const struct requests *from);
 
-/* The set of one origin as bytes, and back: incarnation, low and the bits, little-endian. */
+/* These measure, write and read the set of one origin. The bytes are its incarnation, low and the
+ * bits, little-endian. */
 size_t requests_window_bytes(const struct requests *requests);
 void requests_write(const struct requests *requests, uint32_t member, struct writer *writer);
 void requests_read(struct requests *requests, uint32_t member, struct reader *reader);

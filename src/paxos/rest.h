@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: MIT */
-/* rest.h -- a core that costs little memory while it has nothing to do; in open.c.
+/* rest.h -- lets an idle core free most of its memory. The functions are in open.c.
  *
- * The tables of a core take 9 MB with the default limits. Such a core has them in one block of fresh pages, and can
- * give that block back while all tables are empty. Its log keeps few slots (log.h). None of this changes what the core
- * does, except that a peer gets more of the decided slots from the journal.
+ * The tables of a core take 9 MB with the default limits. A core that is opened with `pages` has
+ * them in one block of fresh pages, and can give that block back while all tables are empty. Its
+ * log keeps few slots (log.h). None of this changes what the core does, except that a peer gets
+ * more of the decided slots from the journal.
  */
 #ifndef DECREE_PAXOS_REST_H
 #define DECREE_PAXOS_REST_H
@@ -12,7 +13,8 @@
 
 #include "pages.h"
 
-/* As decree_paxos_open() or decree_paxos_open_guest(). pages is borrowed, and may be NULL; else config.alloc is not used. */
+/* Works like decree_paxos_open() or decree_paxos_open_guest(). `pages` is borrowed. Unless it is
+ * NULL, it provides the memory instead of config.alloc. */
 int paxos_open_in(struct decree_paxos **ret_paxos, const struct decree_config *config,
                   bool is_guest, const struct pages *pages);
 
@@ -28,15 +30,15 @@ void paxos_keep_recent(struct decree_paxos *paxos);
  * the next p2a will carry it. This suits members that pass each decision on. */
 void paxos_announce_promptly(struct decree_paxos *paxos);
 
-/* Gives the tables back if the core is calm, has pages, and has no vote for an undecided slot.
- * Then it must rise before the next step or take. */
+/* Frees the tables if paxos_is_calm() is true, and the core has `pages` and no vote for an
+ * undecided slot. paxos_rise() must then be called before the next step or take. */
 void paxos_rest(struct decree_paxos *paxos);
 
 /* Allocates the tables of a resting core again. Does nothing if the core does not rest. Returns
  * false if memory runs out. */
 bool paxos_rise(struct decree_paxos *paxos);
 
-/* See pages_trim(). */
+/* Calls pages_trim() for the core's own struct and the bits behind it. */
 void paxos_trim(struct decree_paxos *paxos);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* save.c -- see save.h. */
+/* save.c -- saves and loads the core's part of a snapshot; see save.h. */
 #include "save.h"
 
 #include <assert.h>
@@ -68,8 +68,9 @@ struct saved {
     decree_slot slot;
     uint32_t version, proposals_max, member_count;
     struct decree_ballot configured_ballot;
-    struct reader members;               /* at the first member */
-    struct decree_members configuration; /* count 0: that of struct decree_config */
+    struct reader members; /* positioned at the first member */
+    /* If its count is 0, the members are those of struct decree_config. */
+    struct decree_members configuration;
 };
 
 /* Returns false if the bytes are damaged. */
@@ -132,7 +133,8 @@ static bool saved_leaves_incarnations(const struct saved *saved, decree_node_id 
     return true;
 }
 
-/* Errors: CORRUPT; INVALID: the core that saved has another limit. */
+/* Reads and checks saved bytes. Errors: CORRUPT; INVALID if the core that saved them has another
+ * proposals_max. */
 static int saved_check(const struct decree_paxos *paxos, const uint8_t *data, size_t size,
                        struct saved *ret_saved)
 {
@@ -164,7 +166,8 @@ bool decree_paxos_is_open(const struct decree_paxos *paxos, uint64_t sequence)
     return replica_is_open(&paxos->replica, sequence);
 }
 
-/* The low-water mark of a twin is outside of the sequences that this start has given out. */
+/* If the snapshot has sequences of this node that this start has not used, they come from a start
+ * that the journal does not know. */
 void paxos_look_for_twin(struct decree_paxos *paxos, const uint8_t *data, size_t size)
 {
     struct replica *replica = &paxos->replica;
@@ -201,8 +204,8 @@ static void core_load_members(struct decree_paxos *paxos, struct saved *saved)
     assert(!saved->members.failed);
 }
 
-/* Takes over the configuration. At a restart the first one is that of struct decree_config. Errors:
- * NOMEM, CORRUPT. */
+/* Takes over the snapshot's configuration. At a restart, the cluster's first configuration comes
+ * from struct decree_config. Errors: NOMEM, CORRUPT. */
 static int core_load_configuration(struct decree_paxos *paxos, const struct saved *saved)
 {
     const struct decree_members *configuration = &saved->configuration;
@@ -223,8 +226,8 @@ static int core_load_configuration(struct decree_paxos *paxos, const struct save
     return 0;
 }
 
-/* A leader or scout has sent p2a messages, or has counted promises, for slots that the snapshot may
- * contain. It is simpler to resign. */
+/* Stops leading and scouting, because a snapshot is loaded. The node may have sent p2a messages, or
+ * counted promises, for slots that the snapshot contains, and it is simpler to resign. */
 static void core_resign(struct decree_paxos *paxos)
 {
     if (!paxos->leader.active && !paxos->scout.running)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* save.h -- what a snapshot of the state machine holds of the core, and cutting the journal.
+/* save.h -- saves and loads the core's part of a snapshot, and lets the journal be cut there.
  *
  *     bytes   0  4  version of this form: 1; 2 after a change of members
  *             4  4  bytes in all
@@ -30,7 +30,7 @@
 
 #include "core.h"
 
-/* Errors: CORRUPT, INVALID, MISUSE. */
+/* Loads the bytes that decree_paxos_save() has written. Errors: CORRUPT, INVALID, MISUSE. */
 int core_load(struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
 /* Appends the incarnation, the promise and all votes above the delivered slots. Errors: FULL. */

@@ -32,7 +32,7 @@ struct scout {
     decree_slot base;                     /* highest slot that is known to be decided */
     decree_slot last;                     /* the highest slot that any answer reports as accepted */
     decree_slot next[DECREE_MEMBERS_MAX]; /* first slot of the next page, for each member */
-    uint32_t promised;                    /* members whose answers are complete: not in waitfor */
+    uint32_t promised;                    /* members whose answers are complete */
     uint64_t moved_ns;                    /* when the scout started, or last got a new page */
     struct decree_pvalue *pvalues;        /* by slot, a ring over (base, base + window] */
     uint32_t window;                      /* a power of two */
@@ -42,15 +42,15 @@ void scout_start(struct scout *scout, struct decree_ballot ballot, decree_slot d
                  struct outbox *outbox);
 void scout_stop(struct scout *scout, struct outbox *outbox);
 
-/* Drops the pvalues: they have been proposed, or the ballot was given up. */
+/* Drops the pvalues, after they have been proposed or the ballot was given up. */
 void scout_forget(struct scout *scout);
 
-/* Takes in a page. Returns true if the ballot is adopted now. */
+/* Processes one page of a member's p1b. Returns true if the ballot is adopted now. */
 bool scout_on_p1b(struct scout *scout, const struct decree_message *message, struct outbox *outbox);
 void scout_on_timer(struct scout *scout, struct outbox *outbox);
 
-/* After adoption: the pvalue whose command must be proposed for a slot above base; NULL if a no-op
- * will do. */
+/* Returns the pvalue whose command must be proposed for a slot above base, or NULL if a no-op will
+ * do. Call it after the ballot is adopted. */
 const struct decree_pvalue *scout_pvalue(const struct scout *scout, decree_slot slot);
 
 #endif

@@ -77,7 +77,7 @@ static void synod_on_accept(struct decree_synod *synod, uint32_t from, struct de
     }
     synod_owe(synod, from, DECREE_SYNOD_ACCEPTED, ballot);
     if (synod->retry_at_ns == UINT64_MAX)
-        synod_try_later(synod); /* to learn the outcome of this vote */
+        synod_try_later(synod); /* a later ballot finds out the outcome */
 }
 
 /* --- learner --- */
@@ -267,7 +267,7 @@ static void synod_on_refused(struct decree_synod *synod, struct decree_ballot hi
         synod_give_up_ballot(synod);
 }
 
-/* The value is decided. A member that still asks for it gets it. */
+/* Handles a message after the value is decided. A member that still asks for the value gets it. */
 static void synod_on_message_decided(struct decree_synod *synod, uint32_t from,
                                      enum decree_synod_message_type type)
 {

@@ -15,7 +15,7 @@
 enum synod_phase { SYNOD_IDLE, SYNOD_PREPARING, SYNOD_ACCEPTING };
 
 struct synod_answer {
-    enum decree_synod_message_type type; /* NONE: there is no answer to send */
+    enum decree_synod_message_type type; /* DECREE_SYNOD_NONE: there is no answer to send */
     struct decree_ballot ballot;
     uint64_t version; /* The answer leaves when this version of the record is durable. */
 };
@@ -28,7 +28,8 @@ struct decree_synod {
     uint64_t now_ns, retry_at_ns;
 
     struct decree_synod_record state; /* the state of the acceptor */
-    /* the latest versions of the record that were taken, and stored */
+    /* The latest version of the record that the caller has taken, and the latest that it has
+     * stored. */
     uint64_t handed_out, durable;
     struct synod_answer owed[DECREE_MEMBERS_MAX];
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* timers.c -- see timers.h. */
+/* timers.c -- handles the core's timers; see timers.h. */
 #include "timers.h"
 
 #include "ballot.h"
@@ -36,9 +36,9 @@ static void timers_on_scout(struct decree_paxos *paxos)
         election_wait(&paxos->election, &paxos->outbox);
 }
 
-/* A leader must learn the slots below its first one. The member that reported them as decided may
- * have failed, and the others may not know them. Then only a new phase 1 without that member finds
- * the commands to propose for them. */
+/* Returns true if the leader has tried for too long to learn the slots below its first one. The
+ * member that reported them as decided may have failed, and the others may not know them. Then only
+ * a new phase 1 without that member finds the commands to propose for them. */
 static bool timers_is_stuck_behind(const struct decree_paxos *paxos)
 {
     return paxos->leader.active && paxos->log.decided + 1 < paxos->leader.commander.first &&
@@ -68,8 +68,8 @@ static void timers_on_heartbeat(struct decree_paxos *paxos)
         leadership_hand_over(paxos, successor);
 }
 
-/* How long a scout waits for the next page before it gives up. On a slow link a page may take
- * longer, so the time grows with each ballot that this node loses. */
+/* Returns how long a scout waits for the next page before it gives up. On a slow link a page may
+ * take longer, so the time grows with each ballot that this node loses. */
 static uint64_t timers_scout_timeout_ns(const struct decree_paxos *paxos)
 {
     return paxos->config.suspect_after_ns +
@@ -86,7 +86,8 @@ static void timers_on_prepare(struct decree_paxos *paxos)
         scout_on_timer(&paxos->scout, &paxos->outbox);
 }
 
-/* A random part keeps nodes that found the leader full from asking again at the same time. */
+/* Sets the timer that repeats reads. The wait has a random part, so nodes that found the leader
+ * full do not ask again at the same time. */
 void timers_watch_reads(struct decree_paxos *paxos)
 {
     struct outbox *outbox = &paxos->outbox;
