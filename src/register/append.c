@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* append.c -- set without a version, compare-and-set and delete: the next version of a key.
+/* append.c -- appends the next version of a key, for a set without a version, a compare-and-set or
+ * a delete.
  *
  *     hold the key   A prepare quorum promises ballot b for every version, and reports its latest
  *                    votes. The highest version among them, h, is completed in b unless it is
@@ -85,7 +86,8 @@ static void append_hold_key(struct decree_registers *registers, struct operation
     round_prepare(registers, operation->cell, &operation->round, 0);
 }
 
-/* Returns the number of appends that are proposed now: the rest of a run, and sets that fit behind it. */
+/* Returns the number of appends that are proposed now: those of an earlier run (run.h) that are
+ * still open, and sets that fit behind them. */
 static uint32_t append_count_run(const struct decree_registers *registers,
                                  const struct operation *first)
 {
@@ -153,7 +155,8 @@ static void append_propose(struct decree_registers *registers, struct operation 
     round_propose(registers, cell, &operation->round, &proposal, cell->hold_chosen);
 }
 
-/* The latest version, in seen, is not what the append needs. */
+/* Ends an append with an error, because the latest version, in operation->seen, is not the one that
+ * it needs. */
 static void append_conflict(struct decree_registers *registers, struct operation *operation)
 {
     const struct round_vote *latest = &operation->seen;
@@ -168,7 +171,8 @@ static void append_conflict(struct decree_registers *registers, struct operation
                          latest->value == NULL || error != 0 ? NULL : latest);
 }
 
-/* Returns true if the append may follow this version; 0: the key is absent or deleted. */
+/* Returns true if the append may follow the version `latest`, which is 0 if the key is absent or
+ * deleted. */
 static bool append_may_follow(const struct operation *operation, uint64_t latest)
 {
     if (operation->kind == DECREE_REGISTER_DELETE)
@@ -176,7 +180,8 @@ static bool append_may_follow(const struct operation *operation, uint64_t latest
     return operation->kind == DECREE_REGISTER_SET || latest == operation->expected;
 }
 
-/* Returns true if this node's acceptor has seen a rival jump over the next version of the held key. */
+/* Returns true if this node's acceptor has seen another proposer skip the version that this node
+ * would propose next. */
 static bool append_is_overtaken(const struct cell *cell)
 {
     return cell->latest > cell->hold_latest && ballot_compare(cell->promised, cell->hold) > 0 &&
@@ -208,8 +213,8 @@ static void append_begin(struct decree_registers *registers, struct operation *o
 
 /* --- outcomes --- */
 
-/* Returns the chosen vote at the version that an append has tried, borrowed; without a value if it is
- * unknown. best and run: of the round that has just ended. */
+/* Returns the chosen vote at the version that an append has tried. It is borrowed, and has no value
+ * if it is unknown. `best` and `run` come from the round that has just ended. */
 static struct round_vote append_find_chosen(const struct operation *operation,
                                             const struct round_vote *best, struct run *run)
 {
@@ -218,7 +223,8 @@ static struct round_vote append_find_chosen(const struct operation *operation,
 
     if (round_vote_is_filled(best) && best->version == operation->tried)
         return *best;
-    if (operation->kind == DECREE_REGISTER_DELETE) /* only a round for its version compacts */
+    /* A delete needs a round for its own version, because only that compacts the key. */
+    if (operation->kind == DECREE_REGISTER_DELETE)
         return (struct round_vote){.value = NULL};
     if (in_round != NULL && in_round->vote.decided)
         return in_round->vote;
@@ -231,7 +237,8 @@ static struct round_vote append_find_chosen(const struct operation *operation,
                                .value = known->value};
 }
 
-/* The value has lost where it was tried. It waits before the appends that were not tried. */
+/* Queues an append again whose value has lost at the version where it was tried. It waits before
+ * the appends that were not tried. */
 static void append_try_elsewhere(struct decree_registers *registers, struct operation *operation,
                                  struct operation *untried)
 {
@@ -258,7 +265,7 @@ static bool append_is_in_doubt(const struct operation *operation, const struct r
            (chosen->mark.node == 0 && operation_has_bytes(operation, chosen->value));
 }
 
-/* Ends or releases an append that was tried, if its outcome is known. */
+/* Completes an append that was tried, or queues it again, if its outcome is known. */
 static void append_judge(struct decree_registers *registers, struct operation *operation,
                          const struct round_vote *chosen, struct operation *untried)
 {
@@ -274,8 +281,8 @@ static void append_judge(struct decree_registers *registers, struct operation *o
         append_try_elsewhere(registers, operation, untried);
 }
 
-/* The first append's round has ended. Judges all that were tried up to the latest version, and goes on
- * with the append that is the first then. */
+/* Call this when the first append's round has ended. It settles all appends that were tried up to
+ * the latest version, and continues with the one that is then first. */
 static void append_go_on(struct decree_registers *registers, struct operation *first)
 {
     struct cell *cell = first->cell;
@@ -300,7 +307,8 @@ static void append_go_on(struct decree_registers *registers, struct operation *f
         operation_begin_in_turn(registers, cell->appends.head);
 }
 
-/* The key is held. The round has completed the latest version, if there is one. */
+/* Call this when a prepare quorum has promised the ballot for the whole key. The round has
+ * completed the latest version, if there is one. */
 static void append_on_held(struct decree_registers *registers, struct operation *operation)
 {
     struct cell *cell = operation->cell;
@@ -330,7 +338,7 @@ static void append_prepare_tried(struct decree_registers *registers, struct oper
     round_prepare(registers, operation->cell, &operation->round, operation->tried);
 }
 
-/* A query or a prepare of the tried version has ended; see HOLES above. */
+/* Continues after a query or a prepare of the tried version; see HOLES above. */
 static void append_on_looked(struct decree_registers *registers, struct operation *operation)
 {
     if (round_vote_is_filled(&operation->round.best))
@@ -356,7 +364,8 @@ static void append_on_sealed(struct decree_registers *registers, struct operatio
         operation_begin_in_turn(registers, cell->appends.head);
 }
 
-/* The last proposed version is chosen, with the value of another proposer if that one has competed. */
+/* Continues after the last proposed version is chosen. It may have the value of a competing
+ * proposer. */
 static void append_on_proposed(struct decree_registers *registers, struct operation *operation)
 {
     const struct round_vote *best = &operation->round.best;
@@ -422,8 +431,8 @@ static void append_on_outcome(struct decree_registers *registers, struct operati
 
 /* --- deadlines --- */
 
-/* An append that is given up may have sent its value to some acceptors. A ballot has one value for
- * each version, so the key's ballot must not be used again, unless the round goes on. */
+/* Ends an append with LOST. It may have sent its value to some acceptors. A ballot has one value
+ * for each version, so the key's ballot must not be used again, unless the round goes on. */
 static void append_drop(struct decree_registers *registers, struct operation *operation)
 {
     if (operation == operation->cell->appends.head)
@@ -431,11 +440,12 @@ static void append_drop(struct decree_registers *registers, struct operation *op
     operation_finish(registers, operation, DECREE_LOST, NULL);
 }
 
-/* The append's deadline has passed, and it has no askers. */
+/* Gives up an append whose deadline has passed, and for which no request waits. */
 static void append_give_up(struct decree_registers *registers, struct operation *operation)
 {
     assert(operation->askers == NULL);
-    /* It counts as open in place of its asker, because it may need a round and a timer. */
+    /* The append counts as open in place of its request, because it may need a round and a
+     * timer. */
     registers->open++;
     if (operation->tried != 0 && append_was_tried(operation->next))
         return;

@@ -51,7 +51,7 @@ enum catch_up_note_type { CATCH_UP_LIST = 1, CATCH_UP_DONE, CATCH_UP_ASK, CATCH_
 struct catch_up_stretch {
     struct decree_register_key key;
     uint64_t forgotten, version, count;
-    struct decree_ballot chosen_in; /* bottom if the versions are undecided */
+    struct decree_ballot chosen_in; /* all zero if the versions are undecided */
 };
 
 /* The lists that this node sends to one peer. */
@@ -67,8 +67,8 @@ struct catch_up_outgoing {
     uint64_t due_ns;           /* when the list is sent next */
     uint32_t sendings;
     uint64_t since_ns; /* when the peer last had nothing to confirm */
-    /* These are the number of the peer's latest question, and the end of the changes when it
-     * arrived. */
+    /* The peer's latest request for a confirmation has this number, and arrived when changes.end
+     * had this value. */
     uint64_t question, question_position;
     bool owes_answer;
 };
@@ -79,8 +79,8 @@ struct catch_up_incoming {
     uint64_t number, listed, later;
     uint64_t since_ns; /* when the first list of the present series arrived */
     bool owes_done;
-    /* These are the latest question that the peer has answered, and the time at which this node
-     * asks again. */
+    /* The peer has answered this node's requests for a confirmation up to this number. ask_ns is
+     * the time to ask again. */
     uint64_t answered, ask_ns;
 };
 
@@ -102,7 +102,9 @@ struct catch_up {
      * changes at sampled_ns, and is the next value of `ripe`. */
     uint64_t ripe, sampled, sampled_ns;
     bool has_notes; /* catch_up_next_note() may return a note before the next tick. */
-    uint64_t question, asks_until_ns; /* this node's latest question, and when it stops asking */
+    /* The number of this node's latest request for a confirmation, and when it stops repeating
+     * it. */
+    uint64_t question, asks_until_ns;
 
     uint32_t waiting; /* the indexes of the peers whose lists wait for their turn, as a set */
     struct catch_up_peer *peer; /* the peer whose list is being processed, or NULL */
@@ -111,7 +113,8 @@ struct catch_up {
     uint64_t passed;            /* how many versions of that stretch are done */
     bool compacts;              /* The second pass over the list, which compacts, is under way. */
     bool has_fetched;           /* The first pass has begun a get. */
-    uint64_t record; /* In that case, the second pass waits until this record is durable. */
+    /* After such a get, the second pass waits until this record is durable. */
+    uint64_t record;
     uint64_t due_ns;
     uint32_t fetch_count;
 };
@@ -121,16 +124,19 @@ struct catch_up_progress {
     bool is_late;    /* The member has been behind for too long to blame only recent writes. */
 };
 
-/* ---- for the owner of the core, after START; run: any number that differs for each start of the peer ---- */
+/* ---- for the owner of the core, after START. `run` is any number that differs for each start of
+ * the peer ---- */
 
-/* Call it regularly, about once in a retransmission interval, and before catch_up_next_note(). */
+/* Advances the timers of the catch-up. Call it about once in a retransmission interval, and before
+ * catch_up_next_note(). */
 void catch_up_tick(struct decree_registers *registers, uint64_t now_ns);
 
-/* Returns a note that is due for a member, with a reference for the caller; NULL: none. */
+/* Returns the next message that is due for a member, with a reference for the caller, or NULL. */
 struct decree_value *catch_up_next_note(struct decree_registers *registers, decree_node_id to,
                                         uint64_t run);
 
-/* Like a step. Input is untrusted; invalid notes are ignored. */
+/* Takes in a peer's message, like a step of the core. The input is untrusted, and invalid messages
+ * are ignored. */
 void catch_up_on_note(struct decree_registers *registers, decree_node_id from, uint64_t run,
                       const struct decree_value *note, uint64_t now_ns);
 
@@ -139,7 +145,8 @@ void catch_up_on_note(struct decree_registers *registers, decree_node_id from, u
 struct catch_up_progress catch_up_progress(const struct decree_registers *registers,
                                            decree_node_id member);
 
-/* Asks the peers for a confirmation, for CATCH_UP_ASK_RETRIES intervals at most. Returns the number of the question. */
+/* Asks the peers to confirm that this node has all their versions, for CATCH_UP_ASK_RETRIES
+ * intervals at most. Returns the number of the question. */
 uint64_t catch_up_ask(struct decree_registers *registers);
 bool catch_up_is_confirmed(const struct decree_registers *registers, uint64_t question);
 

@@ -29,7 +29,7 @@ static bool list_read_stretch(struct reader *reader, struct catch_up_stretch *st
            stretch->count <= CATCH_UP_LIST_VERSIONS_MAX;
 }
 
-/* Returns false if the rest of a list is invalid. */
+/* Counts the versions in the rest of a list. Returns false if it is invalid. */
 static bool list_count(struct reader reader, uint64_t *ret_listed)
 {
     struct catch_up_stretch stretch;
@@ -126,7 +126,8 @@ static void catch_up_on_outcome(struct decree_registers *registers, struct opera
 static const struct operation_rules fetch_rules = {.begin = get_begin,
                                                    .on_outcome = catch_up_on_outcome};
 
-/* This node often has the vote, and lacks only the decision. Errors: NOMEM. */
+/* Starts a get for a listed version, unless that is needless. This node often has the vote, and
+ * lacks only the decision. Errors: NOMEM. */
 static int fetch_version(struct decree_registers *registers, struct cell *cell, uint64_t version,
                          struct decree_ballot chosen_in)
 {
@@ -151,7 +152,8 @@ static int fetch_version(struct decree_registers *registers, struct cell *cell, 
     return 0;
 }
 
-/* Errors: FULL if fetches must end first; NOMEM. */
+/* Fetches the versions of a stretch, or compacts its key in the second pass. Errors: FULL if
+ * fetches must end first; NOMEM. */
 static int fetch_stretch(struct decree_registers *registers, struct cell *cell,
                          const struct catch_up_stretch *stretch)
 {
@@ -172,7 +174,7 @@ static int fetch_stretch(struct decree_registers *registers, struct cell *cell,
     return 0;
 }
 
-/* Goes on with a pass, up to its end. Errors: as fetch_stretch(). */
+/* Continues the present pass over the list, up to its end. Errors: as fetch_stretch(). */
 static int fetch_pass(struct decree_registers *registers)
 {
     struct catch_up *catch_up = &registers->catch_up;
@@ -189,7 +191,7 @@ static int fetch_pass(struct decree_registers *registers)
                    ? registers_cell(registers, stretch.key)
                    : NULL;
         if (cell == NULL)
-            return DECREE_NOMEM; /* the list was checked when it came */
+            return DECREE_NOMEM; /* the list is valid, so memory has run out */
         error = fetch_stretch(registers, cell, &stretch);
         registers_tidy_cell(registers, cell);
         if (error != 0)
@@ -202,7 +204,7 @@ static int fetch_pass(struct decree_registers *registers)
 
 /* --- the work on a list --- */
 
-/* The peers take turns. */
+/* Begins to process the list of the next waiting peer. The peers take turns. */
 static void fetch_begin_list(struct catch_up *catch_up)
 {
     assert(catch_up->waiting != 0);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* catch_up_list.c -- the table of peers, and this node as a source of lists; see catch_up.h. */
+/* catch_up_list.c -- sends each peer lists of this node's versions; see catch_up.h. */
 #include <assert.h>
 
 #include "arithmetic.h"
@@ -45,7 +45,8 @@ static uint32_t peer_index(const struct catch_up *catch_up, decree_node_id id)
     return index;
 }
 
-/* Returns NULL unless the node is another member. A peer that has restarted may have lost any version. */
+/* Returns the entry of a peer, or NULL unless the node is another member. A peer that has restarted
+ * may have lost any version, so its lists begin anew. */
 static struct catch_up_peer *peer_of(struct decree_registers *registers, decree_node_id id,
                                      uint64_t run)
 {
@@ -59,7 +60,7 @@ static struct catch_up_peer *peer_of(struct decree_registers *registers, decree_
     if (index == DECREE_MEMBERS_MAX)
         index = peer_index(catch_up, 0);
     if (index == DECREE_MEMBERS_MAX)
-        return NULL; /* until the next tick has dropped former members */
+        return NULL; /* the table is full until a tick drops former members */
     peer = &catch_up->peers[index];
     if (index >= catch_up->places)
         catch_up->places = index + 1;
@@ -104,7 +105,8 @@ void catch_up_tick(struct decree_registers *registers, uint64_t now_ns)
 struct draft {
     uint8_t bytes[HEAD_BYTES_MAX + LIST_BYTES + 2 * STRETCH_BYTES_MAX];
     struct writer writer;
-    struct catch_up_stretch open; /* not written yet; count 0: none */
+    /* The stretch that is not written yet. Its count is 0 if there is none. */
+    struct catch_up_stretch open;
     uint32_t steps, listed, bytes_max;
 };
 
@@ -132,7 +134,8 @@ static void draft_close_stretch(struct draft *draft)
     draft->open = (struct catch_up_stretch){.count = 0};
 }
 
-/* version may be NULL. A cell with a vote is not freed while the draft is made. */
+/* Adds a version, which may be NULL, to the list. The list may point to its key, because a cell
+ * with a vote is not freed meanwhile. */
 static void draft_add(struct draft *draft, const struct cell *cell,
                       const struct cell_version *version)
 {
@@ -206,7 +209,8 @@ static struct decree_value *draft_finish(struct draft *draft, uint64_t number, u
     return decree_value_copy(begin, (uint32_t)(draft->writer.at - begin));
 }
 
-/* If memory runs out, the versions of the draft are listed again with all others. */
+/* Builds the next list for a peer. If memory runs out, the peer later gets a list of all
+ * versions. */
 static void list_make(struct decree_registers *registers, struct catch_up_outgoing *out)
 {
     uint64_t ripe = registers->catch_up.ripe, later;
@@ -247,7 +251,8 @@ static struct decree_value *note_with_number(enum catch_up_note_type type, uint6
     return decree_value_copy(bytes, (uint32_t)(writer.at - bytes));
 }
 
-/* A source in doubt may have lost versions. */
+/* Returns the answer to a peer's request for a confirmation, or this node's own request, if one is
+ * due. A node in doubt confirms nothing, because it may have lost versions. */
 static struct decree_value *note_of_confirmation(const struct decree_registers *registers,
                                                  struct catch_up_peer *peer)
 {

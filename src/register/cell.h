@@ -22,14 +22,16 @@
 
 struct cell_version {
     uint64_t version;
-    struct decree_ballot promised; /* for this version alone */
-    struct decree_ballot voted;    /* bottom: no vote, and no value */
+    struct decree_ballot promised; /* a promise for this version alone */
+    struct decree_ballot voted;    /* all zero: no vote, and no value */
     struct decree_register_mark mark;
     struct decree_value *value;
-    bool decided;         /* value is chosen */
-    bool reported;        /* a source of a copy has a vote here; see copy.c */
-    bool reported_in_run; /* That vote follows the version below (run.h). */
-    bool was_chosen;      /* a damaged journal has the decision without the value; see copy.c */
+    bool decided; /* value is chosen */
+    /* A member that this node copies from has a vote for this version; see copy.c. */
+    bool reported;
+    /* That vote is part of a run, and depends on the version below (run.h). */
+    bool reported_in_run;
+    bool was_chosen; /* a damaged journal has the decision without the value; see copy.c */
 };
 
 struct operation;
@@ -46,20 +48,22 @@ struct cell {
      * size of their records. */
     uint64_t *kept_bytes;
 
-    struct decree_ballot promised; /* for every version */
+    struct decree_ballot promised; /* the promise for every version of the key */
     uint64_t first;                /* versions below it are compacted; at least 1 */
     uint64_t forgotten;            /* versions below it stay compacted after a restart */
-    uint64_t first_wanted; /* a compaction that waits until chosen has reached it; 0: none */
-    uint64_t latest;       /* the highest version with a vote that is no blank; 0: none */
-    uint64_t named;        /* no higher version has had a vote with a named mark (mark.h) */
-    uint64_t chosen;       /* the highest version known to be chosen; 0: none */
+    /* The versions below this one are compacted once `chosen` has reached it. 0 means none. */
+    uint64_t first_wanted;
+    uint64_t latest; /* the highest version with a vote that is no blank; 0: none */
+    /* No version above this one has had a vote from a set that named its version (mark.h). */
+    uint64_t named;
+    uint64_t chosen; /* the highest version known to be chosen; 0: none */
     /* an array of `room` entries, of which [start, start + count) are in use */
     struct cell_version *versions;
     uint32_t start, count, room;
     uint32_t cursors; /* the number of cursors that point to this cell */
     uint64_t record;  /* the last record that replies about this key must wait for */
 
-    /* The proposer's part. */
+    /* The following fields belong to the proposer. */
     uint64_t counter;             /* the round of the last ballot since this node started, or 0 */
     struct decree_ballot highest; /* the highest ballot that a refusal has named */
     struct decree_ballot hold;    /* A prepare quorum has promised this ballot for every version. */
@@ -68,11 +72,13 @@ struct cell {
     uint64_t hold_named;              /* the highest named version that the quorum reported then */
     bool hold_deleted;                /* The latest version is a deletion. */
     bool holds; /* No other proposer has been seen to compete since that promise. */
-    /* The first append is under way, together with its run. */
+    /* The operations on this key. The first append is under way, together with those that are
+     * proposed with it. */
     struct operation_list appends, others;
     /* These are gets of the latest version: the one under way, and the one that begins after it. */
     struct operation *getting, *get_next;
-    struct operation *contender, *repair_contender; /* see CONTENDERS in operation.h; or NULL */
+    /* These operations may retry while others wait, or are NULL; see CONTENDERS in operation.h. */
+    struct operation *contender, *repair_contender;
     uint64_t unannounced; /* a chosen version that the other members do not know of yet, or 0 */
     struct decree_ballot unannounced_ballot; /* the ballot in which that version was chosen */
     /* When this timer expires, a separate message announces the version, unless an accept has done
@@ -98,24 +104,25 @@ bool cell_is_empty(const struct cell *cell);
 /* Returns the version's entry, or NULL if there is none. Borrowed until the next cell_make() or
  * cell_compact(). */
 struct cell_version *cell_find(const struct cell *cell, uint64_t version);
-/* The same, but adds a missing entry; NULL if memory runs out. The version must not be
- * compacted. */
+/* Works like cell_find(), but adds a missing entry. Returns NULL if memory runs out. The version
+ * must not be compacted. */
 struct cell_version *cell_make(struct cell *cell, uint64_t version);
 
-/* Returns the first entry of this version or a later one, or NULL. Borrowed as above. */
+/* Returns the first entry of this version or a later one, or NULL. It is borrowed as from
+ * cell_find(). */
 const struct cell_version *cell_from(const struct cell *cell, uint64_t version);
 
-/* Returns the last entry below this version, or NULL. Borrowed as above. */
+/* Returns the last entry below this version, or NULL. It is borrowed as from cell_find(). */
 const struct cell_version *cell_below(const struct cell *cell, uint64_t version);
 
-/* Returns the entry before this one, or NULL. Borrowed as above. */
+/* Returns the entry before this one, or NULL. It is borrowed as from cell_find(). */
 static inline const struct cell_version *cell_before(const struct cell *cell,
                                                      const struct cell_version *version)
 {
     return version == cell->versions + cell->start ? NULL : version - 1;
 }
 
-/* Returns the lowest version above this one that is filled, or 0. */
+/* Returns the lowest version above this one that has a real vote, and no blank (mark.h), or 0. */
 uint64_t cell_next(const struct cell *cell, uint64_t version);
 
 /* Returns the promise that holds for a version; for 0, the promise for every version. */
@@ -128,10 +135,10 @@ void cell_promise(struct cell *cell, struct cell_version *version, bool wide,
 /* Votes for a value; takes a reference on it. */
 void cell_vote(struct cell *cell, struct cell_version *version, struct decree_ballot ballot,
                struct decree_register_mark mark, struct decree_value *value);
-/* The version's vote is for the chosen value. */
+/* Notes that the version's vote is for the chosen value. */
 void cell_decide(struct cell *cell, struct cell_version *version);
 
-/* Drops the versions below first, which is at most chosen. */
+/* Drops the versions below `first`, which must not be above cell->chosen. */
 void cell_compact(struct cell *cell, uint64_t first);
 /* Returns the lowest version that stays if the last `keep` versions up to `chosen` are kept. With
  * keep 0, it returns the first version. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* changes.c -- see changes.h. */
+/* changes.c -- a ring of the versions that this node has recently voted for or learned; see
+ * changes.h. */
 #include "changes.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* copy.c -- the copy of all keys, for a move to other voters or for the repair of lost records.
+/* copy.c -- copies all keys, for a move to other voters or for the repair of lost records.
  *
  *     pull      Adopts the promises, chosen values and compactions of the sources. That is always safe:
  *               an acceptor may refuse more, and may know any truth. An undecided vote is only noted,
@@ -72,7 +72,8 @@ static bool copy_must_wait_for(const struct operation *resolution)
            resolution->round.refusals > 0;
 }
 
-/* Errors: FULL if another resolution must end first; NOMEM. */
+/* Begins a round that settles an undecided version. Errors: FULL if another one must end first;
+ * NOMEM. */
 static int copy_resolve(struct decree_registers *registers, struct copy *copy,
                         const struct cell_version *version)
 {
@@ -101,7 +102,8 @@ static void copy_go_to(struct decree_registers *registers, struct copy *copy, st
     copy->below = UINT64_MAX;
 }
 
-/* Checks one version. Errors: as copy_resolve(). */
+/* Checks the next version of the present key, and resolves it if it is undecided. Errors: as
+ * copy_resolve(). */
 static int copy_search_cell(struct decree_registers *registers, struct copy *copy)
 {
     const struct cell_version *version;
@@ -123,7 +125,7 @@ static int copy_search_cell(struct decree_registers *registers, struct copy *cop
     return 0;
 }
 
-/* Errors: FULL if resolutions must end first. */
+/* Begins the second pass, or completes the copy. Errors: FULL if resolutions must end first. */
 static int copy_end_pass(struct decree_registers *registers, struct copy *copy)
 {
     if (copy->resolution_count > 0)

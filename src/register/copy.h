@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: MIT */
-/* copy.h -- this node copies the keys of other members, for a move or a repair; see copy.c. */
+/* copy.h -- copies the keys of other members, after a change of voters or for a repair; see
+ * copy.c. */
 #ifndef DECREE_REGISTER_COPY_H
 #define DECREE_REGISTER_COPY_H
 
 #include "cell.h"
 #include "copy_stream.h"
 
-#define COPY_RESOLUTIONS_MAX 64u /* A copy resolves at most this many versions at a time. */
+/* A copy runs Paxos for at most this many undecided versions at a time. */
+#define COPY_RESOLUTIONS_MAX 64u
 
 enum copy_stage {
     COPY_IDLE = 1,
     COPY_PULL,
-    COPY_RESOLVE_LAST, /* the last version of each key */
+    COPY_RESOLVE_LAST, /* decides the last version of each key */
     COPY_RESOLVE_ALL,
     COPY_COMPLETE
 };
@@ -53,9 +55,10 @@ uint64_t copy_wake_at(const struct decree_registers *registers, const struct cop
 bool copy_is_under_way(const struct copy *copy);
 bool copy_is_durable(const struct decree_registers *registers, const struct copy *copy);
 
-/* copy_pull.c: sends the requests that are due, and lowers due_ns to the time of the next one. */
+/* Sends the requests for pages that are due, and lowers due_ns to the time of the next one. It is
+ * in copy_pull.c. */
 void copy_pull_ask(struct decree_registers *registers, struct copy *copy);
-/* Ignores pages of other copies. */
+/* Takes in a page from a source. Pages of other copies are ignored. */
 void copy_pull_on_page(struct decree_registers *registers, struct copy *copy,
                        const struct decree_register_message *page);
 /* Returns true if enough sources have sent their last page. */

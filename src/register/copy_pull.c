@@ -81,7 +81,7 @@ static int pull_adopt_record(struct decree_registers *registers,
     return error;
 }
 
-/* Returns false if the page is invalid, or if memory runs out. */
+/* Adopts the records of a page. Returns false if the page is invalid, or if memory runs out. */
 static bool pull_adopt_page(struct decree_registers *registers, struct copy_stream *stream,
                             const struct decree_register_message *page)
 {
@@ -98,7 +98,7 @@ static bool pull_adopt_page(struct decree_registers *registers, struct copy_stre
     return error == DECREE_NOT_FOUND && (!page->decided || stream->size == 0);
 }
 
-/* The next request, which is due as before, asks for a new stream. */
+/* Forgets the source's stream. The next request, which is due as before, asks for a new one. */
 static void pull_reset(struct copy_pull *pull)
 {
     copy_stream_release(&pull->stream);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* copy_source.c -- see copy_source.h. */
+/* copy_source.c -- serves this node's registers to a member that copies them; see copy_source.h. */
 #include "copy_source.h"
 
 #include <assert.h>
@@ -47,12 +47,13 @@ static bool source_put_version(struct copy_source *source, const struct cell_ver
         return false;
     }
     if (version->was_chosen && !version->decided && version->value == NULL)
-        record.ballot = (struct decree_ballot){.round = 1, .node = 1}; /* any but bottom */
+        record.ballot = (struct decree_ballot){.round = 1, .node = 1}; /* any ballot but zero */
     return (version->value == NULL && !version->was_chosen) ||
            copy_stream_put_record(&source->stream, &record);
 }
 
-/* The state of the key as a whole, and the latest chosen version, which a compaction needs. */
+/* Writes what concerns the key as a whole: its promise, its compaction, and the latest chosen
+ * version, which the compaction needs. */
 static bool source_put_key(struct copy_source *source)
 {
     const struct cell *cell = source->cell;
@@ -155,7 +156,7 @@ void copy_source_on_pull(struct decree_registers *registers,
         source->number = pull->number;
         source->name = registers_new_number(registers);
         if (repairs)
-            round_restart_all(registers); /* the asker may have forgotten its answers to them */
+            round_restart_all(registers); /* that member may have forgotten its answers to them */
     } else if (pull->version == source->page + 1 && !source_make_page(registers, source)) {
         source_stop(registers, source);
         return;

@@ -11,21 +11,22 @@
 #include "cell.h"
 #include "copy_stream.h"
 
-struct copy_source {              /* all zero: not in use */
-    uint64_t number;              /* the number that the asker's pulls carry */
-    uint64_t name;                /* the name of the stream */
-    uint64_t page;                /* the last page that was made */
-    struct decree_value *bytes;   /* the bytes of that page, or NULL */
-    struct copy_stream stream;    /* bytes for later pages */
-    struct cell *cell;            /* the key at which the stream is; a cursor */
-    uint64_t version;             /* the next version of that key; 0 if the key has not begun */
-    uint64_t first, chosen, last; /* the versions of that key when the stream reached it */
+struct copy_source {            /* all zero: not in use */
+    uint64_t number;            /* the number in the requests of the member that copies */
+    uint64_t name;              /* a number that identifies the stream */
+    uint64_t page;              /* the last page that was made */
+    struct decree_value *bytes; /* the bytes of that page, or NULL */
+    struct copy_stream stream;  /* bytes for later pages */
+    struct cell *cell;          /* the key at which the stream is; a cursor */
+    uint64_t version;           /* the next version of that key; 0 if the key has not begun */
+    /* The cell's first, chosen and last version when the stream reached it. */
+    uint64_t first, chosen, last;
 };
 
 void copy_source_on_pull(struct decree_registers *registers,
                          const struct decree_register_message *pull);
 
-/* Frees all streams. Their askers begin again. */
+/* Frees all streams. The members that copy from this node then begin again. */
 void copy_source_stop_all(struct decree_registers *registers);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* copy_stream.c -- see copy_stream.h. */
+/* copy_stream.c -- encodes and decodes the stream of an acceptor's state; see copy_stream.h. */
 #include "copy_stream.h"
 
 #include <stdlib.h>

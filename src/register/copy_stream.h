@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* copy_stream.h -- the state of an acceptor as a stream of bytes, which is cut into pages anywhere.
+/* copy_stream.h -- encodes the state of an acceptor as a stream of bytes, which is cut into pages
+ * anywhere.
  *
  *     4 bytes   size of the record, little-endian
  *     then      a record as in register_record.h; and so on
@@ -32,7 +33,8 @@ struct copy_stream { /* all zero: empty */
 
 void copy_stream_release(struct copy_stream *stream);
 
-/* These return false if memory runs out; the stream is useless then. */
+/* These append to the stream. They return false if memory runs out, and the stream is useless
+ * then. */
 bool copy_stream_put_bytes(struct copy_stream *stream, const uint8_t *data, size_t size);
 bool copy_stream_put_record(struct copy_stream *stream, const struct register_record *record);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* floor.c -- see floor.h. */
+/* floor.c -- replaces the promises of many absent keys by one; see floor.h. */
 #include "floor.h"
 
 #include "ballot.h"
@@ -30,7 +30,8 @@ void floor_apply(struct decree_registers *registers, struct cell *cell,
 
     if (floor == NULL)
         return;
-    /* The promise is higher if somebody uses the key as a register. */
+    /* The floor's own promise may be too high to apply, if a client uses FLOOR_KEY as a
+     * register. */
     cell_promise(cell, NULL, true,
                  floor->promised.round < FLOOR_ROUNDS ? floor->promised : highest);
     if (floor->record > cell->record)
@@ -50,7 +51,7 @@ static bool floor_is_being_copied(const struct decree_registers *registers)
     return false;
 }
 
-/* Returns false if memory runs out. */
+/* Promises this ballot for all keys. Returns false if memory runs out. */
 static bool floor_raise(struct decree_registers *registers, struct decree_ballot ballot)
 {
     struct cell *floor = register_outbox_reserve(&registers->outbox)

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* floor.h -- one promise for all keys, in the place of many promises for keys without a vote.
+/* floor.h -- saves memory by replacing the promises of many keys without a vote by one promise for
+ * all keys, the floor.
  *
- * An outsider reads with a prepare, so each of its gets of an absent key leaves a promise. An acceptor must keep its
- * promises, but it may always refuse more. So from time to time it promises the highest of these ballots for every key,
- * and frees their cells. An outsider with a lower ballot is refused once, and tries again above the floor.
+ * A proposer outside the cluster (an outsider) reads with a prepare, so each of its gets of an
+ * absent key leaves a promise. An acceptor must keep its promises, but it may always refuse more.
+ * So from time to time it promises the highest of these ballots for every key, and frees their
+ * cells. An outsider with a lower ballot is refused once, and tries again above the floor.
  *
  * The floor is the ordinary promise of the key FLOOR_KEY, so journals, rewrites and copies carry it. Its record
  * follows those that it replaces. No cell is freed while a copy reads this node, because the copy may have passed
@@ -28,10 +30,10 @@ struct decree_registers;
 void floor_apply(struct decree_registers *registers, struct cell *cell,
                  const struct decree_register_message *message);
 
-/* After a message or a restored record: counts the cell if the floor could replace it. */
+/* Counts the cell if the floor could replace it. Call it after a message or a restored record. */
 void floor_count(struct decree_registers *registers, const struct cell *cell);
 
-/* At the end of a step: frees the counted cells, if they are many. */
+/* Frees the cells that the floor can replace, if they are many. Call it at the end of a step. */
 void floor_sweep(struct decree_registers *registers);
 
 #endif

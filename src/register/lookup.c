@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lookup.c -- get and history.
+/* lookup.c -- the two operations that read a register: get and history.
  *
  * GET asks for votes. A value that was chosen before the question has a vote in the answers of
  * every prepare quorum. So the highest version found is no older than the latest acknowledged set.
@@ -101,7 +101,7 @@ static void history_skip_to(struct operation *operation, uint64_t version)
         operation->at = version < last || operation->at > last ? version : last;
 }
 
-/* The chosen value of a version, if this node knows it; otherwise NULL. */
+/* Returns the chosen value of a version if this node knows it, and otherwise NULL. */
 static struct decree_value *history_known_value(const struct operation *operation, uint64_t version)
 {
     const struct cell_version *known = cell_find(operation->cell, version);
@@ -111,7 +111,8 @@ static struct decree_value *history_known_value(const struct operation *operatio
     return known != NULL && known->decided && mark_has_value(known->mark) ? known->value : NULL;
 }
 
-/* Adds versions from operation->at on, up to one that must be asked for. */
+/* Adds versions to the history, from operation->at on, until one needs a question to the
+ * members. */
 static void history_walk(struct decree_registers *registers, struct operation *operation)
 {
     operation->step = STEP_LOOK;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* mark.h -- the mark of a vote: the proposal that it belongs to, its place in a run (run.h), and its kind.
+/* mark.h -- the mark that each vote of a register carries. It names the vote's proposal, its place
+ * in a run (run.h), and its kind.
  *
  * BYTES. The kind is bits 61 to 63 of the sequence, so it reaches every message, record and copy that has
  * the mark. Votes of the kinds after MARK_NAMED have an empty value. Release 0.2.0 would take them for
@@ -24,11 +25,15 @@
 
 enum mark_kind {
     MARK_VALUE = 0,
-    MARK_NAMED,    /* a value whose version was given by a client */
-    MARK_DELETION, /* the key is deleted, with all lower versions; see DELETION in round.h */
-    MARK_LOSS,     /* the chosen value is damaged at all members; see LOSS in copy.c */
-    MARK_SEAL,     /* a blank where an append was tried in vain; see HOLES in append.c */
-    MARK_SKIP      /* a blank at the first version that a set jumps over; see set_version.c */
+    MARK_NAMED, /* a value whose version was given by a client */
+    /* The key is deleted, with all lower versions; see DELETION in round.h. */
+    MARK_DELETION,
+    MARK_LOSS, /* the chosen value is damaged at all members; see LOSS in copy.c */
+    /* A vote for no value, at a version where an append was tried in vain; see HOLES in
+     * append.c. */
+    MARK_SEAL,
+    /* A vote for no value, at the first version that a set jumps over; see set_version.c. */
+    MARK_SKIP
 };
 
 static inline bool mark_is(struct decree_register_mark mark, enum mark_kind kind)
@@ -46,7 +51,8 @@ static inline bool mark_has_value(struct decree_register_mark mark)
     return mark_is(mark, MARK_VALUE) || mark_is(mark, MARK_NAMED);
 }
 
-/* Returns true for a value that may have jumped over versions. Outsiders always name their version. */
+/* Returns true for a value whose version was given by a client, so that it may have jumped over
+ * versions. Proposers outside the cluster always give one. */
 static inline bool mark_is_named(struct decree_register_mark mark)
 {
     return mark_is(mark, MARK_NAMED) || (mark_is(mark, MARK_VALUE) && mark.node == 0);

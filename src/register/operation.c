@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* operation.c -- requests and their turns; see operation.h. */
+/* operation.c -- queues the requests for each key, starts them in order, and answers them; see
+ * operation.h. */
 #include "operation.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* After more refusals than this, an operation continues only as the contender of its key. */
+/* After more refusals than this, the operations of a key retry only one at a time. */
 #define FREE_REFUSALS_MAX 2u
 
 static bool operation_is_append(const struct operation *operation)
@@ -99,7 +100,8 @@ static struct operation **operation_contender(const struct operation *operation)
                                     : &operation->cell->contender;
 }
 
-/* The operation's pause is over. Returns false if it must wait for the contender. */
+/* Call this when the operation's pause is over. Returns false if it must wait, because another
+ * operation of the key retries now. */
 static bool operation_contend(struct operation *operation)
 {
     struct operation **contender = operation_contender(operation);
@@ -112,7 +114,8 @@ static bool operation_contend(struct operation *operation)
     return !operation->waits;
 }
 
-/* Only the first append has rounds. It is preferred, because the other appends wait behind it. */
+/* Returns the waiting operation that retries after `last`, or NULL. The first append is preferred,
+ * because the other appends wait behind it. */
 static struct operation *operation_next_contender(const struct operation *last)
 {
     struct operation *next = last->cell->appends.head;
@@ -194,7 +197,8 @@ static struct operation *operation_new(struct decree_registers *registers, struc
     return operation;
 }
 
-/* A get of the latest version joins the one that has not begun, if there is one. */
+/* Returns the operation that serves a request. It is a new one, except that a get of the latest
+ * version joins one that has not begun. */
 static struct operation *operation_for(struct decree_registers *registers, struct cell *cell,
                                        const struct decree_register_request *request,
                                        const struct operation_rules *rules)
@@ -315,7 +319,7 @@ static void operation_answer_one(struct decree_registers *registers, struct aske
                                                        .value = decree_value_ref(vote->value)};
         answer->version_count = 1;
     } else if (operation->found_count > 0 && error == 0) {
-        values->many = operation->found; /* a history has a single asker */
+        values->many = operation->found; /* only one request waits for a history */
         answer->version_count = operation->found_count;
         operation->found = NULL;
         operation->found_count = 0;
@@ -357,7 +361,8 @@ static void operation_leave(struct decree_registers *registers, struct operation
         operation_begin_in_turn(registers, cell->getting);
 }
 
-/* An append without askers counts as open itself; see append_give_up(). */
+/* Answers all requests that wait for the operation. An append without any counts as open itself;
+ * see append_give_up(). */
 static void operation_answer_all(struct decree_registers *registers, struct operation *operation,
                                  int error, const struct round_vote *vote)
 {

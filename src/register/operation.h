@@ -41,12 +41,12 @@ enum operation_step {
     /* An append asks whether its tried value was chosen. A history asks for one version after the
      * other. A set of a given version asks which version is the latest. */
     STEP_LOOK,
-    /* An append prepares the tried version, and proposes a blank there. A set of a given version
-     * proposes a blank. */
+    /* An append prepares the tried version, and proposes a blank (mark.h) there. A set of a given
+     * version proposes a blank. */
     STEP_SEAL,
     STEP_PROPOSE, /* The operation proposes its own value. */
-    /* A forget has the acceptors drop the old versions. A resolution asks for the latest
-     * version. */
+    /* A forget has the acceptors drop the old versions. An operation of a copy (resolve.c) asks for
+     * the latest version. */
     STEP_LAST
 };
 
@@ -57,8 +57,8 @@ struct operation_rules {
     /* Decides what follows from the outcome of its round. */
     void (*on_outcome)(struct decree_registers *registers, struct operation *operation,
                        enum round_outcome outcome);
-    /* This is called when the deadline of the last asker has passed. If it is NULL, the operation
-     * is dropped. */
+    /* This is called when the deadline of the last waiting request has passed. If it is NULL, the
+     * operation is dropped. */
     void (*give_up)(struct decree_registers *registers, struct operation *operation);
 };
 
@@ -69,8 +69,8 @@ struct operation {
     struct operation_list *list;
     struct operation *next, *previous;
     struct asker *askers;
-    /* This is the copy to which a resolution belongs, and otherwise NULL. A resolution has no
-     * askers. */
+    /* For an operation that resolves a version for a copy, this is that copy, and no request waits
+     * for it. Otherwise it is NULL. */
     struct copy *copy;
     enum decree_register_operation kind;
     enum operation_step step;
@@ -78,18 +78,22 @@ struct operation {
     uint32_t limit;
     struct decree_value *value;
     struct decree_register_mark mark;
-    uint64_t tried; /* append: the version where value was proposed; 0: none */
-    /* An append was tried in this ballot, which is older than the request. Otherwise this is
-     * bottom. */
+    /* An append has proposed its value at this version, or nowhere if it is 0. */
+    uint64_t tried;
+    /* If an append was tried in a ballot that is older than its request, this is that ballot.
+     * Otherwise it is all zero. */
     struct decree_ballot held;
-    /* An append was tried together with others; or a resolution has met a vote that follows
+    /* An append was tried together with others, or a resolution has met a vote inside a run
      * (run.h). */
     bool in_run;
-    bool peeked;            /* append: the key was found to exist */
-    bool waits;             /* its pause is over, but another operation is the contender */
-    bool fresh;             /* append: the key's promise is from this operation's own round */
+    /* An append has found that the key exists. */
+    bool peeked;
+    /* The operation's pause is over, but another one of this key retries first. */
+    bool waits;
+    /* For an append: the key's promise comes from this operation's own round. */
+    bool fresh;
     struct round_vote seen; /* the latest version that was found */
-    uint64_t at;            /* history: the next version to add */
+    uint64_t at;            /* the next version to add to a history */
     struct decree_register_version *found;
     uint32_t found_count, found_room;
     uint64_t found_bytes;
@@ -100,8 +104,9 @@ int operation_add(struct decree_registers *registers, struct cell *cell,
                   const struct decree_register_request *request,
                   const struct operation_rules *rules);
 
-/* Adds a get without askers. With a copy it is a resolution, and without one it is a fetch. It
- * counts as open, but has not begun. Returns NULL if memory runs out. */
+/* Adds a get for which no request waits. With a copy it resolves a version for that copy, and
+ * without one it fetches a version for the catch-up. It counts as open, but has not begun. Returns
+ * NULL if memory runs out. */
 struct operation *operation_add_resolution(struct decree_registers *registers, struct cell *cell,
                                            uint64_t version, struct copy *copy,
                                            const struct operation_rules *rules);
@@ -112,28 +117,29 @@ bool operation_has_bytes(const struct operation *operation, const struct decree_
 /* Returns 0 for a vote with a value, COMPACTED for a deletion, and CORRUPT for a loss. */
 int operation_error_of(const struct round_vote *chosen);
 
-/* The operation's round has this outcome. */
+/* Passes the outcome of its round to the operation. */
 void operation_on_outcome(struct decree_registers *registers, struct operation *operation,
                           enum round_outcome outcome);
 
 /* Returns the key that a timer belongs to. */
 struct cell *operation_cell_of_timer(struct timer_node *timer);
-/* The timer has expired. */
+/* Handles an expired timer: that of a round, of an announcement, or of a request's deadline. */
 void operation_on_timer(struct decree_registers *registers, struct timer_node *timer);
 
-/* Answers all askers and frees the operation. vote is the version to return, or NULL. It may point
- * into the operation. */
+/* Answers all waiting requests and frees the operation. vote is the version to return, or NULL. It
+ * may point into the operation. */
 void operation_finish(struct decree_registers *registers, struct operation *operation, int error,
                       const struct round_vote *vote);
 
-/* The same for an append, but the next one does not begin. */
+/* Works like operation_finish() for an append, but does not begin the next one. */
 void operation_finish_in_run(struct decree_registers *registers, struct operation *operation,
                              int error, const struct round_vote *vote);
 
-/* Moves an operation in its list before another one; NULL: to the end. */
+/* Moves an operation in its list before another one, or to the end if `before` is NULL. */
 void operation_move_before(struct operation *operation, struct operation *before);
 
-/* If the operation is the contender, the next one that waits takes its place. */
+/* If this operation is the one of its key that may retry (CONTENDERS above), the next one that
+ * waits takes its place. */
 void operation_stop_contending(struct decree_registers *registers, struct operation *operation);
 
 /* Begins the operation, unless it is under way or must wait for others. */
@@ -147,10 +153,10 @@ enum { REGISTER_TIMER_ROUND = 1, REGISTER_TIMER_DEADLINE, REGISTER_TIMER_ANNOUNC
 /* The rules are in append.c, set_version.c and forget.c; the last two are in lookup.c. */
 extern const struct operation_rules append_rules, set_rules, forget_rules, get_rules, history_rules;
 
-/* lookup.c: */
+/* Begins a get. It is in lookup.c. */
 void get_begin(struct decree_registers *registers, struct operation *operation);
 
-/* resolve.c: */
+/* These rules and the following functions are in resolve.c. */
 extern const struct operation_rules resolve_rules;
 /* Passes the chosen value to this node's acceptor. If memory runs out, the version stays undecided. */
 void resolve_learn(struct decree_registers *registers, struct operation *operation);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* register_acceptor.c -- see register_acceptor.h. */
+/* register_acceptor.c -- the Paxos acceptor of the registers; see register_acceptor.h. */
 #include "register_acceptor.h"
 
 #include <assert.h>
@@ -10,7 +10,8 @@
 
 /* --- answers --- */
 
-/* The acceptor's state of a version; 0 takes the latest one that has a vote. */
+/* Builds an answer with the acceptor's state of a version. Version 0 stands for the latest one that
+ * has a vote. */
 static struct decree_register_message register_report(const struct cell *cell, uint64_t version,
                                                       enum decree_register_message_type type,
                                                       const struct decree_register_message *asked)
@@ -26,7 +27,8 @@ static struct decree_register_message register_report(const struct cell *cell, u
                                                                   : cell->named,
                                              .ballot = cell_promised(cell, version)};
 
-    /* An outsider knows no blanks. It may ignore a skip, but must not complete a vote below a seal. */
+    /* A proposer outside the cluster knows no blanks (mark.h). It may ignore a skip, but must not
+     * complete a vote below a seal. */
     if (found != NULL && found->value != NULL &&
         (asked->from != 0 || !mark_is(found->mark, MARK_SKIP))) {
         answer.voted = found->voted;
@@ -75,7 +77,7 @@ struct register_record register_record_of(const struct cell *cell, enum register
                                     .ballot = ballot};
 }
 
-/* Returns the number of the record, or 0 if memory runs out. */
+/* Appends a record. Returns its number, or 0 if memory runs out. */
 static uint64_t register_append(const struct register_acceptor *acceptor,
                                 const struct register_record *record)
 {
@@ -86,7 +88,8 @@ static uint64_t register_append(const struct register_acceptor *acceptor,
 
 /* --- promises and votes --- */
 
-/* See cell.h: a proposer that completes an old version does not disturb one that sets new ones. */
+/* Returns true if a promise for this version holds for every version of the key. Otherwise a
+ * proposer that completes an old version would disturb one that sets new ones; see cell.h. */
 static bool register_counts_for_all(const struct cell *cell, uint64_t version)
 {
     return version == 0 || version >= cell->chosen;
@@ -163,7 +166,8 @@ static bool register_same_bytes(const struct decree_value *a, const struct decre
 }
 
 /* Answers an accept for a version that has a vote in this ballot, or a decision. A member gets the
- * decided value. An outsider understands only accepted or refused, and may have sent any value. */
+ * decided value. A proposer outside the cluster understands only accepted or refused, and may have
+ * sent any value. */
 static void register_confirm(const struct register_acceptor *acceptor, const struct cell *cell,
                              const struct cell_version *version,
                              const struct decree_register_message *message)
@@ -197,8 +201,8 @@ static void register_keep_few(const struct register_acceptor *acceptor, struct c
         cell_compact(cell, first);
 }
 
-/* The vote here is for the chosen value, so only the decision is new. A decision of this node's own
- * proposer gets no record: after a restart the proposer finds it again with one query. */
+/* Notes that this node's vote is for the chosen value. A decision of this node's own proposer gets
+ * no record: after a restart the proposer finds it again with one query. */
 static int register_decide_vote(const struct register_acceptor *acceptor, struct cell *cell,
                                 struct cell_version *version,
                                 const struct decree_register_message *message)
@@ -212,7 +216,8 @@ static int register_decide_vote(const struct register_acceptor *acceptor, struct
     return 0;
 }
 
-/* The chosen value is new here: it replaces a vote in a lower ballot, if there is one. */
+/* Stores a chosen value that is new to this node. It replaces a vote in a lower ballot, if there is
+ * one. */
 static int register_learn_value(const struct register_acceptor *acceptor, struct cell *cell,
                                 const struct decree_register_message *message)
 {
@@ -231,8 +236,9 @@ static int register_learn_value(const struct register_acceptor *acceptor, struct
     return 0;
 }
 
-/* The version was chosen in the message's ballot. Every vote in that ballot or a higher one is for
- * the chosen value. No reply waits for the records, so cell->record stays as it is. */
+/* Handles the news that the version was chosen in the message's ballot. Every vote in that ballot
+ * or a higher one is for the chosen value. No reply waits for the records, so cell->record stays as
+ * it is. */
 static int register_on_decided(const struct register_acceptor *acceptor, struct cell *cell,
                                const struct decree_register_message *message)
 {
@@ -257,8 +263,8 @@ static int register_on_decided(const struct register_acceptor *acceptor, struct 
     return 0;
 }
 
-/* An accept also reports in which ballot the version below was chosen. If memory runs out, this
- * node learns of it later. */
+/* Learns the decision of the version below, whose ballot each accept reports. If memory runs out,
+ * this node learns of it later. */
 static void register_learn_below(const struct register_acceptor *acceptor, struct cell *cell,
                                  const struct decree_register_message *message)
 {
@@ -271,7 +277,7 @@ static void register_learn_below(const struct register_acceptor *acceptor, struc
     (void)register_on_decided(acceptor, cell, &decided);
 }
 
-/* The decision of a run is that of each of its versions. If memory runs out, this node learns of them
+/* Learns the decisions of all versions of a run. If memory runs out, this node learns of them
  * later. */
 static void register_learn_run(const struct register_acceptor *acceptor, struct cell *cell,
                                const struct decree_register_message *message)
@@ -292,7 +298,8 @@ static void register_learn_run(const struct register_acceptor *acceptor, struct 
 
 /* --- accept --- */
 
-/* See SUPPORT in run.h. Returns true for an accept that does not follow. */
+/* Returns false if the accept depends on the version below, for which this acceptor has no fitting
+ * vote or decision; see SUPPORT in run.h. */
 static bool register_has_support(const struct cell *cell,
                                  const struct decree_register_message *message)
 {
@@ -352,8 +359,8 @@ static int register_on_accept(const struct register_acceptor *acceptor, struct c
 
 /* --- compact --- */
 
-/* The compaction gets a record, so versions that were dropped by count only do not come back after
- * a restart. The record before it proves that a later version is chosen. */
+/* Drops the versions below `first`, with a record, so that they do not come back after a restart. A
+ * record before it proves that a later version is chosen. */
 static int register_forget(const struct register_acceptor *acceptor, struct cell *cell,
                            uint64_t first)
 {
@@ -495,7 +502,8 @@ int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cel
 
 /* --- restore --- */
 
-/* Salvaged records and those of the new journal overlap, so an older vote may come after a newer one. */
+/* Returns true if the version has a newer vote or a decision already. Salvaged records and those of
+ * the new journal overlap, so an older vote may come after a newer one. */
 static bool register_is_outdated(const struct cell_version *version,
                                  const struct register_record *record)
 {
@@ -562,7 +570,7 @@ int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *c
     int error = 0;
 
     if (record->version != 0 && record->version < cell->first) {
-        /* This run keeps fewer versions than the one that wrote the record. */
+        /* The node now keeps fewer versions than when it wrote the record. */
         if (record->kind == REGISTER_VOTE)
             cell_promise(cell, NULL, true, record->ballot);
         if (record->kind == REGISTER_COMPACT && record->version > cell->forgotten)

@@ -42,7 +42,7 @@ struct register_acceptor {
     /* The journal was cut, so its first records may refer to deleted ones. They have no effect: what they
      * changed comes again in a later record. */
     bool was_cut;
-    bool in_doubt; /* any records may be lost; see copy.c */
+    bool in_doubt; /* any of this node's records may be lost; see copy.c */
 };
 
 /* Returns a record about a cell's key, without mark and value. */
@@ -59,8 +59,8 @@ int register_acceptor_on_message(struct register_acceptor *acceptor, struct cell
 int register_acceptor_restore(struct register_acceptor *acceptor, struct cell *cell,
                               const struct register_record *record);
 
-/* Takes in a record of another member's state (copy_stream.h), and appends records only for news.
- * Errors: NOMEM; CORRUPT if a copy has no such record. */
+/* Takes in a record of another member's state (copy_stream.h), and appends records only for what is
+ * new to this node. Errors: NOMEM; CORRUPT if a copy has no such record. */
 int register_acceptor_adopt(struct register_acceptor *acceptor, struct cell *cell,
                             const struct register_record *record);
 

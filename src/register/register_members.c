@@ -23,7 +23,8 @@ static bool registers_same_members(const struct membership *a, const struct memb
            memcmp(a->ids, b->ids, a->count * sizeof(a->ids[0])) == 0;
 }
 
-/* Rounds and copies know members by their indexes, and count them by one configuration. */
+/* Restarts all rounds and copies after a change of members, because they know members by their
+ * indexes in one configuration. */
 static void registers_begin_again(struct decree_registers *registers)
 {
     round_restart_all(registers);
@@ -92,7 +93,7 @@ int registers_salvage(struct decree_registers *registers, struct decree_value *r
     assert(registers->acceptor.in_doubt);
     assert(!registers->started);
     if (record == NULL || !register_record_decode(record, &fields))
-        return 0; /* one more lost record */
+        return 0; /* the record counts as lost, like others */
     return registers_restore_record(registers, &fields);
 }
 
@@ -122,7 +123,8 @@ void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns)
     registers_begin_step(registers, now_ns);
     registers->acceptor.in_doubt = false;
     copy_stop(registers, &registers->repair);
-    registers->move.due_ns = 0;   /* this node may be the source that it lacks */
+    /* This node may be the source that its own copy still lacks. */
+    registers->move.due_ns = 0;
     round_restart_all(registers); /* The rounds then ask this node's acceptor at once. */
     registers_end_step(registers);
 }

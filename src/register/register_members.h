@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* register_members.h -- the registers follow a change of members, and repair a node that has lost
- * records. For the engine: the log orders the configurations, and passes them in here.
+/* register_members.h -- lets the registers follow a change of members, and repairs those of a node
+ * that has lost records. The engine passes in the configurations, in the order of the log. The
+ * registers go through these states:
  *
  *     settled   quorums of the voters
  *     moving    quorums of the voters before AND of the voters now; each voter copies the keys
@@ -16,9 +17,11 @@
 struct register_members {
     /* If this node is not among these members, it answers nothing, and requests wait. */
     struct membership now;
-    uint64_t era; /* rises when a move begins; 0 before the first */
-    /* During a move, this set has the previous voters, by their indexes in `now`. Some of them may
-     * have left. It is 0 when the registers are settled. */
+    /* This rises when a move (copy.c) begins, as after a change of voters. It is 0 before the
+     * first. */
+    uint64_t era;
+    /* During a change of voters, this set has the previous voters, by their indexes in `now`. Some
+     * of them may have left. It is 0 when the registers are settled. */
     uint32_t voters_before;
     uint32_t prepare_quorum_before, vote_quorum_before;
 };
@@ -40,7 +43,8 @@ void registers_set_upgraded(struct decree_registers *registers, bool upgraded);
 /* Estimates the memory of all keys and versions. The records of a REWRITE would be no larger. */
 uint64_t registers_kept_bytes(const struct decree_registers *registers);
 
-/* Returns true if the registers move, and this voter's copy is complete and durable. */
+/* Returns true if the voters are changing, and this voter's copy of the registers is complete and
+ * durable. */
 bool registers_have_moved(const struct decree_registers *registers);
 
 /* Puts this node in doubt because it has lost records, so that it counts in no ordinary quorum. Its
@@ -63,7 +67,8 @@ bool registers_are_salvaged(const struct decree_registers *registers);
 bool registers_are_repaired(const struct decree_registers *registers);
 
 /* Makes this node count in quorums again. This counts as a step. The registers must be repaired; or
- * they must be salvaged, and a whole move must have begun and settled since the doubt began. */
+ * they must be salvaged, and a whole move (copy.c) must have begun and settled since the doubt
+ * began. */
 void registers_end_doubt(struct decree_registers *registers, uint64_t now_ns);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* register_numbers.c -- see register_numbers.h. */
+/* register_numbers.c -- keeps the registers from reusing a number or a ballot; see
+ * register_numbers.h. */
 #include "register_numbers.h"
 
 #include <assert.h>

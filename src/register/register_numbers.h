@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* register_numbers.h -- the registers use no number and no ballot twice; paxos/numbers.h does the same for the log.
+/* register_numbers.h -- ensures that the registers use no number and no ballot twice;
+ * paxos/numbers.h does the same for the log.
  *
  * The numbers of requests count from incarnation * 2^40, which lasts for months. Long before the end, the core
  * records the next incarnation, and later counts on into the range of that one. Its marks and ballots keep
@@ -19,7 +20,8 @@
 
 /* ---- for the core ---- */
 
-/* At the end of a step: records the next incarnation if the range of numbers nears its end. */
+/* Records the next incarnation if the range of numbers nears its end. Call it at the end of a
+ * step. */
 void registers_extend_numbers(struct decree_registers *registers);
 
 /* Returns a round for a ballot of this start, above the given one. */

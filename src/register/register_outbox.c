@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* register_outbox.c -- see register_outbox.h. */
+/* register_outbox.c -- collects the records, messages and answers of a register core; see
+ * register_outbox.h. */
 #include "register_outbox.h"
 
 #include <assert.h>
@@ -180,7 +181,7 @@ static struct queued_message queued_message_make(struct decree_value *name,
     return queued;
 }
 
-/* Takes over the references of the queued message. */
+/* Adds a queued message to those that the next take returns, and takes over its references. */
 static void register_outbox_post(struct register_outbox *outbox,
                                  const struct queued_message *queued)
 {

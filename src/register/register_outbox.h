@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* register_outbox.h -- everything that a register core hands out: records, messages and answers.
+/* register_outbox.h -- collects the output of a register core: records, messages and answers.
  *
  *     proposer -- send --> [ to_acceptor ] --> acceptor              both of this node
  *                      \--> [ messages ] --> peers
@@ -67,14 +67,15 @@ void register_outbox_release(struct register_outbox *outbox);
 /* Frees the room for messages, as far as it is empty. The next unit of work reserves it again. */
 void register_outbox_rest(struct register_outbox *outbox);
 
-/* Before a step: drops what the last take handed out. */
+/* Drops what the last take has returned. Call it before a step. */
 void register_outbox_begin(struct register_outbox *outbox);
 
 /* Makes room for one unit of work: all that a single message or timer can add. Returns false if
  * memory runs out. */
 bool register_outbox_reserve(struct register_outbox *outbox);
 
-/* The same, and room for so many more versions: for each a record, and a message to every member. */
+/* Works like register_outbox_reserve(), with room for `count` more versions. Each gets a record,
+ * and a message to every member. */
 bool register_outbox_reserve_versions(struct register_outbox *outbox, uint32_t count);
 
 /* Makes room for this many answers in all. Returns false if memory runs out. */
@@ -94,7 +95,7 @@ void register_outbox_send(struct register_outbox *outbox, struct decree_value *n
 void register_outbox_reply(struct register_outbox *outbox, struct decree_value *name,
                            const struct decree_register_message *message, uint64_t record);
 
-/* The journal has reached this record. */
+/* Notes that the journal is durable up to this record. */
 void register_outbox_persisted(struct register_outbox *outbox, uint64_t record);
 
 /* Sends the oldest held reply whose record is durable. Returns false if there is none. */
@@ -104,7 +105,8 @@ bool register_outbox_release_held(struct register_outbox *outbox);
 bool message_queue_take(struct message_queue *queue, struct queued_message *ret_queued);
 void queued_message_drop(struct queued_message *queued);
 
-/* At a take: points the answers to their values, which stay in place until the next step. */
+/* Points the answers to their values, which stay in place until the next step. Call it at a
+ * take. */
 void register_outbox_show_answers(struct register_outbox *outbox);
 
 /* Adds an answer for the caller to fill in. Its values go to the same index of answer_values. */

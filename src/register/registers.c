@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* registers.c -- the entry points of the register core: step takes in an event, take hands out the
+/* registers.c -- the entry points of the register core: step takes in an event, take returns the
  * effects.
  *
  *     message from a peer --> this node's acceptor (register_acceptor.c), or a round (round.c)
@@ -23,7 +23,8 @@
 #define RETRY_AFTER_NS UINT64_C(100000000)
 #define INCARNATION_MAX ((UINT64_C(1) << INCARNATION_BITS) - 1)
 
-/* Outsiders have a lower bound than members, so that a node can always take a higher ballot. */
+/* Proposers outside the cluster have a lower limit for rounds than members, so that a node can
+ * always take a higher ballot. */
 #define OUTSIDER_ROUND_MAX (UINT64_C(1) << 62)
 
 /* --- messages --- */
@@ -76,7 +77,8 @@ static int registers_to_acceptor(struct decree_registers *registers,
     return error;
 }
 
-/* A decision is an answer if it has the number of a round, otherwise an announcement. */
+/* Passes a message to its operation or to the acceptor. A decision is an answer if it has the
+ * number of a round, and otherwise an announcement. */
 static int registers_deliver(struct decree_registers *registers,
                              const struct decree_register_message *message)
 {
@@ -108,7 +110,8 @@ static bool registers_sender_is_sane(const struct decree_registers *registers,
            message->ballot.round <= OUTSIDER_ROUND_MAX && message->version != 0;
 }
 
-/* Members may have other limits than this node. A value that it refused would stop the key. */
+/* The size limit applies only to proposers outside the cluster. Members may have other limits than
+ * this node, and to refuse their value would block the key. */
 static bool registers_value_fits(const struct decree_registers *registers,
                                  const struct decree_register_message *message)
 {
@@ -467,7 +470,7 @@ void decree_registers_take(struct decree_registers *registers,
 
 /* --- open and close --- */
 
-/* Errors: INVALID, QUORUM. */
+/* Builds the membership from the configuration. Errors: INVALID, QUORUM. */
 static int registers_read_members(struct membership *members,
                                   const struct decree_registers_config *config)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* registers_core.h -- the state of a register core, shared by the files of register/.
  *
- *     registers.c           the border: step, take, and the way of each message
+ *     registers.c           the entry points: step, take, and the way of each message
  *     register_acceptor.c   the acceptor: promises, votes, decisions, compaction
  *       floor.c             one promise in the place of many for absent keys
  *     operation.c           the proposer's operations: order, deadlines, answers
@@ -46,7 +46,8 @@
 #include "timer_heap.h"
 
 #define NUMBER_SERIAL_BITS 40u
-#define REGISTER_FOR_REPAIR 1u /* This flag is set in the field `next` of a request. */
+/* A request of a repair has this flag in its field `next`. */
+#define REGISTER_FOR_REPAIR 1u
 
 /* A message with a larger version or round is invalid. */
 #define REGISTER_VERSION_SANE_MAX (UINT64_MAX / 2)
@@ -66,7 +67,7 @@ struct decree_registers {
     struct register_acceptor acceptor;
     struct hash_table cells;  /* by key */
     struct cell *newest_cell; /* the list of all cells; NULL: none */
-    uint64_t kept_bytes;      /* see cell.h */
+    uint64_t kept_bytes;      /* estimates the memory of all cells */
     struct hash_table rounds; /* the rounds under way, by number */
     struct timer_heap timers;
     struct prng prng;
@@ -80,31 +81,35 @@ struct decree_registers {
     uint64_t now_ns;
     bool started;
     uint64_t incarnation, boot; /* boot is the number of the incarnation's record. */
-    bool speaks;                /* that record is durable, so rounds may begin */
-    uint64_t round_serial;      /* the serial number of the last round */
+    /* The incarnation's record is durable, so rounds may begin. */
+    bool speaks;
+    uint64_t round_serial; /* the serial number of the last round */
     /* incarnations that were recorded to get more numbers; see register_numbers.h */
     uint64_t incarnations_added;
-    uint64_t ballot_mask;          /* see registers_mask_ballots() */
+    /* New ballots carry these random bits instead of the incarnation, unless they are 0. */
+    uint64_t ballot_mask;
     uint64_t sequence;             /* the sequence of the last mark */
     uint32_t open;                 /* requests without an answer, and resolutions */
     uint32_t announce_timers;      /* the number of announce timers that are set */
     bool runs_allowed;             /* all members know runs */
     bool upgraded;                 /* all members know the kinds of marks */
     struct decree_value *no_value; /* an empty value, for votes of the kinds without one */
-    uint64_t losses;               /* see register_acceptor.h */
+    uint64_t losses;               /* counts the versions that were found to be lost */
     uint64_t floor_counted;        /* cells that floor_count() has counted since the last sweep */
     struct changes changes;
     struct catch_up catch_up;
 
     uint64_t era;
-    /* These are the voters and quorums before a move; the other fields are unused. When the
-     * registers are settled, it is all zeros, so that any set is a quorum. */
+    /* These are the voters and quorums before a change of voters; the other fields are unused. When
+     * no change is under way, it is all zeros, so that any set is a quorum. */
     struct membership before;
-    uint64_t fence, fence_recorded; /* members' requests of lower eras are ignored */
-    uint64_t incarnation_min;       /* the lowest incarnation that this start may take */
-    uint64_t salvaged;              /* the last record of the salvaged state; 0: not appended yet */
+    /* Members' requests from eras below `fence` are ignored. The journal has a record of
+     * fence_recorded. */
+    uint64_t fence, fence_recorded;
+    uint64_t incarnation_min; /* the lowest incarnation that this start may take */
+    uint64_t salvaged;        /* the last record of the salvaged state; 0: not appended yet */
     struct copy move, repair;
-    struct copy_source move_sources[DECREE_MEMBERS_MAX]; /* by the index of the asker */
+    struct copy_source move_sources[DECREE_MEMBERS_MAX]; /* indexed by the member that copies */
     struct copy_source repair_sources[DECREE_MEMBERS_MAX];
 };
 
@@ -122,7 +127,7 @@ static inline uint64_t registers_new_number(struct decree_registers *registers)
 /* Returns the cell of a key, or NULL. */
 struct cell *registers_find_cell(const struct decree_registers *registers,
                                  struct decree_register_key key);
-/* The same, but adds a missing one; NULL if memory runs out. */
+/* Returns the cell of a key, and adds it if it is missing. Returns NULL if memory runs out. */
 struct cell *registers_cell(struct decree_registers *registers, struct decree_register_key key);
 /* Frees the cell if it is empty. */
 void registers_tidy_cell(struct decree_registers *registers, struct cell *cell);
@@ -141,7 +146,8 @@ bool registers_append_fence(struct decree_registers *registers);
  * if memory runs out. */
 bool registers_raise_fence(struct decree_registers *registers, uint64_t era);
 
-/* Returns false if the fence, doubt or a missing membership forbids an answer to a request. */
+/* Returns false if this node must not answer the request: a member has sent it in an earlier era,
+ * or this node is no member, or it is in doubt and the request is not for a repair. */
 bool registers_may_answer(const struct decree_registers *registers,
                           const struct decree_register_message *request);
 
@@ -149,10 +155,10 @@ bool registers_may_answer(const struct decree_registers *registers,
 void registers_begin_step(struct decree_registers *registers, uint64_t now_ns);
 /* Ends a step: delivers this node's messages to itself, and continues the copies. */
 void registers_end_step(struct decree_registers *registers);
-/* At a take: asks for a sync of the salvaged records that were appended. */
+/* Asks for a sync of the salvaged records that were appended. Call it at a take. */
 void registers_sync_salvaged(struct decree_registers *registers);
 
-/* The core's own incarnation as a record. Returns its number, or 0 if memory runs out. */
+/* Appends a record with the core's incarnation. Returns its number, or 0 if memory runs out. */
 uint64_t registers_append_boot(struct decree_registers *registers);
 
 /* These are in rewrite.c. The first begins a rewrite, and the second appends a slice of its

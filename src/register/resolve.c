@@ -35,7 +35,8 @@ void resolve_end(struct decree_registers *registers, struct operation *operation
     operation_free(registers, operation);
 }
 
-/* The resolution has found its version empty. The search of its copy skips the others that it has found so. */
+/* Call this when the resolution has found its version empty. It makes the copy skip the versions
+ * directly below that it has found empty too. */
 static void resolve_skip_empty(const struct operation *resolution)
 {
     struct copy *copy = resolution->copy;
@@ -82,7 +83,8 @@ static bool resolve_conclude(struct decree_registers *registers, struct operatio
     return operation->version < operation->cell->first || (version != NULL && version->decided);
 }
 
-/* The version is empty. Returns true if the resolution goes on with a proposal. */
+/* Handles an empty version. Returns true if the resolution goes on to propose a loss or a blank
+ * there (mark.h). */
 static bool resolve_mark(struct decree_registers *registers, struct operation *operation)
 {
     const struct cell_version *known = cell_find(operation->cell, operation->version);

@@ -59,7 +59,8 @@ static bool rewrite_version(struct decree_registers *registers, const struct cel
            registers_append(registers, &promise);
 }
 
-/* All of a key that is no single version, but the latest chosen one: the compaction needs it. */
+/* Appends what concerns the key as a whole: its promise, its compaction, and the latest chosen
+ * version, which the compaction needs. */
 static bool rewrite_cell(struct decree_registers *registers, const struct cell *cell)
 {
     struct register_record promise = register_record_of(cell, REGISTER_PROMISE, 0, cell->promised);
@@ -89,7 +90,8 @@ static bool rewrite_next(struct decree_registers *registers)
     if (!rewrite->begun) {
         if (!rewrite_cell(registers, cell))
             return false;
-        if (cell->forgotten != cell->first) /* an answer must not say so before it is durable */
+        if (cell->forgotten !=
+            cell->first) /* no answer may report the compaction before it is durable */
             cell->record = registers->outbox.appended;
         cell->forgotten = cell->first;
         rewrite->chosen = cell->chosen;
@@ -146,7 +148,8 @@ bool decree_registers_is_rewriting(const struct decree_registers *registers)
     return registers->rewrite.cell != NULL;
 }
 
-/* A REWRITE replaces the rewrite that START has begun; either appends the whole state. */
+/* The salvaged state is appended by the rewrite that START has begun, or by a later REWRITE that
+ * replaces it. */
 void registers_sync_salvaged(struct decree_registers *registers)
 {
     if (!registers->acceptor.in_doubt || !registers->started || registers->salvaged != 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* round.c -- see round.h. */
+/* round.c -- asks all members one question of Paxos, until a quorum has answered; see round.h. */
 #include "round.h"
 
 #include <assert.h>
@@ -20,8 +20,8 @@
 #define TRIP_WEIGHT 4u
 /* An announcement waits for retry_after_ns / ANNOUNCE_PARTS, in case an accept can carry it. */
 #define ANNOUNCE_PARTS 16u
-/* A reader whose help was refused for lack of support (run.h) waits for retry_after_ns /
- * UNSUPPORTED_PARTS. */
+/* A reader that repeats another proposer's accept waits for retry_after_ns / UNSUPPORTED_PARTS if a
+ * member lacks the version below (run.h). */
 #define UNSUPPORTED_PARTS 16u
 #define REFUSED_READS_MAX 2u /* After more refusals than this, a read takes a ballot of its own. */
 
@@ -152,7 +152,8 @@ static void round_send_run_prepares(struct decree_registers *registers, const st
     }
 }
 
-/* Only the last accept has the round's number, so only that one is answered. */
+/* Sends an accept for each version of the run. Only the last has the round's number, so only that
+ * one is answered. */
 static void round_send_run_accepts(struct decree_registers *registers, const struct cell *cell,
                                    const struct round *round, uint32_t members,
                                    struct decree_register_message *message)
@@ -169,7 +170,8 @@ static void round_send_run_accepts(struct decree_registers *registers, const str
     }
 }
 
-/* If memory runs out, the messages are lost, as on a network. */
+/* Sends the prepares or the accepts for a run. If memory runs out, they are lost, as on a
+ * network. */
 static void round_send_run(struct decree_registers *registers, const struct cell *cell,
                            const struct round *round, uint32_t members,
                            struct decree_register_message *message)
@@ -270,9 +272,9 @@ void round_query(struct decree_registers *registers, struct cell *cell, struct r
     round_begin(registers, cell, round, ROUND_QUERY, version);
 }
 
-/* UNIQUE BALLOTS. During a run the counter of a key only grows. Every run has an incarnation of its
- * own, which is durable before the run sends anything. Every node has its own id, and ids of
- * outsiders have a bit that no node's id has. */
+/* Returns a ballot that was never used before. While the node runs, the counter of a key only
+ * grows. Each start has its own incarnation, which is durable before it sends anything. Each node
+ * has its own id, and the ids of proposers outside the cluster have a bit that no node's id has. */
 static struct decree_ballot round_new_ballot(const struct decree_registers *registers,
                                              struct cell *cell, uint64_t version)
 {
@@ -294,7 +296,7 @@ void round_prepare(struct decree_registers *registers, struct cell *cell, struct
     round_begin(registers, cell, round, ROUND_PREPARE, version);
 }
 
-/* The vote in doubt may be in a ballot below one that was promised since, so that no acceptor votes
+/* An undecided vote may be in a ballot below one that was promised since, so that no acceptor votes
  * in it again. Then only a ballot of the reader's own can complete it. */
 void round_read(struct decree_registers *registers, struct cell *cell, struct round *round,
                 uint64_t version)
@@ -353,7 +355,8 @@ void round_compact(struct decree_registers *registers, struct cell *cell, struct
     round_begin(registers, cell, round, ROUND_COMPACT, version);
 }
 
-/* A quorum has synced for the round. A round with a loss may take any time, so it counts as one interval. */
+/* Adds a round for which a quorum has synced to the mean time of rounds. A round with a lost
+ * message may take any time, so it counts as one retry interval at most. */
 static void round_measure(struct decree_registers *registers, const struct round *round)
 {
     uint64_t trip_ns = registers->now_ns - round->began_ns;
@@ -363,8 +366,9 @@ static void round_measure(struct decree_registers *registers, const struct round
     registers->trip_ns = (registers->trip_ns * (TRIP_WEIGHT - 1) + trip_ns) / TRIP_WEIGHT;
 }
 
-/* The rival needs a prepare, the completion of an open vote, and its own accept. A shorter pause would
- * end with a ballot that interrupts it, and then neither proposer has gained anything. */
+/* Returns the limit for the random pause after a refusal. The competing proposer needs a prepare,
+ * the completion of an open vote, and its own accept. A shorter pause would end with a ballot that
+ * interrupts it, and then neither has gained anything. */
 static uint64_t round_longest_pause(const struct decree_registers *registers,
                                     const struct round *round)
 {
@@ -429,7 +433,8 @@ enum round_outcome round_wake(struct decree_registers *registers, struct cell *c
         round->phase = ROUND_IDLE;
         return ROUND_RESUMED;
     }
-    /* A helper cannot supply the missing support. A proposer sends its run once more. */
+    /* A member lacks the vote for the version below. A reader cannot supply that, but a proposer
+     * sends its whole run once more. */
     if (round->unsupported && (round->run == NULL || round->sendings > 1))
         return round_end(registers, round, ROUND_REFUSED);
     if (round->stale)
@@ -455,8 +460,9 @@ void round_announce(struct decree_registers *registers, struct cell *cell)
     timer_stop(&registers->timers, &cell->announce_timer);
 }
 
-/* Other nodes need not hear of a decision at once: the accept for the next version reports it too,
- * and after a short wait the announcements of several keys leave in one turn. */
+/* Delays the announcement of a decision. Other nodes need not hear of it at once: the accept for
+ * the next version reports it too, and after a short wait the announcements of several keys leave
+ * in one turn. */
 static void round_announce_later(struct decree_registers *registers, struct cell *cell,
                                  const struct round *round)
 {
@@ -480,8 +486,9 @@ static void round_announce_later(struct decree_registers *registers, struct cell
               registers->now_ns + registers->retry_after_ns / ANNOUNCE_PARTS);
 }
 
-/* The last version of the run is chosen by votes, so all are; see (R) in run.h. All members hear of it at
- * once, because the proposers of these values look them up in their own acceptors. */
+/* Decides all versions of a run, because its last one is chosen by votes; see (R) in run.h. All
+ * members hear of it at once, because the proposers of these values look them up in their own
+ * acceptors. */
 static void round_choose_run(struct decree_registers *registers, struct cell *cell,
                              const struct round *round)
 {
@@ -496,8 +503,9 @@ static void round_choose_run(struct decree_registers *registers, struct cell *ce
     round_send(registers, cell, membership_all(&registers->outbox.members), &message);
 }
 
-/* This node's acceptor gets the decision at once. The others hear of it only if this round has
- * chosen the value: if a member reported it as decided, another proposer announces it. */
+/* Ends the round with round->best as the chosen value. This node's acceptor gets the decision at
+ * once. The others hear of it only if this round has chosen the value: if a member reported it as
+ * decided, another proposer announces it. */
 static enum round_outcome round_choose(struct decree_registers *registers, struct cell *cell,
                                        struct round *round)
 {
@@ -544,7 +552,8 @@ static void round_merge_vote(struct round *round, uint32_t bit,
     }
 }
 
-/* A prepare has found a vote inside a run, and asks about the run; see COMPLETION in run.h. */
+/* Begins to prepare a whole run, after a prepare has found a vote inside it; see COMPLETION in
+ * run.h. */
 static enum round_outcome round_prepare_run(struct decree_registers *registers, struct cell *cell,
                                             struct round *round)
 {
@@ -556,7 +565,8 @@ static enum round_outcome round_prepare_run(struct decree_registers *registers, 
     return ROUND_GOES_ON;
 }
 
-/* Each version of the run has its answers. A question for the latest version passes over empty ones. */
+/* Decides how to go on, once a quorum has answered for each version of the run. A question for the
+ * latest version passes over empty ones. */
 static enum round_outcome round_conclude_run(struct decree_registers *registers, struct cell *cell,
                                              struct round *round)
 {
@@ -573,7 +583,7 @@ static enum round_outcome round_conclude_run(struct decree_registers *registers,
     if (round->version != 0 && mark_is_blank(versions[last].vote.mark))
         round_vote_set(&round->best, &versions[last].vote);
     if (!round_vote_is_filled(
-            &versions[last].vote)) /* a base is chosen, so it never counts as empty */
+            &versions[last].vote)) /* the version below a run is chosen, so it is never empty */
         return round_end(registers, round,
                          round->version != 0 || run->first == 1 ? ROUND_NOTHING : ROUND_REFUSED);
     if (versions[last].vote.decided) {
@@ -585,7 +595,8 @@ static enum round_outcome round_conclude_run(struct decree_registers *registers,
     return ROUND_GOES_ON;
 }
 
-/* A promise for a version of the run; or a refusal, which counts if that version is chosen or compacted. */
+/* Counts a promise for a version of the run. A refusal counts too, if that version is chosen or
+ * compacted. */
 static enum round_outcome round_gather_run(struct decree_registers *registers, struct cell *cell,
                                            struct round *round, uint32_t bit,
                                            const struct decree_register_message *message)
@@ -609,7 +620,7 @@ static enum round_outcome round_gather_run(struct decree_registers *registers, s
     return round_conclude_run(registers, cell, round);
 }
 
-/* A quorum has answered a query or a prepare. */
+/* Decides how to go on, once a quorum has answered a query or a prepare. */
 static enum round_outcome round_conclude(struct decree_registers *registers, struct cell *cell,
                                          struct round *round)
 {
@@ -618,7 +629,8 @@ static enum round_outcome round_conclude(struct decree_registers *registers, str
     if (!round_vote_is_filled(best))
         return round_end(registers, round, ROUND_NOTHING);
     if (!best->decided && mark_follows(best->mark)) {
-        round->agreed = 0; /* reports do not show support */
+        /* Reported votes inside a run do not count; see SUPPORT in run.h. */
+        round->agreed = 0;
         if (round->phase == ROUND_PREPARE)
             return round_prepare_run(registers, cell, round);
     }
@@ -686,7 +698,8 @@ static enum round_outcome round_count_compacted(struct decree_registers *registe
     return round_end(registers, round, round->deletes ? ROUND_CHOSEN : ROUND_DONE);
 }
 
-/* The member lacks the beginning of the run, which may be on its way. The others may be a quorum. */
+/* Handles a member that lacks the beginning of the run. The round goes on, because that may be on
+ * its way, and the other members may be a quorum. */
 static enum round_outcome round_on_unsupported(struct decree_registers *registers,
                                                struct round *round)
 {

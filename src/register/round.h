@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* round.h -- one question to all members, repeated until a quorum has answered.
+/* round.h -- one step of Paxos for a register: a question to all members, which is repeated until a
+ * quorum has answered.
  *
  *     query    which votes?       --state-->      nothing | chosen | in doubt: help
  *     prepare  promise a ballot   --promise-->    nothing | chosen | in doubt: accept that vote
@@ -43,10 +44,11 @@ enum round_phase {
 
 enum round_outcome {
     ROUND_GOES_ON = 1,
-    ROUND_NOTHING, /* no vote was found, or a blank, which is then in best: no value was chosen before
-                      * the round began, and after a prepare none can be in a lower ballot */
-    ROUND_BLANK,   /* a vote quorum has the proposed blank */
-    ROUND_CHOSEN,    /* best is chosen */
+    /* No vote was found, or only a blank, which is then in `best`. So no value was chosen before
+     * the round began, and after a prepare none can be chosen in a lower ballot. */
+    ROUND_NOTHING,
+    ROUND_BLANK,     /* a vote quorum has the proposed blank */
+    ROUND_CHOSEN,    /* the vote in `best` is chosen */
     ROUND_REFUSED,   /* an acceptor has promised a higher ballot */
     ROUND_COMPACTED, /* an acceptor has dropped the version */
     ROUND_DONE,      /* a vote quorum has dropped the old versions */
@@ -61,7 +63,7 @@ struct round_vote {
     bool decided;
 };
 
-/* Returns true for a vote that is no blank. */
+/* Returns true for a real vote, and false for none or a blank (mark.h). */
 static inline bool round_vote_is_filled(const struct round_vote *vote)
 {
     return vote->value != NULL && !mark_is_blank(vote->mark);
@@ -98,17 +100,20 @@ struct round {
     uint32_t agreed; /* members that have voted for best, or have dropped old versions */
     uint64_t first;  /* the highest first version that was reported */
     uint64_t next;   /* the lowest next version that was reported; 0: none */
-    /* In a question for the latest version, this is the highest named version that was reported. */
+    /* In a question for the latest version, this is the highest reported version that a client has
+     * named in a set. */
     uint64_t named;
-    /* In an accept, this is the ballot in which the version below was chosen, or bottom. */
+    /* In an accept, this is the ballot in which the version below was chosen, or all zero. */
     struct decree_ballot below;
     uint64_t began_ns;
     uint32_t sendings, refusals;
-    uint32_t trips;   /* round trips begun, in all rounds of the operation */
-    bool stale;       /* no answer counts: the round begins again when its timer expires */
-    bool unsupported; /* a member has refused the accept for lack of support */
-    bool deletes;     /* compact: best is a deletion, and the outcome will be CHOSEN */
-    bool repairs;     /* The round needs all voters, and those in doubt answer too. */
+    uint32_t trips; /* round trips begun, in all rounds of the operation */
+    bool stale;     /* no answer counts: the round begins again when its timer expires */
+    /* A member has refused the accept, because it lacks the vote for the version below (run.h). */
+    bool unsupported;
+    /* This compact follows the deletion in `best`, and its outcome will be ROUND_CHOSEN. */
+    bool deletes;
+    bool repairs; /* The round needs all voters, and those in doubt answer too. */
 };
 
 void round_init(struct round *round);
@@ -120,18 +125,20 @@ void round_query(struct decree_registers *registers, struct cell *cell, struct r
 /* Asks for promises in a new ballot, for one version or, with 0, for all. */
 void round_prepare(struct decree_registers *registers, struct cell *cell, struct round *round,
                    uint64_t version);
-/* A reader's question: a query, or after some refusals a prepare. */
+/* Asks for a version on behalf of a reader. This is a query, or after some refusals a prepare. */
 void round_read(struct decree_registers *registers, struct cell *cell, struct round *round,
                 uint64_t version);
-/* Asks for votes. No other value may ever be proposed for this version in this ballot. below: the
- * ballot that the version below was chosen in, or bottom if it is unknown. */
+/* Asks for votes. No other value may ever be proposed for this version in this ballot. `below` is
+ * the ballot in which the version below was chosen, or all zero if it is unknown. */
 void round_propose(struct decree_registers *registers, struct cell *cell, struct round *round,
                    const struct round_vote *proposal, struct decree_ballot below);
-/* The same for a vote of a kind without a value (mark.h), in the ballot that the round has just prepared. */
+/* Works like round_propose() for a vote without a value (mark.h), in the ballot that the round has
+ * just prepared. */
 void round_propose_mark(struct decree_registers *registers, struct cell *cell, struct round *round,
                         uint64_t version, struct decree_register_mark mark);
-/* The same for a run, whose votes have one ballot. The round takes over the run. When the outcome is
- * CHOSEN, the versions that are known to be chosen are marked as decided in round->run. */
+/* Works like round_propose() for a run, whose votes have one ballot. The round takes over the run.
+ * When the outcome is CHOSEN, the versions that are known to be chosen are marked as decided in
+ * round->run. */
 void round_propose_run(struct decree_registers *registers, struct cell *cell, struct round *round,
                        struct run *run, struct decree_ballot below);
 /* Asks acceptors to drop the versions below this one. best must be chosen, and not below
@@ -144,10 +151,10 @@ void round_pause(struct decree_registers *registers, struct round *round);
 /* All rounds under way begin again at the next wake, and no answer given so far counts. */
 void round_restart_all(struct decree_registers *registers);
 
-/* The round's timer has expired. */
+/* Handles the round's expired timer. */
 enum round_outcome round_wake(struct decree_registers *registers, struct cell *cell,
                               struct round *round);
-/* An answer that carries the round's number. */
+/* Handles an answer that carries the round's number. */
 enum round_outcome round_on_answer(struct decree_registers *registers, struct cell *cell,
                                    struct round *round,
                                    const struct decree_register_message *message);

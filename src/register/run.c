@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* run.c -- see run.h. */
+/* run.c -- consecutive versions of a key that are proposed together; see run.h. */
 #include "run.h"
 
 #include <assert.h>

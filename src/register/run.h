@@ -45,22 +45,24 @@
 #define RUN_BYTES_MAX (256u * 1024)
 
 struct run_version {
-    struct round_vote vote; /* prepare: the best one so far; accept: the proposal */
-    uint32_t answered;      /* prepare: members that have promised, as a set */
-    bool compacted;         /* prepare: a member has dropped the version */
+    /* The best vote so far during a prepare, and the proposal during an accept. */
+    struct round_vote vote;
+    uint32_t answered; /* the members that have promised, as a set */
+    bool compacted;    /* during the prepare, a member has reported the version as dropped */
 };
 
 struct run {
     uint64_t first; /* the version of versions[0] */
     uint32_t count;
-    uint32_t begin, end; /* accept: versions[begin] to versions[end - 1] are proposed */
+    /* An accept proposes versions[begin] to versions[end - 1]. */
+    uint32_t begin, end;
     struct run_version versions[];
 };
 
 /* Returns count versions without votes, or NULL if memory runs out. */
 struct run *run_new(uint64_t first, uint32_t count);
-/* Returns such a run that reaches from the base of a vote that follows up to that vote's
- * version. */
+/* Returns a run without votes, from the chosen version below the vote's run up to the vote's
+ * version. Returns NULL if memory runs out. */
 struct run *run_new_below(const struct round_vote *vote);
 void run_free(struct run *run); /* NULL is fine */
 
@@ -70,11 +72,12 @@ struct run_version *run_find(struct run *run, uint64_t version);
 /* Keeps the better vote: one that is known to be chosen, else the one in the higher ballot. */
 void run_merge_vote(struct run_version *version, const struct round_vote *vote);
 
-/* After a prepare: drops the votes of orphans. */
+/* Drops the votes that depend on an empty version, which cannot be chosen. Call it after a
+ * prepare. */
 void run_drop_orphans(struct run *run);
 
-/* Returns the lowest version from which on all versions are empty, but never the base. Call it
- * after run_drop_orphans(), if the last version is empty. */
+/* Returns the lowest version from which on all versions are empty, but never the run's first
+ * version. Call it after run_drop_orphans(), if the last version is empty. */
 uint64_t run_empty_from(const struct run *run);
 
 /* Selects the undecided vote at the index `last`, and the votes that it follows, to be proposed in

@@ -37,7 +37,8 @@ static void set_propose(struct decree_registers *registers, struct operation *op
                   (struct decree_ballot){0});
 }
 
-/* The whole key is prepared, and its latest version is chosen. */
+/* Continues a set that may jump over versions, once the whole key is prepared and its latest
+ * version is chosen. */
 static void set_on_latest(struct decree_registers *registers, struct operation *operation)
 {
     uint64_t next = operation->round.best.version + 1;
@@ -66,7 +67,8 @@ static void set_on_chosen(struct decree_registers *registers, struct operation *
                          operation_has_bytes(operation, best->value) ? 0 : DECREE_CONFLICT, best);
 }
 
-/* Until the set proposes its value, another outcome than the expected one means that a rival has gone on. */
+/* Turns an unexpected outcome into a refusal while the set prepares its jump, because it means that
+ * another proposer has gone on. */
 static enum round_outcome set_outcome_of_jump(struct operation *operation,
                                               enum round_outcome outcome)
 {
