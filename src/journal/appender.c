@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* appender.c -- puts pieces into whole blocks.
+/* appender.c -- copies appended bytes into whole blocks for direct I/O.
  *
  * Between writes, the first block of the buffer is a copy of the block that holds the end of the data. So a write
  * repeats the earlier bytes of that block exactly, and a power failure leaves them whole, wherever it tears the write.
@@ -64,7 +64,8 @@ static size_t appender_place(const struct fs_appender *appender, uint64_t offset
     return (size_t)(offset - appender->buffer_offset);
 }
 
-/* The bytes of the buffer from first to used are new. Adds zeros, and returns the number of bytes to write. */
+/* Pads the buffer with zeros, and returns the number of bytes to write. The bytes from `first` to
+ * `used` are new. */
 static size_t appender_pad(struct fs_appender *appender, size_t first, size_t used)
 {
     size_t bytes = appender_round_up(used, FS_BLOCK_BYTES);
@@ -85,7 +86,8 @@ static size_t appender_pad(struct fs_appender *appender, size_t first, size_t us
     return bytes - appender->skipped;
 }
 
-/* So many bytes of the buffer are written: keeps only the block in which they end. */
+/* Call this when `used` bytes of the buffer are written. It keeps only the block in which they
+ * end. */
 static void appender_advance(struct fs_appender *appender, size_t used)
 {
     size_t done = used / FS_BLOCK_BYTES * FS_BLOCK_BYTES;

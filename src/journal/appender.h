@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* appender.h -- the appender of fs_direct.h over any device that takes whole blocks: Linux, or a simulated disk. */
+/* appender.h -- appends to a file with direct I/O, in whole blocks. It implements fs_direct.h for
+ * Linux and for a simulated disk. */
 #ifndef DECREE_STORE_APPENDER_H
 #define DECREE_STORE_APPENDER_H
 
@@ -10,7 +11,8 @@ struct appender_device {
     int (*open)(struct fs_appender *appender, const char *path);
     /* Begins to write this many bytes of the buffer, from `skipped` on. */
     int (*submit)(struct fs_appender *appender, size_t bytes, int event);
-    /* Returns how many of them were written, an error, or -EINPROGRESS. */
+    /* Returns the number of bytes that the submitted write has written, an error, or
+     * -EINPROGRESS. */
     ssize_t (*collect)(struct fs_appender *appender, bool wait);
 };
 
@@ -21,16 +23,18 @@ struct fs_appender {
     int file; /* -1: none */
     uint8_t *buffer;
     size_t buffer_bytes;    /* whole blocks, and at least FS_AHEAD_BYTES */
-    uint64_t buffer_offset; /* of its first byte in the file */
-    size_t unit;            /* the offset of the buffer's first byte in the file */
-    size_t skipped;         /* bytes of the buffer that the last write has left out */
-    uint64_t end;           /* no write passes this offset */
-    uint64_t filled_end;    /* From this offset on, the file is only reserved. */
-    uint64_t write_end;     /* the end of the last write, including its zeros */
-    size_t begun_bytes;     /* used bytes of the buffer while a write is under way; else 0 */
+    uint64_t buffer_offset; /* the file offset of the buffer's first byte */
+    size_t unit;            /* the smallest unit that the device can write, in bytes */
+    /* The last write has left out this many bytes at the start of the buffer. */
+    size_t skipped;
+    uint64_t end;        /* no write passes this offset */
+    uint64_t filled_end; /* From this offset on, the file is only reserved. */
+    uint64_t write_end;  /* the end of the last write, including its zeros */
+    /* While a write is under way, this many bytes of the buffer are used. Otherwise it is 0. */
+    size_t begun_bytes;
 };
 
-/* The functions of struct fs_direct_ops. */
+/* These implement the functions of struct fs_direct_ops. */
 int appender_attach(struct fs_appender *appender, const char *path, uint64_t offset, uint64_t end);
 int appender_write(struct fs_appender *appender, const struct iovec *pieces, size_t count,
                    uint64_t offset);

@@ -27,7 +27,7 @@ struct aside_list { /* oldest first */
 /* Writes the name that the file has now into name[FS_NAME_MAX]. */
 void aside_name(const struct aside *aside, char *name);
 
-/* The caller frees ret_list->files. Errors: IO, NOMEM. */
+/* Lists the files that were set aside. The caller frees ret_list->files. Errors: IO, NOMEM. */
 int aside_find(const struct directory *directory, struct aside_list *ret_list);
 
 /* Sets a file aside durably, if it exists. Errors: IO, NOMEM. */

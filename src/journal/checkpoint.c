@@ -353,7 +353,8 @@ static int writer_complete(struct checkpoint_writer *writer, struct store_error 
                                        writer->header.number, error);
 }
 
-/* Reads back what the disk has, not what the kernel still remembers. */
+/* Reads a part of the file back. It first drops the page cache, so that the bytes come from the
+ * disk. */
 static int writer_check(struct checkpoint_writer *writer, struct store_error *error)
 {
     const uint8_t *data;
@@ -394,8 +395,9 @@ static void writer_close(struct checkpoint_writer *writer)
     writer->piece = NULL;
 }
 
-/* The writer does it, because to delete a large file takes long, and the journal must not wait for it. If much space
- * is freed at once, some disks delay the syncs of the journal too. So the file before stays open, and shrinks in steps. */
+/* Deletes the older checkpoints. The writer does that, because deleting a large file takes long,
+ * and the journal must not wait for it. Freeing much space at once also delays the journal's syncs
+ * on some disks. So the previous file stays open, and shrinks in steps. */
 static void writer_remove(struct checkpoint_writer *writer)
 {
     struct fs *fs = writer->place.fs;

@@ -86,8 +86,8 @@ struct checkpoint_reader { /* all zero: nothing is open */
 int checkpoint_reader_open(struct checkpoint_reader *reader, const struct checkpoint_place *place,
                            uint64_t number, struct store_error *ret_error);
 
-/* Reads and checks the piece with this index, from 0. size 0: there is none. data is valid until the
- * next call. Errors: IO, CORRUPT. */
+/* Reads and checks the piece with this index, from 0. The size is 0 if there is no such piece. data
+ * is valid until the next call. Errors: IO, CORRUPT. */
 int checkpoint_reader_piece(struct checkpoint_reader *reader, uint64_t index,
                             const uint8_t **ret_data, size_t *ret_size,
                             struct store_error *ret_error);
@@ -99,8 +99,9 @@ void checkpoint_reader_close(struct checkpoint_reader *reader);
 /* The stage says what a writer's next step does. */
 enum checkpoint_stage {
     CHECKPOINT_NONE = 0,
-    CHECKPOINT_COMPLETE, /* writes the header, and syncs; until then contents can be added */
-    CHECKPOINT_CHECK,    /* reads a part back */
+    /* Contents can be added. The step writes the header, and syncs. */
+    CHECKPOINT_COMPLETE,
+    CHECKPOINT_CHECK, /* reads a part back */
     CHECKPOINT_NAME,
     /* The file counts now. The step deletes the names of older ones. */
     CHECKPOINT_REMOVE,
@@ -135,7 +136,7 @@ int checkpoint_writer_add(struct checkpoint_writer *writer, const uint8_t *data,
 int checkpoint_writer_step(struct checkpoint_writer *writer, decree_lsn first_lsn,
                            uint64_t read_number, struct store_error *ret_error);
 
-/* Does all these steps. */
+/* Does all remaining steps of checkpoint_writer_step() at once. */
 int checkpoint_writer_finish(struct checkpoint_writer *writer, decree_lsn first_lsn,
                              struct checkpoint_header *ret_header, struct store_error *ret_error);
 

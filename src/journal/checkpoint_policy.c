@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* checkpoint_policy.c -- see checkpoint_policy.h. */
+/* checkpoint_policy.c -- decides when a checkpoint is due; see checkpoint_policy.h. */
 #include "checkpoint_policy.h"
 
 #include <assert.h>
@@ -53,7 +53,8 @@ bool checkpoint_policy_is_ripe(const struct checkpoint_policy *policy, bool is_s
     return sizes.grown > sizes.due;
 }
 
-/* A size that the operator has chosen holds in a burst too. */
+/* If the operator has chosen the size at which a checkpoint is due, a burst of writes does not
+ * delay it. */
 bool checkpoint_policy_is_due(struct checkpoint_policy *policy, bool is_smaller, uint64_t now_ns)
 {
     struct burst_sizes sizes = policy_sizes(policy);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* checkpoint_policy.h -- decides when a checkpoint is due. It is pure, and a part of journal_schedule.h.
+/* checkpoint_policy.h -- decides when a checkpoint is due. It does no I/O, and is a part of
+ * journal_schedule.h.
  *
  * A checkpoint is due when a restart would have to read too much of the journal. A larger state waits
  * for more: writing it costs more, and a restart takes longer anyway. Records that were appended again
@@ -16,14 +17,14 @@
 
 /* With a small state, a checkpoint is due when the journal has grown by this much. */
 #define CHECKPOINT_DUE_BYTES (UINT64_C(64) << 20)
-/* A burst delays a checkpoint only until the journal has grown by this much, which bounds the time
- * of a restart. */
+/* A burst of writes delays a checkpoint only until the journal has grown by this much, which bounds
+ * the time of a restart. */
 #define BURST_GROWN_BYTES_MAX (8 * CHECKPOINT_DUE_BYTES)
 
 struct journal_sizes {
     uint64_t bytes;        /* the size of all segments in use */
     uint64_t replay_bytes; /* the size of the records that a restart would read */
-    /* That size without the records that were appended again for the last cut. */
+    /* This is replay_bytes without the records that were appended again for the last checkpoint. */
     uint64_t grown_bytes;
     bool replays_damage; /* a restart would read a segment in which a fetch has found damage */
 };
@@ -31,12 +32,15 @@ struct journal_sizes {
 struct journal_state {
     struct journal_sizes sizes;
     bool is_permitted; /* the directory's identity permits checkpoints */
-    bool is_cutting;   /* the sizes are about to change */
-    bool is_damaged;   /* the latest checkpoint could not be read */
+    /* Segments are being deleted, so the sizes are about to change. */
+    bool is_cutting;
+    bool is_damaged; /* the latest checkpoint could not be read */
 };
 
 struct checkpoint_policy {
-    uint64_t chosen_bytes; /* see checkpoint_bytes in journal_thread.h */
+    /* A checkpoint is due at this size of the journal. With 0, that depends on the size of the last
+     * one. */
+    uint64_t chosen_bytes;
     uint64_t weight; /* Each byte counts this many times. It is more than 1 in a simulation. */
     struct journal_state state; /* the state that the owner has last heard of */
     uint64_t checkpoint_bytes;  /* the size of the last checkpoint */
@@ -46,7 +50,7 @@ struct checkpoint_policy {
     uint64_t after_bytes;
     uint64_t after_ns; /* An urgent checkpoint waits at most until this time. */
     struct burst burst;
-    uint64_t unpermitted_ns; /* since when a checkpoint is due and not permitted */
+    uint64_t unpermitted_ns; /* since when a checkpoint has been due but not permitted */
     bool has_warned;
 };
 
@@ -54,7 +58,8 @@ struct checkpoint_policy {
  * here. For is_smaller, see wants_checkpoint() in journal.h. */
 bool checkpoint_policy_is_ripe(const struct checkpoint_policy *policy, bool is_smaller);
 
-/* For a ripe checkpoint: returns true unless it waits after a failure, or for the end of a burst. */
+/* Call this once checkpoint_policy_is_ripe() is true. Returns false while the checkpoint must wait
+ * after a failure, or for the end of a burst of writes. */
 bool checkpoint_policy_is_due(struct checkpoint_policy *policy, bool is_smaller, uint64_t now_ns);
 
 /* Call this while a checkpoint is due but not permitted. It returns true once, when the operator
@@ -73,7 +78,8 @@ struct burst_sizes {
     uint64_t due;        /* A checkpoint is worth writing if it frees this many bytes. */
 };
 
-/* Returns true if the checkpoint waits. burst is all zero after each checkpoint. */
+/* Returns true if the checkpoint should wait for the end of a burst of writes. `burst` is all zero
+ * after each checkpoint. */
 bool burst_holds_checkpoint(struct burst *burst, const struct burst_sizes *sizes, uint64_t now_ns);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* directory.c -- whole files of a data directory, by name. */
+/* directory.c -- reads, replaces and renames whole files of a data directory. */
 #include "directory.h"
 
 #include <assert.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* directory.h -- whole files of a data directory, by name. Errors: IO and NOMEM, with a text. */
+/* directory.h -- reads, replaces and renames whole files of a data directory. The errors are IO and
+ * NOMEM, with a text. */
 #ifndef DECREE_STORE_DIRECTORY_H
 #define DECREE_STORE_DIRECTORY_H
 
@@ -31,8 +32,8 @@ int directory_list(const struct directory *directory, int (*entry)(void *context
 /* Finds the lowest number of a segment; 0 if there is no segment. */
 int directory_first_segment(const struct directory *directory, uint64_t *ret_number);
 
-/* Returns true for the name of a file that only a member with data makes, other than its identity,
- * its file "members" and its segments. */
+/* Returns true for the name of a checkpoint, the end mark, or a file of a salvage or a recovery.
+ * Only a member with data makes these. */
 bool directory_name_is_remains(const char *name);
 
 /* Both read at most bytes_max bytes into memory that the caller frees, and return NOT_FOUND if the file does not exist. The

@@ -54,7 +54,7 @@ struct disk_journal_options {  /* strings are copied; 0 and NULL take the defaul
 int disk_journal_open(struct disk_journal **ret_journal, const struct disk_journal_options *options,
                       struct store_error *ret_error);
 
-/* The random number that the directory got with its identity; never 0. */
+/* Returns the random number that the directory got with its identity; never 0. */
 uint64_t disk_journal_folder_id(const struct disk_journal *journal);
 
 /* Returns true if this open has made the directory's identity. */
@@ -69,21 +69,21 @@ int disk_journal_erase(struct fs *fs, const char *directory, struct store_error 
  * the loading with that code. */
 typedef int disk_journal_load(void *context, const uint8_t *data, size_t size, uint64_t bytes);
 
-/* Hands out the contents of the latest checkpoint, in portions, and checks them. Call it before
- * disk_journal_recover(), which then hands out only the records that follow. *ret_bytes is the size
- * of the contents, or 0 without a checkpoint. Errors: CORRUPT, VERSION, IDENTITY, IO, NOMEM, or what
- * load returned. */
+/* Passes the contents of the latest checkpoint to `load`, in portions, and checks them. Call it
+ * before disk_journal_recover(), which then delivers only the records that follow. *ret_bytes is
+ * the size of the contents, or 0 without a checkpoint. Errors: CORRUPT, VERSION, IDENTITY, IO,
+ * NOMEM, or what load returned. */
 int disk_journal_load_checkpoint(struct disk_journal *journal, disk_journal_load *load,
                                  void *context, uint64_t *ret_bytes, struct store_error *ret_error);
 
 /* Takes in one record while recovering. The record and its value are borrowed for the call; to keep
- * the value, take a reference. Not 0 ends the recovery with that code. */
+ * the value, take a reference. A result other than 0 ends the recovery with that code. */
 typedef int disk_journal_restore(void *context, const struct decree_record *record);
 
-/* Reads the whole journal, hands out every record that is needed in order, drops a torn tail, and makes all that
- * was handed out durable. Call once, before anything below. Errors: CORRUPT (damage that may hide
- * what was promised: the text has file and offset; nothing was changed), VERSION, IO, NOMEM, or
- * what restore returned. */
+/* Reads the whole journal, passes every record that is needed to `restore` in order, drops a torn
+ * tail, and makes these records durable. Call it once, before any function below. Errors: CORRUPT
+ * (damage that may hide what was promised: the text has file and offset; nothing was changed),
+ * VERSION, IO, NOMEM, or what restore returned. */
 int disk_journal_recover(struct disk_journal *journal, disk_journal_restore *restore, void *context,
                          struct store_error *ret_error);
 
@@ -94,15 +94,16 @@ int disk_journal_recover(struct disk_journal *journal, disk_journal_restore *res
 int disk_journal_write(struct disk_journal *journal, const struct decree_record *records,
                        uint32_t count, uint32_t *ret_count, struct store_error *ret_error);
 
-/* Makes everything written durable; a no-op when it is. Error IO, always fatal. */
+/* Makes everything that was written durable, unless it is already. The error IO is always fatal. */
 int disk_journal_sync(struct disk_journal *journal, struct store_error *ret_error);
 
-/* From now on frames go past the page cache, if the file system is known to make such writes durable. A write
- * then takes as long as a sync, and the sync after it takes no time. */
+/* Makes all later writes bypass the page cache, if the file system is known to make such writes
+ * durable. A write then takes as long as a sync, and the sync after it takes no time. */
 void disk_journal_write_directly(struct disk_journal *journal);
 bool disk_journal_is_direct(const struct disk_journal *journal);
 
-/* The kind of file system that write_directly() has found, such as "ext4"; else an empty text. */
+/* Returns the kind of file system that disk_journal_write_directly() has found, such as "ext4", or
+ * an empty text. */
 const char *disk_journal_file_system(const struct disk_journal *journal);
 
 /* Begins to write and sync all records, without waiting; when the write ends, the kernel adds 1 to the
@@ -132,10 +133,11 @@ void disk_journal_seal(struct disk_journal *journal);
 decree_lsn disk_journal_written_lsn(const struct disk_journal *journal);
 decree_lsn disk_journal_synced_lsn(const struct disk_journal *journal);
 
-/* The size of the frame that disk_journal_write() has just written. */
+/* Returns the size of the frame that disk_journal_write() has just written. */
 uint64_t disk_journal_frame_bytes(const struct disk_journal *journal);
 
-/* Bytes of a torn tail that recover() dropped, for the log; 0: the journal ended cleanly. */
+/* Returns the size of the torn tail that disk_journal_recover() has dropped, or 0 if the journal
+ * ended cleanly. */
 uint64_t disk_journal_dropped_bytes(const struct disk_journal *journal);
 
 /* Reads back the last accepted pvalue of each slot from first to last. It stops at the first slot
@@ -151,8 +153,8 @@ int disk_journal_fetch(struct disk_journal *journal, decree_slot first, decree_s
                        struct decree_pvalue *pvalues, uint32_t pvalues_max, uint32_t *ret_count,
                        struct store_error *ret_error);
 
-/* The newest segment in which a fetch has found damage; 0: none. Nothing more is written to it, and a cut
- * deletes it as soon as a checkpoint replaces it. */
+/* Returns the newest segment in which a fetch has found damage, or 0. Nothing more is written to
+ * it, and a cut deletes it as soon as a checkpoint replaces it. */
 uint64_t disk_journal_damaged_segment(const struct disk_journal *journal);
 
 /* These functions make the next segment before it is needed. order_segment() says whether one is
@@ -164,12 +166,12 @@ bool disk_journal_wants_segment(const struct disk_journal *journal);
 bool disk_journal_order_segment(struct disk_journal *journal, struct segment_order *ret_order);
 void disk_journal_order_done(struct disk_journal *journal, bool made);
 
-/* Lets that order reuse the file of the oldest segment, if the file has the right size, and a cut
- * with this tail and without spares would delete it. */
+/* Lets an order from disk_journal_order_segment() reuse the file of the oldest segment. That needs
+ * a file of the right size, which a cut would delete if it kept tail_bytes and no spares. */
 void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_bytes,
                                 struct segment_order *order);
 
-/* True if write() of these records would have to make a segment first. */
+/* Returns true if writing these records would have to make a segment first. */
 bool disk_journal_needs_segment(const struct disk_journal *journal,
                                 const struct decree_record *records, uint32_t count);
 
@@ -178,15 +180,16 @@ bool disk_journal_needs_segment(const struct disk_journal *journal,
 int disk_journal_permit_checkpoints(struct disk_journal *journal, struct store_error *ret_error);
 bool disk_journal_permits_checkpoints(const struct disk_journal *journal);
 
-/* Where a checkpoint of this journal is written to. */
+/* The function below returns where this journal's checkpoints are written. */
 struct checkpoint_place;
 void disk_journal_checkpoint_place(const struct disk_journal *journal,
                                    struct checkpoint_place *ret_place);
 
-/* A checkpoint replaces all records before needed_lsn: deletes older checkpoints, and the segments that
- * only have such records, oldest first. Of these the newest stay, up to tail_bytes, for members that
- * are a little behind. needed_lsn 0: as before, to delete more. Returns the number of bytes that were
- * deleted. A call takes a bounded time, so call it again, with needed_lsn 0, until it returns 0. */
+/* Deletes what a checkpoint has replaced: older checkpoints, and the segments that have only
+ * records before needed_lsn, oldest first. The newest of these segments stay, up to tail_bytes, for
+ * members that are a little behind. Returns the number of bytes that were deleted. A call takes a
+ * bounded time, so repeat it until it returns 0. Pass 0 as needed_lsn then, which keeps the
+ * previous value. */
 uint64_t disk_journal_cut(struct disk_journal *journal, decree_lsn needed_lsn, uint64_t tail_bytes);
 
 /* Makes later cuts keep this many bytes in addition to their tail, in segments that can be
@@ -206,8 +209,8 @@ void disk_journal_appended_again(struct disk_journal *journal, uint64_t bytes);
 
 void disk_journal_measure(const struct disk_journal *journal, struct journal_sizes *ret_sizes);
 
-/* A sync of another file has failed: write() and sync() fail with this fatal error from now on, and close() writes
- * nothing. */
+/* Call this when a sync of another file has failed. Writes and syncs then fail with this fatal
+ * error, and closing writes nothing. */
 void disk_journal_abandon(struct disk_journal *journal, const struct store_error *error);
 
 /* Syncs and seals what was written, if it can, and drops the lock. NULL is fine. */

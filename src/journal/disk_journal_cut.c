@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_journal_cut.c -- checkpoints of a journal: loading the latest, and deleting what it replaces.
+/* disk_journal_cut.c -- loads a journal's latest checkpoint, and deletes the segments that a
+ * checkpoint replaces.
  *
  * A segment may go when a checkpoint has its name, and the records that outlive the cut were appended
  * again and are durable. Segments go oldest first. But after a crash the directory may still have an
@@ -29,7 +30,8 @@ void disk_journal_checkpoint_place(const struct disk_journal *journal,
                                            .incarnation = journal->identity.incarnation};
 }
 
-/* The state gets the memory that the file would take in the page cache. */
+/* Passes all pieces of the checkpoint to `load`. The file leaves the page cache as it is read, so
+ * that the loaded state can use that memory. */
 static int load_pieces(struct checkpoint_reader *reader, disk_journal_load *load, void *context,
                        struct store_error *error)
 {
@@ -97,7 +99,8 @@ static bool first_may_go(const struct disk_journal *journal, uint64_t tail_bytes
                        segments->first <= journal->damaged_segment);
 }
 
-/* With its edges, the file must stay within the largest size. */
+/* Returns true if the oldest segment's file can be reused. It grows by its edges then (format.h),
+ * and must stay within the largest size. */
 static bool first_is_reusable(const struct disk_journal *journal)
 {
     return journal->segments.entries[0].bytes == journal->segment_bytes &&
@@ -107,7 +110,7 @@ static bool first_is_reusable(const struct disk_journal *journal)
 
 static void forget_dropped(struct disk_journal *journal)
 {
-    /* An open window would keep the space of a deleted segment. */
+    /* An open file would keep the space of a deleted segment. */
     if (journal->window.segment != 0 && journal->window.segment < journal->segments.first)
         fetch_window_release(&journal->window, journal->fs);
     slot_index_cut(&journal->index, position_make(journal->segments.first, 0));
@@ -118,7 +121,8 @@ void disk_journal_keep_spares(struct disk_journal *journal, uint64_t bytes)
     journal->spare_bytes = bytes;
 }
 
-/* A file that cannot be renamed is deleted, or it would keep the later ones from their turn. */
+/* A file that cannot be renamed is deleted. Otherwise it would keep the later segments from being
+ * reused. */
 void disk_journal_reuse_segment(struct disk_journal *journal, uint64_t tail_bytes,
                                 struct segment_order *order)
 {

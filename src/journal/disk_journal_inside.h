@@ -45,14 +45,14 @@ struct disk_journal {
 
     int file;              /* the segment that is written to */
     uint64_t segment;      /* its number */
-    uint64_t segment_size; /* its length in bytes, without edges */
+    uint64_t segment_size; /* its length, without the edges of a reused file (format.h) */
     uint64_t offset;       /* where its next frame begins */
     /* After a failed write, the bytes from `offset` up to here may not be zero. Otherwise this is
      * 0. */
     uint64_t dirty_end;
     uint64_t chain;  /* the checksum that ends the last frame */
     uint64_t synced; /* position up to which all is durable */
-    uint64_t sealed; /* position in the last seal */
+    uint64_t sealed; /* the synced position that the last seal has recorded */
     decree_lsn written_lsn, synced_lsn;
     uint64_t segment_last;         /* highest number of a segment that is made */
     struct segment_table segments; /* all segments up to the one that is written to */
@@ -60,15 +60,18 @@ struct disk_journal {
     uint64_t checkpoint_bytes;     /* the size of the checkpoint that was loaded */
     bool checkpoint_loaded, checkpoint_is_damaged;
     decree_lsn needed_lsn; /* records before it are replaced by the checkpoint; 1 without one */
-    uint64_t again_bytes;  /* see disk_journal_appended_again() */
+    /* About this many bytes of records were appended again for the next cut. */
+    uint64_t again_bytes;
     /* This estimates the bytes that outlived the last cut: its again_bytes, and the rest of the
      * first segment. */
     uint64_t outlived_bytes;
-    uint64_t spare_bytes; /* see disk_journal_keep_spares() */
-    bool ordered;         /* The segment segment_last + 1 is being made. */
+    /* Cuts keep this many bytes of old segments for reuse. */
+    uint64_t spare_bytes;
+    bool ordered; /* The segment segment_last + 1 is being made. */
 
-    decree_slot last_slot;    /* the highest slot of an accept record that was written */
-    uint64_t damaged_segment; /* see disk_journal_damaged_segment() */
+    decree_slot last_slot; /* the highest slot of an accept record that was written */
+    /* The newest segment in which a fetch has found damage, or 0. */
+    uint64_t damaged_segment;
 
     struct end_mark_file end_mark;
     struct frame frame;
@@ -112,7 +115,8 @@ static inline uint64_t disk_journal_salt(const struct disk_journal *journal, uin
     return segment_salt(segment, segments->entries[segment - segments->first].is_reused);
 }
 
-/* Valid while all that was written is synced. */
+/* Returns how far the journal is durable. The result is valid only while all that was written is
+ * synced. */
 static inline struct end_mark disk_journal_end_mark(const struct disk_journal *journal)
 {
     return (struct end_mark){journal->synced, journal->last_slot};

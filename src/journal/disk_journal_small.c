@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_journal_small.c -- see disk_journal_small.h. */
+/* disk_journal_small.c -- helpers for a process with thousands of small journals; see
+ * disk_journal_small.h. */
 #include "disk_journal_small.h"
 
 #include <assert.h>
@@ -23,7 +24,8 @@ void disk_journal_rest(struct disk_journal *journal)
     fetch_window_release(&journal->window, journal->fs);
 }
 
-/* The segment is never replayed, so its frame need not continue the chain. */
+/* Makes a segment with a single frame. It is never replayed, so the frame need not continue the
+ * chain of checksums. */
 static int write_lone_frame(const struct segment_order *order, struct frame *frame,
                             const struct decree_record *records, struct store_error *error)
 {
@@ -49,7 +51,8 @@ static int write_lone_frame(const struct segment_order *order, struct frame *fra
     return result == 0 ? 0 : fs_fail(error, result, "write to", path);
 }
 
-/* A recovery refuses a directory in which a salvage has begun (salvage.c). */
+/* It creates the file SALVAGING_NAME, because recovery refuses a directory that has it
+ * (salvage.c). */
 int disk_journal_condemn(struct fs *fs, const char *directory, uint64_t folder,
                          const struct decree_record *records, uint32_t count,
                          struct store_error *ret_error)
@@ -63,7 +66,8 @@ int disk_journal_condemn(struct fs *fs, const char *directory, uint64_t folder,
         result = fs_find_numbered(fs, directory, SEGMENT_ENDING, SEGMENT_NUMBER_MAX / 2,
                                   &order.number, ret_error);
     for (uint32_t done = 0; result == 0 && done < count; done += frame.record_count) {
-        uint32_t run = 1; /* a frame has no gaps */
+        /* The lsns in one frame must have no gaps. */
+        uint32_t run = 1;
 
         while (done + run < count && records[done + run].lsn == records[done].lsn + run)
             run++;

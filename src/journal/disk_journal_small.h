@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* disk_journal_small.h -- for a process with thousands of journals, most of which are hardly used. */
+/* disk_journal_small.h -- saves disk space and memory in a process with thousands of journals, most
+ * of which are hardly used. */
 #ifndef DECREE_STORE_DISK_JOURNAL_SMALL_H
 #define DECREE_STORE_DISK_JOURNAL_SMALL_H
 
 #include "disk_journal.h"
 
-/* The next segment gets four times the size of the present one, up to bytes_max. Without this call, the second segment has
- * the full size. Call it between any two other calls. */
+/* Gives the next segment four times the size of the present one, up to bytes_max. Without this
+ * call, the second segment has the full size. Call it between any two other calls. */
 void disk_journal_grow_slowly(struct disk_journal *journal, uint64_t bytes_max);
 
-/* Frees the buffers of writes and fetches. Not for a journal with direct writes. */
+/* Frees the buffers of writes and fetches. Do not call it for a journal with direct writes. */
 void disk_journal_rest(struct disk_journal *journal);
 
 /* Makes a closed directory count as damaged, because it may lack records. The next start sets its journal aside, and salvages

@@ -48,7 +48,8 @@ static bool is_unreadable(const struct directory *directory, int result)
     return result == DECREE_IO && directory->error->system_errno == EIO;
 }
 
-/* The file is smaller than a block, so one lost block takes all of it. The journal does without it then, as without a missing one. */
+/* The file is smaller than a block, so one lost block takes all of it. An unreadable file is
+ * therefore treated like a missing one. */
 int end_mark_read(const struct directory *directory, const char *name, uint64_t incarnation,
                   struct end_mark *ret_mark)
 {

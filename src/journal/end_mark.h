@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* end_mark.h -- the file "synced": how far the journal was durable. It is outside of the segments, so it
- * outlives the loss of the journal's end.
+/* end_mark.h -- the file "synced", which records how far the journal was durable. It is outside of
+ * the segments, so it outlives the loss of the journal's end.
  *
  *     byte 0      a mark, overwritten after each sync and before that is reported; not synced itself
  *                   0  8  "decreeE\n"
@@ -41,7 +41,8 @@ int end_mark_read(const struct directory *directory, const char *name, uint64_t 
 void end_mark_open(struct end_mark_file *file, struct fs *fs, const char *directory,
                    uint64_t incarnation);
 
-/* Syncs the mark if it is the first one since the open or in its segment. */
+/* The first function writes the mark, and syncs it if it is the first one since the open or in its
+ * segment. The second writes it to both places of the file. */
 void end_mark_write(struct end_mark_file *file, struct end_mark mark);
 void end_mark_write_both(struct end_mark_file *file, struct end_mark mark, bool syncs);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_direct.c -- the operating system's direct writes as the device of an appender. */
+/* fs_direct.c -- lets appender.h write with the operating system's direct I/O. */
 #include "fs_direct.h"
 
 #include <assert.h>
@@ -11,15 +11,16 @@
 #include "fs_util.h"
 #include "os.h"
 
-/* A usual frame needs one write. Pages that no write reaches take no memory. Behind the part for small
- * writes, the buffer has huge pages: the kernel and the disk handle each page of a write on its own. */
+/* The buffer is large enough that a usual frame needs only one write. Pages that no write reaches
+ * take no memory. Behind the part for small writes it has huge pages, because the kernel and the
+ * disk handle each page of a write on its own. */
 #define HUGE_PAGE_BYTES ((size_t)2 << 20)
 #define SMALL_PART_BYTES ((size_t)FS_AHEAD_BYTES)
 #define BUFFER_BYTES (SMALL_PART_BYTES + 2 * HUGE_PAGE_BYTES)
 #define MAPPING_BYTES (BUFFER_BYTES + HUGE_PAGE_BYTES) /* with room to align */
 
 struct system_appender {
-    struct fs_appender appender; /* first */
+    struct fs_appender appender; /* This must be the first field. */
     uint8_t *mapping;
     struct os_direct_queue queue;
 };

@@ -50,26 +50,27 @@ struct fs_direct_ops {
      * cache. */
     int (*attach)(struct fs_appender *appender, const char *path, uint64_t offset, uint64_t end);
 
-    /* offset is at the end of the last write, or a few zeros later. After a failure, the appender
-     * has to be attached again. -EINVAL: the file system takes no such writes. */
+    /* Writes the pieces at offset, which is at the end of the last write, or a few zeros later.
+     * After a failure, the appender has to be attached again. -EINVAL means that the file system
+     * takes no direct writes. */
     int (*write)(struct fs_appender *appender, const struct iovec *pieces, size_t count,
                  uint64_t offset);
 
-    /* Begins such a write of at most FS_BEGIN_BYTES_MAX, and copies the pieces. When it has ended, the
+    /* Begins a write of at most FS_BEGIN_BYTES_MAX, and copies the pieces. When it has ended, the
      * kernel adds 1 to the eventfd. After an error nothing was written. */
     int (*begin)(struct fs_appender *appender, const struct iovec *pieces, size_t count,
                  uint64_t offset, int event);
 
-    /* Returns the result of that write. Without `wait`, -EINPROGRESS means that it has not ended.
-     * -EAGAIN means that the kernel would have had to wait: any part may be written, and the caller
-     * may repeat the write. */
+    /* Returns the result of the write that begin() has started. Without `wait`, -EINPROGRESS means
+     * that it has not ended. -EAGAIN means that the kernel would have had to wait: any part may be
+     * written, and the caller may repeat the write. */
     int (*end)(struct fs_appender *appender, bool wait);
 
     /* Writes zeros into whole blocks of a file that fs_ops has opened; not durably. */
     int (*fill)(struct fs *fs, int file, uint64_t size, uint64_t offset);
 };
 
-/* The operating system's. */
+/* These operations use the operating system's direct I/O. */
 extern const struct fs_direct_ops fs_system_direct;
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_owner.c -- see fs_owner.h. */
+/* fs_owner.c -- gives files that root has made to the directory's owner; see fs_owner.h. */
 #include "fs_owner.h"
 
 #include <fcntl.h>
@@ -10,7 +10,8 @@
 
 #include "fs_util.h"
 
-/* In a container, root may lack the right to use the files of others. It then takes the file back. */
+/* Gives a file of root to `owner`. In a container, root may lack the right to use the files of
+ * others, and then takes the file back. */
 static void give_away(int directory, const char *name, const struct stat *owner)
 {
     int file = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);

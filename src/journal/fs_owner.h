@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_owner.h -- what root makes in the data folder of another user belongs to that user.
+/* fs_owner.h -- gives the files that root makes in another user's data directory to that user.
  *
  * Otherwise a member could not start as its own user after `sudo decree recover`. For all users but root, no owner changes.
  */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_split.c -- see fs_split.h. */
+/* fs_split.c -- keeps the journal's segments in a directory of their own; see fs_split.h. */
 #include "fs_split.h"
 
 #include <errno.h>
@@ -19,7 +19,8 @@ static bool is_segment_name(const char *name)
     return strstr(name, SEGMENT_ENDING) != NULL || strcmp(name, SEGMENT_NEW_NAME) == 0;
 }
 
-/* Returns path, or the other path in room. */
+/* For a segment in the data directory, writes its path in the segments' directory to `room`, and
+ * returns that. Any other path is returned unchanged. */
 static const char *moved(const struct fs_split *split, const char *path, char room[FS_PATH_MAX])
 {
     size_t size = strlen(split->directory);
@@ -60,7 +61,8 @@ static int split_unlink(struct fs *fs, const char *path)
     return split->inner->ops->unlink(split->inner, located(split, path, room));
 }
 
-/* The file that is replaced may be in the data directory. It would hide the new one. */
+/* Renames a file within its directory. A file of the new name in the data directory is removed,
+ * because it would hide the renamed one. */
 static int split_rename(struct fs *fs, const char *from, const char *to)
 {
     const struct fs_split *split = split_of(fs);
@@ -154,7 +156,8 @@ static void split_destroy(struct fs_appender *appender)
     free(appender);
 }
 
-/* The disk of the data directory may be of another kind. */
+/* A segment may still lie in the data directory, whose disk may not support durable direct
+ * writes. */
 static int split_attach(struct fs_appender *appender, const char *path, uint64_t offset,
                         uint64_t end)
 {

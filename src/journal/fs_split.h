@@ -19,8 +19,9 @@ struct fs_split {
     const char *directory, *segments;
 };
 
-/* The operations of inner must not look at the table that they are called through; those of fs_system() do not. All is borrowed.
- * Both directories exist, and their paths leave room for FS_NAME_MAX. */
+/* Sets up the file system on top of `inner`, and returns it. The operations of `inner` must not use
+ * the struct fs that they are called with; those of fs_system() do not. All arguments are borrowed.
+ * Both directories must exist, and their paths must leave room for FS_NAME_MAX. */
 struct fs *fs_split_init(struct fs_split *split, struct fs *inner, const char *directory,
                          const char *segments);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_trial.c -- see fs_trial.h. A file is the bytes of a real one, if it has any, with a list of writes on top. */
+/* fs_trial.c -- a file system that keeps all changes in memory; see fs_trial.h. A file is the bytes
+ * of a real one, if it has any, with a list of writes on top. */
 #include "fs_trial.h"
 
 #include <errno.h>
@@ -14,10 +15,11 @@
 #define NO_FILE (-1)
 
 struct trial_write {
-    struct trial_write *next; /* a later one */
+    struct trial_write *next; /* the next later write */
     uint64_t offset;
     size_t size;
-    bool is_zeros; /* then data is empty; a new segment consists of such writes */
+    /* The write has only zeros, and `data` is empty. A new segment consists of such writes. */
+    bool is_zeros;
     uint8_t data[];
 };
 
@@ -31,14 +33,14 @@ struct trial_file {
 
 struct trial_handle {
     bool is_open;
-    struct trial_file *file; /* NULL: a lock */
+    struct trial_file *file; /* NULL if the handle is that of a lock */
     int inner;               /* the real file, or NO_FILE */
 };
 
 struct fs_trial {
     struct fs fs;
     struct fs *inner;
-    pthread_mutex_t mutex; /* for the files and the handles */
+    pthread_mutex_t mutex; /* protects the files and the handles */
     struct trial_file *files;
     struct trial_handle *handles;
     size_t handle_count, handle_capacity;
@@ -160,7 +162,7 @@ static int listing_add(struct trial_listing *listing, const char *name)
     return 0;
 }
 
-/* Returns NULL unless the path is that of a file in the directory. */
+/* Returns the name of the file if the path lies directly in the directory, and otherwise NULL. */
 static const char *name_within(const char *directory, const char *path)
 {
     size_t size = strlen(directory);
@@ -206,7 +208,8 @@ static int trial_list(struct fs *fs, const char *path,
 
 /* ---- handles ---- */
 
-/* Takes over the real file, also if it fails. */
+/* Allocates a handle for the file. It takes ownership of the descriptor `real`, even if it
+ * fails. */
 static int trial_hand_out(struct fs_trial *trial, struct trial_file *file, int real,
                           int *ret_handle)
 {
@@ -241,7 +244,8 @@ static int trial_open(struct fs *fs, const char *path, enum fs_open_mode mode, i
     return trial_leave(trial, result != 0 ? result : trial_hand_out(trial, file, real, ret_handle));
 }
 
-/* Nobody holds a lock whose file is missing, and to take it would make the file. */
+/* A missing lock file counts as locked by this trial. Nobody else can hold it, and a real lock
+ * would create the file. */
 static int trial_lock(struct fs *fs, const char *path, int *ret_handle)
 {
     struct fs_trial *trial = trial_enter(fs);

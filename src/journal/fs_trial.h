@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
 /* fs_trial.h -- a file system that shows the files of another one, but keeps all changes in memory.
  *
- * A remedy runs on it first. If the remedy refuses halfway, the real files are as they were. Only locks are real, so that no other
- * process changes the files during the trial.
+ * A command that repairs a data directory runs on it first. If it refuses halfway, the real files
+ * are as they were. Only locks are real, so that no other process changes the files during the
+ * trial.
  */
 #ifndef DECREE_STORE_FS_TRIAL_H
 #define DECREE_STORE_FS_TRIAL_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* fs_util.c -- whole reads and writes over the table of fs.h. */
+/* fs_util.c -- helpers for the file operations of fs.h; see fs_util.h. */
 #include "fs_util.h"
 
 #include <assert.h>
@@ -73,7 +73,7 @@ ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_
     return (ssize_t)done;
 }
 
-/* Takes put bytes off the front of the pieces; returns how many pieces are gone. */
+/* Takes `put` bytes off the front of the pieces. Returns the number of pieces that are used up. */
 static size_t pieces_consume(struct iovec *pieces, size_t count, size_t put)
 {
     size_t i = 0;
@@ -239,7 +239,8 @@ static int fs_sync_parent(struct fs *fs, const char *path)
     return result == -EACCES || result == -EPERM || result == -EROFS ? 0 : result;
 }
 
-/* A directory that exists may be from a process that died before the sync. */
+/* Makes a directory, and syncs its parent. It also syncs if the directory exists, because the
+ * process that made it may have died before the sync. */
 static int fs_make_durably(struct fs *fs, const char *path)
 {
     int result = fs->ops->make_directory(fs, path);

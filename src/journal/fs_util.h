@@ -12,18 +12,20 @@
 #define FS_PATH_MAX 4096u
 #define FS_NAME_MAX 64u /* the longest name of a file in the data directory */
 
-/* Reads up to size bytes, fewer only at the end of the file. Bytes read or a negative errno. */
+/* Reads up to size bytes, fewer only at the end of the file. Returns their number, or a negative
+ * errno. */
 ssize_t fs_read_all(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
 
-/* A sector counts as lost if its read fails twice with EIO, while the first or the last byte of its file can be read. If no part
- * of the file can be read, the disk or its link is more likely down, and nothing is given up.
+/* Works like fs_read_all(), but reads lost sectors as zeros. It is for callers that keep only the
+ * data whose checksum is right.
  *
- * This function is like fs_read_all(), but reads lost sectors as zeros. It is for callers that keep only the data whose checksum
- * is right. */
+ * A sector counts as lost if its read fails twice with EIO, while the first or the last byte of its
+ * file can be read. If no part of the file can be read, the disk or its link is more likely down,
+ * and nothing is given up. */
 ssize_t fs_read_around(struct fs *fs, int file, void *data, size_t size, uint64_t offset);
 
-/* Writes all pieces, in as few calls as possible; a file that takes no bytes counts as ENOSPC. 0 or
- * a negative errno. The pieces are used up. */
+/* Writes all pieces, in as few calls as possible; a file that takes no bytes counts as ENOSPC.
+ * Returns 0 or a negative errno. The array `pieces` is changed. */
 int fs_write_pieces(struct fs *fs, int file, struct iovec *pieces, size_t count, uint64_t offset);
 
 int fs_write_all(struct fs *fs, int file, const void *data, size_t size, uint64_t offset);
@@ -46,19 +48,21 @@ int fs_fail_read(struct store_error *error, ssize_t result, struct fs *fs, int f
 void fs_numbered_name(char *name, uint64_t number, const char *ending);
 uint64_t fs_name_number(const char *name, const char *ending);
 
-/* The store's files (machines/kv/slab_file.h) have 16 hexadecimal digits instead. Returns the number, or 0. */
+/* The store's slab files (machines/kv/records/slab_file.h) have 16 hexadecimal digits and this
+ * ending. The function returns the number in such a name, or 0. */
 #define FS_SLABS_ENDING ".slabs"
 uint64_t fs_slabs_number(const char *name);
 
-/* Finds the highest number below this one; 0: there is none. Errors: IO. */
+/* Finds the highest number below `below` among the files with this ending. It is 0 if there is no
+ * such file. Errors: IO. */
 int fs_find_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below,
                      uint64_t *ret_number, struct store_error *ret_error);
 
 /* Deletes all files with numbers below this one, if it can. */
 void fs_remove_numbered(struct fs *fs, const char *directory, const char *ending, uint64_t below);
 
-/* Makes the directory and its missing parents, each durable before the next. It may exist already. path must
- * be shorter than FS_PATH_MAX. 0 or a negative errno. */
+/* Makes the directory and its missing parents, each durable before the next. It may exist already.
+ * path must be shorter than FS_PATH_MAX. Returns 0 or a negative errno. */
 int fs_make_directories(struct fs *fs, const char *path);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_driver.c -- see journal_driver.h. */
+/* journal_driver.c -- connects the journal's schedule, its jobs and its owner; see
+ * journal_driver.h. */
 #include "journal_driver.h"
 
 #include <assert.h>
@@ -46,7 +47,8 @@ static void count_batch(struct journal_metrics *metrics, uint64_t sync_ns, uint6
     histogram_add(&metrics->batch_records, records);
 }
 
-/* Takes what a job of the writer has for the owner. A direct write is its own sync. */
+/* Collects the metrics and the answer of the writer's last job, for the owner. A direct write
+ * counts as its own sync. */
 static void collect_from_writer(struct journal_driver *driver, const struct job *job,
                                 uint64_t now_ns)
 {
@@ -64,7 +66,8 @@ static void collect_from_writer(struct journal_driver *driver, const struct job 
 #define FULL_DISK_HINT \
     " hint=\"free space on the disk or enlarge it, or stop the member and move its folder to a larger one\""
 
-/* Only the writer's jobs change the trouble, so the writer reads it without the lock. */
+/* Logs that the journal is stuck, or writes again. Only the writer's jobs change that, so the
+ * writer reads it without the lock. */
 static void log_trouble(const struct journal_driver *driver)
 {
     const struct store_error *error = &driver->schedule.trouble.error;
@@ -173,7 +176,8 @@ static void port_append(struct journal *journal, const struct decree_record *rec
     }
 }
 
-/* After a call for the owner's write; returns the time. */
+/* Notes how long the owner's direct write has blocked it, and warns if that was too long. Returns
+ * the present time. */
 static uint64_t note_wait(struct journal_driver *driver, uint64_t began_ns)
 {
     uint64_t now_ns = driver_now_ns(driver);
@@ -313,7 +317,7 @@ static bool port_has_kept_members(struct journal *journal)
     return is_kept;
 }
 
-/* ---- the owner's news ---- */
+/* ---- delivering results to the owner ---- */
 
 /* Returns true if the owner's write has ended; the caller then has the lock. */
 static bool end_direct(struct journal_driver *driver, bool wait)
@@ -420,7 +424,8 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
     schedule_init(&driver->schedule, limits, &start);
     driver->answers_end = &driver->answers;
     driver->delivered = start.lsn;
-    /* Bounds as etcd has them for its disk, and powers of two for counts. */
+    /* The buckets for times are those that etcd has for its disk. Those for counts are powers of
+     * two. */
     histogram_init(&driver->metrics.sync_ns, MS_NS, 2, 14);
     histogram_init(&driver->metrics.batch_ns, MS_NS, 2, 14);
     histogram_init(&driver->metrics.batch_records, 1, 2, 14);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_driver.h -- the journal port: joins the schedule, its jobs and the owner's sink. An executor adds a lock, a
- * clock, and workers that run this loop with the lock held:
+/* journal_driver.h -- implements the journal's interface (journal.h). It connects the schedule, its
+ * jobs and the owner's callbacks. An executor adds a lock, a clock, and workers that run this loop
+ * with the lock held:
  *
  *     job = schedule_next()    if there is one: driver_work(); else sleep until asleep_until_ns or a wake
  *
@@ -41,7 +42,7 @@ struct journal_driver {
     /* The lock protects these fields. */
     struct journal_schedule schedule;
     struct journal_answer *answers, **answers_end;
-    struct journal_metrics metrics; /* without the sizes */
+    struct journal_metrics metrics; /* its sizes are not filled in */
 
     /* Only the owner uses these fields. */
     struct held_value *held;
@@ -53,7 +54,7 @@ struct journal_driver {
     struct store_error failure;
 };
 
-/* disk is open and recovered. The executor then starts the writer. */
+/* Sets up the driver for a disk that is open and recovered. The executor then starts the writer. */
 void driver_init(struct journal_driver *driver, const struct journal_executor *executor,
                  struct disk_journal *disk, const struct journal_thread_options *options,
                  const struct schedule_limits *limits);
@@ -62,16 +63,17 @@ void driver_init(struct journal_driver *driver, const struct journal_executor *e
  * meanwhile. Returns the present time. */
 uint64_t driver_work(struct journal_driver *driver, enum worker worker);
 
-/* For the owner: delivers what has happened to the sink. Returns true if the owner has to take a turn for it. */
+/* The owner calls this to deliver what has happened to its sink. Returns true if the owner has to
+ * take a turn for it. */
 bool driver_poll(struct journal_driver *driver);
 
-/* For the owner: see journal_thread_trim(). */
+/* The owner calls this to delete the segments that stay only for peers or for reuse. */
 void driver_trim(struct journal_driver *driver);
 
-/* For the owner: waits for its own write, and has the workers end. */
+/* The owner calls this to wait for its own write, and to make the workers end. */
 void driver_stop(struct journal_driver *driver);
 
-/* When no worker runs: drops all references. The disk belongs to the caller again. */
+/* Drops all references. Call it when no worker runs. The disk then belongs to the caller again. */
 void driver_release(struct journal_driver *driver);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_jobs.c -- see journal_jobs.h. */
+/* journal_jobs.c -- carries out the journal's jobs on its files; see journal_jobs.h. */
 #include "journal_jobs.h"
 
 #include <assert.h>
@@ -195,8 +195,8 @@ static struct journal_answer *answer_new(decree_node_id to, uint32_t slots)
     return answer;
 }
 
-/* Damaged slots count as gone: the peer gets them from another member or with a checkpoint. Returns false if the peer
- * gets no answer. */
+/* Reads the slots that a peer has asked for. Damaged slots count as gone: the peer gets them from
+ * another member or with a checkpoint. Returns false if the peer gets no answer. */
 static bool read_slots(struct journal_jobs *jobs, struct job *job, struct journal_answer *answer,
                        uint32_t slots)
 {
@@ -275,7 +275,7 @@ static int run_send(struct journal_jobs *jobs, struct job *job)
     return 0;
 }
 
-/* ---- the makers ---- */
+/* ---- the workers that make segments and checkpoints ---- */
 
 static int run_fill(struct journal_jobs *jobs, struct job *job)
 {
@@ -288,7 +288,8 @@ static int run_fill(struct journal_jobs *jobs, struct job *job)
     return result;
 }
 
-/* After an error or a JOB_DROP_CHECKPOINT, orders fail until the first piece of another file. */
+/* Writes a piece of a checkpoint, or does a step of finishing it. After an error or a
+ * JOB_DROP_CHECKPOINT, it fails until the first piece of another file comes. */
 static int run_checkpoint(struct journal_jobs *jobs, struct job *job)
 {
     const struct checkpoint_order *order = &job->u.checkpoint;

@@ -39,10 +39,11 @@ void jobs_init(struct journal_jobs *jobs, struct disk_journal *disk,
 /* Drops what is unfinished. The disk belongs to the caller again. */
 void jobs_release(struct journal_jobs *jobs);
 
-/* Fills in the outcome of any job but JOB_DIRECT. */
+/* Carries out any job but JOB_DIRECT, and fills in its outcome. */
 void jobs_run(struct journal_jobs *jobs, struct job *job);
 
-/* Begin that job, and check for its end. Both return true if it has its outcome. */
+/* The first function begins a JOB_DIRECT, and the second checks for its end. Both return true if
+ * the job has its outcome. */
 bool jobs_begin_direct(struct journal_jobs *jobs, struct job *job);
 bool jobs_end_direct(struct journal_jobs *jobs, struct job *job, bool wait);
 

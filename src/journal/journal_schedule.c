@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_schedule.c -- gives each worker its next job, and schedules those that write: records, segments and the file "members".
- * journal_schedule_cuts.c has the rest. The numbers in comments are those of the argument in journal_schedule.h. */
+/* journal_schedule.c -- gives each worker its next job, and schedules those that write: records,
+ * segments and the file "members". journal_schedule_cuts.c has the rest. Comments name the numbered
+ * rules of journal_schedule.h. */
 #include "journal_schedule_inside.h"
 
 #include <assert.h>
@@ -20,12 +21,13 @@
 #define HELD_UP_NS (100 * MS_NS)
 #define DIRECT_AGAIN_SECONDS 10u
 
-/* The maker of segments rests for at least this long between two steps. */
+/* The worker that makes segments pauses for at least this long between two steps. */
 #define REST_MIN_NS MS_NS
-/* The maker writes this many steps of zeros before it is compared with the writer, because a single
- * large batch proves nothing. */
+/* A new segment gets this many steps of zeros before its progress is compared with the journal's,
+ * because a single large batch proves nothing. */
 #define COMPARED_STEPS_MIN 2u
-/* The journal counts as busy if it writes more than 1 / BUSY_PART of what the maker writes. */
+/* The journal counts as busy if it writes more than 1 / BUSY_PART of the bytes that a new segment
+ * gets meanwhile. */
 #define BUSY_PART 4u
 
 static bool is_lent(const struct journal_schedule *schedule)
@@ -88,7 +90,7 @@ static void begin_end(struct journal_schedule *schedule)
     wake(schedule, WORKER_WRITER);
 }
 
-/* (3) */
+/* Ends all writes and syncs after a fatal error (rule 3). */
 static void fail(struct journal_schedule *schedule, const struct store_error *error)
 {
     assert(error->fatal);
@@ -123,7 +125,8 @@ bool schedule_has_ended(const struct journal_schedule *schedule, enum worker wor
            (worker != WORKER_WRITER || !schedule->segment.is_awaited || schedule->is_dead);
 }
 
-/* (7) Returns true if the disk is full. */
+/* If the error means a full disk, this drops an unfinished checkpoint, asks for old segments to be
+ * deleted, and returns true (rule 7). */
 static bool seek_room(struct journal_schedule *schedule, const struct store_error *error)
 {
     if (!store_errno_is_full(error->system_errno))
@@ -141,7 +144,7 @@ void schedule_trim(struct journal_schedule *schedule)
 
 /* ---- records ---- */
 
-/* The copies get the journal's numbers. Returns false without memory. */
+/* Appends copies of the records, numbered from first_lsn on. Returns false without memory. */
 static bool record_list_add(struct record_list *list, const struct decree_record *records,
                             uint32_t count, decree_lsn first_lsn)
 {
@@ -194,7 +197,8 @@ void schedule_write(struct journal_schedule *schedule)
 
 static uint64_t write_due_ns(const struct journal_schedule *schedule)
 {
-    if (schedule->batch.count > 0) /* (1) */
+    /* A failed write is repeated before any later one (rule 1). */
+    if (schedule->batch.count > 0)
         return due_if(!schedule->segment.is_awaited, schedule->trouble.again_ns);
     if (schedule->queued.count == 0)
         return NEVER;
@@ -223,7 +227,8 @@ static void swap_lists(struct journal_schedule *schedule)
     schedule->queued = batch;
 }
 
-/* The worker reads the batch without a lock, so the owner appends to the other list. */
+/* Fills the job with the next records to write. The worker reads the batch without a lock, so the
+ * owner appends to the other list. */
 static void give_records(struct journal_schedule *schedule, struct job *job)
 {
     if (schedule->batch.count == 0) {
@@ -238,7 +243,8 @@ static void give_records(struct journal_schedule *schedule, struct job *job)
     job->u.write.has_order = schedule->segment.state >= SEGMENT_FILLING;
 }
 
-/* After a failure the next segment is ordered again only when the journal is in use. */
+/* Notes a successful write, and asks for the next segment if one is wanted. So after a failure, a
+ * segment is ordered again only when the journal is in use. */
 static void note_written(struct journal_schedule *schedule, const struct job_outcome *outcome,
                          uint64_t now_ns)
 {
@@ -270,7 +276,7 @@ static void note_pace(struct journal_schedule *schedule, uint64_t now_ns)
     schedule->pace.ns = now_ns;
 }
 
-/* (2) */
+/* Notes that all written records are durable now (rule 2). */
 static void note_synced(struct journal_schedule *schedule, const struct job_outcome *outcome,
                         uint64_t now_ns)
 {
@@ -321,7 +327,8 @@ static void done_write(struct journal_schedule *schedule, const struct job *job,
  * A file system may still make the owner wait, for example to update the times of a file. So the disk must have
  * finished a write in the last idle_ns, and after one long wait the writer takes over for a while. */
 
-/* An unsealed journal has a writer that wakes soon, and so seals the owner's writes. */
+/* Returns true if the owner may write directly now. The journal must be unsealed, because the
+ * writer then wakes soon, and seals the owner's writes too. */
 static bool may_borrow(const struct journal_schedule *schedule, uint64_t now_ns)
 {
     return schedule->is_direct && schedule->workers[WORKER_WRITER].asleep_until_ns != 0 &&
@@ -356,33 +363,37 @@ bool schedule_note_wait(struct journal_schedule *schedule, uint64_t began_ns, ui
     return true;
 }
 
-/* The writer repeats a write that has failed, and so finds out whether the error is fatal. */
+/* Takes in the outcome of the owner's direct write. The writer repeats one that has failed, and so
+ * finds out whether the error is fatal. */
 static void done_direct(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
 {
     if (job->outcome.result == 0) {
         schedule->direct_refusals = 0;
         note_written(schedule, &job->outcome, now_ns);
         note_synced(schedule, &job->outcome, now_ns);
-        wake_by(schedule, WORKER_WRITER, NEVER - 1); /* if it waits for the segments */
+        /* The writer may be waiting for this write to end. */
+        wake_by(schedule, WORKER_WRITER, NEVER - 1);
         return;
     }
     if (job->outcome.result == DECREE_IO && ++schedule->direct_refusals >= REFUSALS_MAX)
         schedule->direct_ns = now_ns + DIRECT_AGAIN_SECONDS * schedule->limits.second_ns;
-    if (schedule->queued.count ==
-        0) /* so records that arrive until the writer wakes join the batch */
+    /* This way, records that arrive until the writer wakes join the batch. */
+    if (schedule->queued.count == 0)
         swap_lists(schedule);
     wake(schedule, WORKER_WRITER);
 }
 
 /* ---- the next segment ----
  *
- * A maker rests after each step for as long as that took, so that the batches do not queue behind it.
+ * The worker that makes a segment pauses after each step for as long as that took, so that the
+ * batches do not queue behind it.
  *
  * The zeros make later syncs quicker, but they double the journal's writes. So the rest of the segment is only reserved
- * if the journal waits for it, or if it writes at a quarter of the maker's speed: then clients wait for the disk's
- * bandwidth, and not for single syncs. A reused segment needs no zeros. It is read for its edges instead (format.h),
- * which ends early for the same reasons. When records come very quickly, there is no first step to compare with either: it
- * would delay thousands of them. And a start writes no zeros, because the disk is busy with the member's state then. */
+ * if the journal waits for it, or if it writes at a quarter of that worker's speed: then clients
+ * wait for the disk's bandwidth, and not for single syncs. A reused segment needs no zeros. It is
+ * read for its edges instead (format.h), which ends early for the same reasons. When records come
+ * very quickly, there is no first step to compare with either: it would delay thousands of them.
+ * And a start writes no zeros, because the disk is busy with the member's state then. */
 
 static bool segment_hurries(const struct journal_schedule *schedule)
 {
@@ -391,7 +402,8 @@ static bool segment_hurries(const struct journal_schedule *schedule)
             schedule->segment.journal_bytes > schedule->segment.filled / BUSY_PART);
 }
 
-/* The maker may have ended meanwhile. */
+/* Takes in the outcome of JOB_ORDER_SEGMENT. The worker that makes segments may have ended
+ * meanwhile. */
 static void done_order(struct journal_schedule *schedule, const struct job *job)
 {
     schedule->segment.state = SEGMENT_NONE;
@@ -420,7 +432,7 @@ static void done_fill(struct journal_schedule *schedule, const struct job *job, 
 
 /* ---- the file "members" ---- */
 
-/* The flags of contents that were never written stay in force. */
+/* Drops earlier contents that were never written. Their flags pass to the later contents. */
 static void members_supersede(struct journal_members *later, const struct journal_members *earlier)
 {
     decree_value_unref(earlier->contents);
@@ -478,11 +490,11 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
         return write_due_ns(schedule);
     case JOB_SYNC:
         return sync_due_ns(schedule);
-    case JOB_MEMBERS: /* (4) */
+    case JOB_MEMBERS: /* rule 4 */
         return due_if(schedule->members.members.contents != NULL &&
                           schedule->members.after <= schedule->synced,
                       schedule->members_ns);
-    case JOB_FETCH: /* (4) */
+    case JOB_FETCH: /* rule 4 */
         return due_if(schedule->fetch_count > 0 && schedule->fetches[0].after <= schedule->written,
                       0);
     case JOB_SEND:
@@ -509,7 +521,8 @@ static uint64_t job_due_ns(const struct journal_schedule *schedule, enum job_typ
     case JOB_DROP_CHECKPOINT:
         return due_if(is_cancelled && !schedule->checkpoint.is_named, 0);
     case JOB_PIECE:
-    case JOB_FINISH: /* one that has its name is not dropped, but it hurries */
+    /* A checkpoint that has its final name is not dropped, but finished without pauses. */
+    case JOB_FINISH:
         return due_if(schedule->checkpoint.type == type && !is_ending(schedule) &&
                           (!is_cancelled || schedule->checkpoint.is_named),
                       is_cancelled ? 0 : schedule->checkpoint.due_ns);
@@ -584,8 +597,9 @@ static void job_give(struct journal_schedule *schedule, struct job *job)
     }
 }
 
-/* For a writer that finds the segments lent. If it has work, the end of the owner's write wakes it. Otherwise that would
- * only keep the owner from borrowing them again, so it looks later by itself. */
+/* Returns how long the writer sleeps while the owner writes directly. If the writer has work, the
+ * end of that write wakes it. Otherwise it wakes later by itself, because a writer that is awake
+ * keeps the owner from its next direct write. */
 static uint64_t lender_sleeps_until(const struct journal_schedule *schedule, uint64_t now_ns)
 {
     uint64_t until_ns = now_ns + schedule->limits.idle_ns;
@@ -610,9 +624,11 @@ struct job *schedule_next(struct journal_schedule *schedule, enum worker worker,
     uint64_t until_ns = NEVER;
 
     assert(worker != WORKER_OWNER && job->type == JOB_NONE);
-    if (worker == WORKER_WRITER && schedule->failure.code != 0) /* (3) */
+    /* After a failure, only JOB_FAIL runs (rule 3). */
+    if (worker == WORKER_WRITER && schedule->failure.code != 0)
         end = JOB_FAIL + 1;
-    if (worker == WORKER_WRITER && is_lent(schedule)) { /* (2) */
+    /* Only one of the writer and the owner uses the segments at a time (rule 2). */
+    if (worker == WORKER_WRITER && is_lent(schedule)) {
         until_ns = lender_sleeps_until(schedule, now_ns);
         end = first;
     }

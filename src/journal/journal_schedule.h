@@ -42,23 +42,28 @@
 #define SCHEDULE_FETCHES_MAX 64u
 #define SCHEDULE_SENDS_MAX 128u
 
-/* A simulation is short and small, so it uses smaller limits. */
+/* The limits of the schedule. A simulation is short and small, so it uses smaller ones. */
 struct schedule_limits {
     uint64_t idle_ns;   /* records that nobody waits for are written after this time */
     uint64_t second_ns; /* the unit of the pauses after failures */
     uint64_t hold_ns;   /* A checkpoint stays open until its peer has been silent for this long. */
-    uint64_t checkpoint_bytes; /* see journal_thread.h */
-    uint64_t weight;           /* see checkpoint_policy.h */
+    /* A checkpoint is due at this size of the journal. With 0, that depends on the size of the last
+     * one. */
+    uint64_t checkpoint_bytes;
+    /* Each byte counts this many times towards a checkpoint; see checkpoint_policy.h. */
+    uint64_t weight;
     /* This many bytes of replaced segments are kept for members that are a little behind. */
     uint64_t tail_bytes;
-    /* This many more bytes of them are kept until they are reused. With 0, no segment is reused. */
+    /* This many more bytes of replaced segments are kept until they are reused. With 0, no segment
+     * is reused. */
     uint64_t spare_bytes;
     uint64_t fill_bytes; /* One step writes this many zeros into a new segment. */
     /* If this many records arrive within idle_ns, new segments get no zeros. 0 turns this rule
      * off. */
     uint32_t hasty_records;
     uint32_t fetch_slots; /* One answer to a fetch has at most this many slots. */
-    bool may_go_back;     /* see journal_thread.h */
+    /* An earlier release must be able to open the directory; see journal_thread.h. */
+    bool may_go_back;
 };
 
 enum worker { WORKER_OWNER = 1, WORKER_WRITER, WORKER_SEGMENTS, WORKER_CHECKPOINTS, WORKERS_END };
@@ -66,11 +71,11 @@ enum worker { WORKER_OWNER = 1, WORKER_WRITER, WORKER_SEGMENTS, WORKER_CHECKPOIN
 enum job_type {
     JOB_NONE = 0,
     JOB_DIRECT, /* The owner writes and syncs a small batch without waiting. */
-    /* These are the writer's jobs, in the order of its round. */
+    /* These are the writer's jobs, in the order in which it looks for them. */
     JOB_FAIL,         /* closes the journal to all writes, and logs why */
     JOB_MAKE_ROOM,    /* deletes all segments that a checkpoint has replaced */
-    JOB_TAKE_SEGMENT, /* the maker of segments is done with its order */
-    JOB_WRITE,        /* one frame */
+    JOB_TAKE_SEGMENT, /* takes over the segment that was being made */
+    JOB_WRITE,        /* writes one frame */
     JOB_SYNC,
     JOB_MEMBERS,
     JOB_FETCH,
@@ -80,13 +85,13 @@ enum job_type {
     JOB_CUT,         /* deletes a few of the replaced segments */
     JOB_SEAL,
     JOB_ORDER_SEGMENT,
-    /* These are the jobs of the maker of segments. */
+    /* These are the jobs of the worker that makes segments. */
     JOB_DROP_SEGMENT,
-    JOB_FILL, /* one step of segment.h */
-    /* These are the jobs of the maker of checkpoints. */
+    JOB_FILL, /* does one segment_step() */
+    /* These are the jobs of the worker that writes checkpoints. */
     JOB_DROP_CHECKPOINT,
     JOB_PIECE,
-    JOB_FINISH /* one step of checkpoint.h */
+    JOB_FINISH /* does one checkpoint_writer_step() */
 };
 
 struct fetch_order {
@@ -101,8 +106,9 @@ struct send_order {
 };
 
 struct members_order {
-    struct journal_members members; /* If its contents are NULL, there is no order. */
-    decree_lsn after;               /* records up to this one must be durable first */
+    /* Its contents are NULL if nothing is to be written. */
+    struct journal_members members;
+    decree_lsn after; /* records up to this one must be durable first */
 };
 
 struct cut_order {
@@ -111,12 +117,13 @@ struct cut_order {
 };
 
 struct checkpoint_order {
-    /* The piece is borrowed until the news reports this order. NULL means that the checkpoint is to
-     * be finished. */
+    /* The piece is borrowed until schedule_take_news() reports the result. NULL means that the
+     * checkpoint is to be finished. */
     const struct decree_value *piece;
     bool first;           /* the piece begins a file */
     struct cut_order cut; /* the cut that follows the finished checkpoint */
-    uint64_t read_number; /* see checkpoint_writer_step() */
+    /* An older checkpoint that a reader has open; see checkpoint_writer_step(). */
+    uint64_t read_number;
 };
 
 struct job_outcome {
@@ -127,13 +134,13 @@ struct job_outcome {
     uint64_t bytes;
     bool is_direct, wants_segment; /* the state of the journal after a write */
     bool lacks_segment;            /* the frame needs the segment that is being made */
-    /* The segment or the checkpoint is complete, or the order for a segment was made. */
+    /* The segment or the checkpoint is complete, or JOB_ORDER_SEGMENT has ordered a segment. */
     bool is_complete;
     bool is_named;              /* The checkpoint has its name, so it counts. */
     bool has_flushed;           /* the step has kept the disk busy */
     bool is_damaged;            /* The checkpoint that is being sent is damaged. */
     uint64_t number, digest;    /* These name that checkpoint. They are 0 if none is open. */
-    struct journal_sizes sizes; /* after a sync, a fetch or a cut */
+    struct journal_sizes sizes; /* the journal's sizes after a sync, a fetch or a cut */
 };
 
 struct job {
@@ -146,7 +153,8 @@ struct job {
             bool has_order; /* a segment is being made */
         } write;
         struct {
-            uint64_t batch_ns, count; /* the beginning of the first write; the number of records */
+            /* The time at which the first write began, and the number of records. */
+            uint64_t batch_ns, count;
         } sync;
         struct {
             uint64_t bytes;
@@ -182,7 +190,7 @@ struct journal_schedule {
     struct schedule_limits limits;
     struct {
         struct job job;
-        enum job_type turn;       /* the job at which the worker's round continues */
+        enum job_type turn;       /* the worker's search for a job continues at this type */
         uint64_t asleep_until_ns; /* 0 if the worker is awake, or was asked to wake */
     } workers[WORKERS_END];
     unsigned wakes; /* a bit for each worker that has to be woken; the caller clears them */
@@ -215,18 +223,19 @@ struct journal_schedule {
         bool is_awaited;
         bool is_missed;  /* The start has found no prepared segment. */
         uint64_t due_ns; /* when the next step is due; after a failure, the next order */
-        /* Since the segment was ordered, the maker of segments has written `filled` bytes into it,
-         * and the writer has written `journal_bytes` to the journal. */
+        /* Since this segment was ordered, `filled` bytes were written into it, and `journal_bytes`
+         * to the journal. */
         uint64_t filled, journal_bytes;
     } segment;
     struct {
         struct checkpoint_order order;
-        /* This is the job for the order. It is JOB_NONE if there is no order, or it is carried
+        /* This is the job that `order` needs. It is JOB_NONE if there is no order, or it is carried
          * out. */
         enum job_type type;
         bool is_named, is_cancelled, is_news;
         uint64_t due_ns, bytes;
-        struct store_error error; /* the error for the news; its code is 0 if there was none */
+        struct store_error
+            error; /* the error to report to the owner; its code is 0 if there was none */
     } checkpoint;
     struct {
         uint64_t number, bytes, asked_ns; /* number 0: no checkpoint is open */
@@ -243,10 +252,11 @@ struct journal_schedule {
     bool wants_permit;
     bool may_have_spares;
     bool is_upgraded; /* Earlier releases cannot read the last checkpoint that was begun. */
-    uint64_t members_ns, permit_ns, cut_ns; /* the earliest times of these jobs */
+    /* The earliest times of JOB_MEMBERS, JOB_PERMIT and JOB_CUT. */
+    uint64_t members_ns, permit_ns, cut_ns;
 
     /* Only the owner changes these fields and its job, so it reads them without a lock. */
-    bool is_flushed;   /* see journal_thread.h */
+    bool is_flushed;   /* the owner calls flush(); see journal_thread.h */
     bool flush_is_due; /* a sync is wanted, and the writer was not woken */
     uint32_t direct_refusals;
     uint64_t direct_ns; /* the earliest time of a direct write */
@@ -262,23 +272,25 @@ struct schedule_start {
 };
 
 struct schedule_news {
-    decree_lsn synced, released; /* the values up to `released` have been returned */
+    /* The records up to `synced` are durable, and the schedule no longer uses the values of those
+     * up to `released`. */
+    decree_lsn synced, released;
     bool has_trouble, has_report;
     struct store_error trouble; /* code 0: the journal writes again; fatal: it has failed */
-    /* This is the result of the last order for a checkpoint. The code 0 means that it was carried
-     * out. */
+    /* This is the result of the last schedule_checkpoint(). The code 0 means success. */
     struct store_error report;
-    uint64_t checkpoint_bytes; /* the size of the checkpoint, if that order has finished it */
+    uint64_t checkpoint_bytes; /* the size of the checkpoint, if that call has finished it */
 };
 
-/* The writer counts as awake. */
+/* Sets up the schedule. The writer counts as awake at first. */
 void schedule_init(struct journal_schedule *schedule, const struct schedule_limits *limits,
                    const struct schedule_start *start);
 void schedule_release(struct journal_schedule *schedule);
 
 /* ---- the owner's requests; see journal.h ---- */
 
-/* The values stay borrowed until the news reports their records. Returns false if the journal has failed. */
+/* Queues records. Their values stay borrowed until schedule_take_news() reports them. Returns false
+ * if the journal has failed. */
 bool schedule_append(struct journal_schedule *schedule, const struct decree_record *records,
                      uint32_t count, decree_lsn sync_lsn, uint64_t now_ns);
 
@@ -288,41 +300,43 @@ void schedule_write(struct journal_schedule *schedule);
 void schedule_fetch(struct journal_schedule *schedule, const struct decree_fetch *fetch);
 void schedule_send(struct journal_schedule *schedule, const struct send_order *order);
 void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes);
-void schedule_trim(struct journal_schedule *schedule); /* see journal_thread_trim() */
+/* Deletes the segments that stay only for peers or for reuse. */
+void schedule_trim(struct journal_schedule *schedule);
 void schedule_permit(struct journal_schedule *schedule);
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order);
 
-/* Takes over the only reference to the contents. */
+/* Queues new contents for the file "members", and takes over the only reference to them. */
 void schedule_members(struct journal_schedule *schedule, const struct journal_members *members);
 
 /* Returns true if the last contents for the file "members" are durable. */
 bool schedule_has_kept_members(const struct journal_schedule *schedule);
 
-/* The journal fails, because a request has found no memory. */
+/* Makes the journal fail, because a request has found no memory. */
 void schedule_lack_memory(struct journal_schedule *schedule);
 
-/* The workers write what is queued if the disk lets them, drop what is unfinished, and end. */
+/* Makes the workers end. They first write what is queued if the disk lets them, and drop what is
+ * unfinished. */
 void schedule_stop(struct journal_schedule *schedule);
 
 /* The owner calls this if flush_is_due is set and it has no job. Returns a JOB_DIRECT, or else
  * leaves the records to the writer. */
 struct job *schedule_flush(struct journal_schedule *schedule, uint64_t now_ns);
 
-/* Notes how long a call for that job has taken. Returns true if it took so long that the writer
- * takes over for a while. */
+/* Notes how long a JOB_DIRECT has blocked the owner. Returns true if that was so long that the
+ * writer takes over for a while. */
 bool schedule_note_wait(struct journal_schedule *schedule, uint64_t began_ns, uint64_t now_ns);
 
-/* For the owner, after it was woken. */
+/* Returns what has happened since the last call. The owner calls it after it was woken. */
 void schedule_take_news(struct journal_schedule *schedule, struct schedule_news *ret_news);
 
 /* ---- the workers ---- */
 
-/* Returns the worker's next job. NULL: the worker has ended, or sleeps until asleep_until_ns or a wake. It may ask
- * earlier. */
+/* Returns the worker's next job. With NULL, the worker has ended, or should sleep until
+ * asleep_until_ns or until it is woken. It may ask earlier. */
 struct job *schedule_next(struct journal_schedule *schedule, enum worker worker, uint64_t now_ns);
 bool schedule_has_ended(const struct journal_schedule *schedule, enum worker worker);
 
-/* The worker's job has its outcome. */
+/* Call this when the worker has filled in the outcome of its job. */
 void schedule_done(struct journal_schedule *schedule, enum worker worker, uint64_t now_ns);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_schedule_cuts.c -- schedules checkpoints, the cuts that follow them, and the reads for peers, which a cut must respect.
- * The numbers in comments are those of the argument in journal_schedule.h. */
+/* journal_schedule_cuts.c -- schedules checkpoints, the cuts that follow them, and the reads for
+ * peers, which a cut must respect. Comments name the numbered rules of journal_schedule.h. */
 #include "journal_schedule_inside.h"
 
 #include <assert.h>
@@ -16,7 +16,8 @@
 /* A checkpoint that is being sent stays open this much longer for each of its bytes, because the
  * peer checks its copy before it asks for the slots that follow. */
 #define HOLD_NS_PER_BYTE 50u
-/* The maker of checkpoints does not rest if the journal has not synced for this long. */
+/* The worker that writes checkpoints makes no pauses if the journal has not synced for this
+ * long. */
 #define QUIET_NS (100 * MS_NS)
 
 /* ---- reading for peers ----
@@ -80,7 +81,7 @@ void schedule_done_send(struct journal_schedule *schedule, const struct job *job
 void schedule_done_fetch(struct journal_schedule *schedule, const struct job *job, uint64_t now_ns)
 {
     if (job->outcome.count > 0 && job->u.fetch.fetch.to == schedule->sending.to)
-        schedule->sending.asked_ns = now_ns; /* it has the checkpoint, and now gets what followed */
+        schedule->sending.asked_ns = now_ns; /* the peer now fetches what followed the checkpoint */
     schedule->state.sizes = job->outcome.sizes;
     wake_owner(schedule);
 }
@@ -104,7 +105,8 @@ void schedule_done_permit(struct journal_schedule *schedule, const struct job *j
     wake_owner(schedule);
 }
 
-/* These heads (member/checkpoint/loader.h) are written only when no member has an earlier release. */
+/* Returns true if the checkpoint begins with a section that earlier releases cannot read
+ * (member/checkpoint/loader.h). These are written only when no member has such a release. */
 static bool has_new_head(const struct decree_value *piece)
 {
     return piece->size >= 4 &&
@@ -115,7 +117,7 @@ static bool has_new_head(const struct decree_value *piece)
 void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpoint_order *order)
 {
     assert(schedule->checkpoint.type == JOB_NONE && !schedule->checkpoint.is_news);
-    assert(order->cut.first_lsn <= schedule->synced); /* (5) */
+    assert(order->cut.first_lsn <= schedule->synced); /* rule 5 */
     schedule->checkpoint.order = *order;
     schedule->checkpoint.type = order->piece != NULL ? JOB_PIECE : JOB_FINISH;
     if (order->first) {
@@ -130,7 +132,9 @@ void schedule_checkpoint(struct journal_schedule *schedule, const struct checkpo
     wake_by(schedule, WORKER_CHECKPOINTS, schedule->checkpoint.due_ns);
 }
 
-/* (8) A send that begins after the new name finds the new file. One that is under way may be opening the old one. */
+/* Fills in a checkpoint job, and names the older checkpoint that must keep its bytes (rule 8). A
+ * send that begins after the rename finds the new file, but one that is under way may be opening
+ * the old one. */
 void schedule_give_checkpoint(struct journal_schedule *schedule, struct job *job)
 {
     const struct job *writers = &schedule->workers[WORKER_WRITER].job;
@@ -160,7 +164,8 @@ void schedule_done_checkpoint(struct journal_schedule *schedule, const struct jo
     wake_owner(schedule);
 }
 
-/* (6) The cut begins when the owner hears of the checkpoint, so no fetch misses slots before that. */
+/* Reports the result of a checkpoint job to the owner. The cut begins only now, so no fetch misses
+ * slots before the owner knows of the checkpoint (rule 6). */
 void schedule_take_report(struct journal_schedule *schedule, struct schedule_news *news)
 {
     schedule->checkpoint.is_news = false;
@@ -190,8 +195,9 @@ void schedule_keep_tail(struct journal_schedule *schedule, uint64_t bytes)
     schedule->kept_bytes = bytes;
 }
 
-/* While a member gets a checkpoint, segments of the same size stay: it needs what is written meanwhile, and if its link
- * is faster than the journal grows, that is less. So it does not need another checkpoint afterwards. */
+/* Sets how many bytes of old segments a cut keeps. While a peer receives a checkpoint, at least
+ * that checkpoint's size is kept. The peer needs what is written meanwhile, which is less if its
+ * link is faster than the journal grows. So it needs no second checkpoint. */
 void schedule_give_tail(const struct journal_schedule *schedule, struct job *job)
 {
     bool may_reuse = schedule->is_upgraded || !schedule->limits.may_go_back;
@@ -204,7 +210,7 @@ void schedule_give_tail(const struct journal_schedule *schedule, struct job *job
         job->u.cut.tail_bytes = schedule->kept_bytes;
 }
 
-/* A journal that nobody writes to needs no spares. */
+/* Returns when the spare segments are deleted. A journal that nobody writes to needs none. */
 uint64_t schedule_spares_end_ns(const struct journal_schedule *schedule)
 {
     return schedule->synced_ns + SPARE_SECONDS * schedule->limits.second_ns;

@@ -8,7 +8,7 @@
 #define NEVER SCHEDULE_NEVER
 #define MS_NS UINT64_C(1000000)
 
-/* A maker of segments or checkpoints rests at most so long after a step. */
+/* A worker that makes segments or checkpoints pauses for at most this long after a step. */
 #define REST_MAX_NS (20 * MS_NS)
 
 static inline uint64_t least(uint64_t a, uint64_t b)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_thread.c -- the executor of journal_driver.h on a real disk: a thread for each worker, a mutex, the clock. */
+/* journal_thread.c -- runs the workers of journal_driver.h on a real disk. It supplies their
+ * threads, a mutex and the clock. */
 #include "journal_thread.h"
 
 #include <assert.h>
@@ -93,12 +94,12 @@ uint64_t journal_thread_work(struct journal_thread *thread)
     return due_ns;
 }
 
-/* The disk stays open. */
+/* Stops the workers, and frees all but the disk, which stays open. */
 static void thread_free(struct journal_thread *thread)
 {
     driver_stop(&thread->driver);
     while (thread->driver.jobs.options.has_no_threads && journal_thread_work(thread) == 0)
-        continue; /* a worker is awake */
+        continue; /* 0 means that more work is due at once */
     for (enum worker worker = WORKER_WRITER; worker < WORKERS_END; worker++)
         if (thread->workers[worker].runs)
             (void)pthread_join(thread->workers[worker].thread, NULL);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* journal_thread.h -- the journal port on a real disk: threads that carry out journal_schedule.h.
+/* journal_thread.h -- runs the journal on a real disk, with threads that carry out the jobs of
+ * journal_schedule.h.
  *
  *     owner's thread                          the journal's threads
  *     append(), fetch()   -- queue -->        write, sync, read back
@@ -27,17 +28,17 @@ struct journal_thread_options {
      * may call it. Like uv_async_send(), it must not block or call back into the journal. */
     void (*wake)(void *context);
     void *wake_context;
-    /* The owner calls the port's flush() after its appends, and polls when this eventfd is readable. It then
-     * begins small direct writes itself. */
+    /* If this is set, the owner calls the port's flush() after its appends, and polls when the
+     * eventfd wake_descriptor is readable. It then begins small direct writes itself. */
     bool is_flushed;
     int wake_descriptor;
-    /* The journal has failed; for an owner that ends its process at once. Called once, on the journal thread. May
-     * be NULL. */
+    /* This is called once, on the journal's thread, when the journal has failed. It is for an owner
+     * that ends its process at once, and may be NULL. */
     void (*fatal)(void *context, const char *sentence);
     void *fatal_context;
     const struct logger *logger; /* may be NULL */
-    /* How much journal a restart may read before a checkpoint is due. 0: it depends on the size of the
-     * last one. */
+    /* A checkpoint is due when a restart would read this much of the journal. With 0, that depends
+     * on the size of the last checkpoint. */
     uint64_t checkpoint_bytes;
     bool has_no_threads; /* The owner does the work of the threads, with journal_thread_work(). */
     /* Until all members are upgraded, an earlier release must be able to open the directory. So no segment is reused
@@ -50,8 +51,9 @@ struct journal_thread_options {
 int journal_thread_start(struct journal_thread **ret_thread, struct disk_journal *disk,
                          const struct journal_thread_options *options);
 
-/* The port: hand this to the engine. Its close() writes and syncs what is queued if the disk lets
- * it, joins the threads, drops all references and frees; no callback comes from it or after it. */
+/* Returns the interface for the engine. Its close() writes and syncs what is queued if the disk
+ * lets it, joins the threads, drops all references and frees the journal; no callback comes from it
+ * or after it. */
 struct journal *journal_thread_port(struct journal_thread *thread);
 
 /* Measurements of the disk. Each batch that was made durable adds to them. */
@@ -70,7 +72,7 @@ struct journal_metrics {
 /* Copies the metrics. Call it on the owner's thread. */
 void journal_thread_metrics(struct journal_thread *thread, struct journal_metrics *ret_metrics);
 
-/* The sizes of the journal and of the latest checkpoint; on the owner's thread. */
+/* Returns the sizes of the journal and of the latest checkpoint. Call it on the owner's thread. */
 void journal_thread_sizes(const struct journal_thread *thread, uint64_t *ret_journal,
                           uint64_t *ret_checkpoint);
 
@@ -81,21 +83,23 @@ struct journal_growth {
     uint64_t unsynced_bytes;
 };
 
-/* On the owner's thread. */
+/* Returns how much the journal has grown. Call it on the owner's thread. */
 struct journal_growth journal_thread_growth(const struct journal_thread *thread);
 
 /* Deletes the segments that a checkpoint has replaced, and that stay only for peers or for reuse. */
 void journal_thread_trim(struct journal_thread *thread);
 
-/* Delivers what has happened since the last call: persisted, fetched, trouble. On the owner's
- * thread; cheap when there is nothing. May be called without a wake. Returns true if it has delivered something. */
+/* Delivers what has happened since the last call: persisted, fetched, trouble. Call it on the
+ * owner's thread, with or without a wake. It is cheap when nothing has happened. Returns true if it
+ * has delivered something. */
 bool journal_thread_poll(struct journal_thread *thread);
 
-/* With has_no_threads: does some of the work that is due, and waits for the disk. Returns the time at which more is due,
- * unless the port is used before that. */
+/* For a journal with has_no_threads, this does some of the work that is due, and waits for the
+ * disk. Returns the time at which more is due, unless the port is used before that. */
 uint64_t journal_thread_work(struct journal_thread *thread);
 
-/* Returns why the journal has failed, once a poll has found that; else NULL. On the owner's thread. */
+/* Returns why the journal has failed, once a poll has found that; else NULL. Call it on the owner's
+ * thread. */
 const struct store_error *journal_thread_failure(const struct journal_thread *thread);
 
 #endif

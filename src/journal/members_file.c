@@ -49,7 +49,8 @@ static int members_decode(const struct directory *directory, const uint8_t *data
     return 0;
 }
 
-/* A copy with a lost sector has a wrong checksum too. Then the read error takes the place of that message. */
+/* Call this when no half of the file has a right checksum. Returns the read error if a sector is
+ * lost, and otherwise CORRUPT. */
 static int members_find_cause(const struct directory *directory, const char *name)
 {
     uint8_t *data;

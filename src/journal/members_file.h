@@ -20,18 +20,20 @@
 #include "disk_journal.h"
 #include "journal.h"
 
-/* Returns the contents, with one reference; NULL if the file or the directory does not exist. Needs no
- * lock. Errors: IO, NOMEM, VERSION; CORRUPT, also if the file is missing where it is binding. */
+/* Returns the contents, with one reference; NULL if the file or the directory does not exist. Needs
+ * no lock. Errors: IO, NOMEM, VERSION; CORRUPT, also if the file is missing although the
+ * directory's identity requires it. */
 int members_file_read(struct fs *fs, const char *directory, struct decree_value **ret_contents,
                       struct store_error *ret_error);
 
-/* Reads such a file under any name, and does not look at the identity. Also returns NOT_FOUND. */
+/* Works like members_file_read() for a file of any name, and does not look at the identity. It also
+ * returns NOT_FOUND. */
 int members_file_read_named(const struct directory *directory, const char *name,
                             struct decree_value **ret_contents);
 
-/* Replaces the contents durably, at any time after disk_journal_open(), and then does what the flags of
- * members ask for. Only `recovered` acts first, so that no start after a crash deletes those files.
- * Errors: IO, NOMEM. */
+/* Replaces the contents durably, at any time after disk_journal_open(), and then does what the
+ * flags of members ask for. Only the flag `recovered` acts first, so that no start after a crash
+ * deletes the files that were set aside. Errors: IO, NOMEM. */
 int members_file_write(struct disk_journal *journal, const struct journal_members *members,
                        struct store_error *ret_error);
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* recovery.c -- reading the journal back after a stop of any kind.
+/* recovery.c -- reads the journal back after a stop of any kind.
  *
  *  0. If a checkpoint replaces the beginning, find the segment with the first record that is needed.
- *  1. Look at every segment from there on, in order: follow the chain as far as it goes, hand out its
- *     records, and collect the marks of everything that comes after its end.
+ *  1. Look at every segment from there on, in order: follow the chain of checksums as far as it
+ *     goes, deliver its records, and collect the marks of everything that comes after its end.
  *  2. Judge: is the end of the chain the end of the journal, or is something missing there? In the
  *     second case stop; nothing on disk was changed.
  *  3. Mend: write once more what no mark vouches for, put zeros behind the end, sync, seal; delete what
@@ -22,8 +22,8 @@
 #include "record.h"
 #include "segment_scan.h"
 
-/* Recovery reads only this much of the segment of a folder that this open has made. The rest has
- * the zeros that were just written. */
+/* In a directory that this open has created, recovery reads only this much of the segment. The rest
+ * has the zeros that were just written. */
 #define NEW_READ_BYTES (UINT64_C(128) << 10)
 
 struct recovery {
@@ -35,12 +35,13 @@ struct recovery {
     uint8_t *data;            /* its bytes */
     uint64_t file_bytes, capacity;
     uint64_t first; /* the number of the segment at which recovery begins */
-    uint64_t end;   /* position where the chain ends */
-    uint64_t chain; /* the checksum that ends it */
+    uint64_t end;   /* the position at which the chain of valid frames ends */
+    uint64_t chain; /* the checksum that ends the last valid frame */
     decree_lsn next_lsn;
     uint64_t mark; /* the highest position that any mark reports as synced */
     enum frame_state end_state;
-    uint64_t junk_end; /* position past the last byte behind the end that is not zero; 0: none */
+    /* The position after the last byte beyond `end` that is not zero, or 0 if there is none. */
+    uint64_t junk_end;
 };
 
 static int recovery_corrupt(struct recovery *recovery, uint64_t position, const char *why)
@@ -209,7 +210,7 @@ static int restore_record(struct recovery *recovery, const struct record_image *
                            position_offset(position), path, decree_error_text(result));
 }
 
-/* Hands out the records of a frame that has been checked. */
+/* Passes the records of a checked frame to the restore function. */
 static int restore_frame(struct recovery *recovery, const struct frame_found *found)
 {
     struct reader reader;
@@ -233,8 +234,8 @@ static int restore_frame(struct recovery *recovery, const struct frame_found *fo
     return 0;
 }
 
-/* Follows the chain through the segment at hand; leaves end and end_state. A segment whose first
- * frame was cut off counts as not begun: the end stays in the one before. */
+/* Restores the valid frames of the loaded segment, and sets `end` and `end_state`. A segment whose
+ * first frame was cut off counts as not begun, so the end stays in the one before. */
 static int follow_chain(struct recovery *recovery)
 {
     uint64_t offset = SEGMENT_FRAMES_AT;
@@ -295,7 +296,7 @@ static int look_at_segment(struct recovery *recovery, uint64_t number)
     return 0;
 }
 
-/* Returns an error unless the end of the chain is the end of the journal. */
+/* Returns an error if records are missing after the last valid frame. */
 static int judge_end(struct recovery *recovery)
 {
     char path[FS_PATH_MAX];
@@ -327,8 +328,9 @@ static int note_slab_file(void *context, const char *name)
     return 0;
 }
 
-/* Without the end mark, a journal that has lost its later segments looks whole. But slab files show that the member has come far,
- * and the start would delete them, because no checkpoint names them. */
+/* Refuses a directory that has lost its end mark, and has slab files but no checkpoint. Without the
+ * mark, a journal that has lost its later segments looks whole. But slab files show that the member
+ * has come far, and the start would delete them, because no checkpoint names them. */
 static int check_no_later_state(struct recovery *recovery, const struct directory *directory)
 {
     bool has_slab_files = false;
@@ -398,7 +400,8 @@ static int mend_rest(struct recovery *recovery, int file, uint64_t offset)
     return fs_fail(recovery->error, result, "write zeros to", path);
 }
 
-/* A segment after the last used one: it must be all zeros, or old, when its turn comes. */
+/* Cleans a segment after the last used one. It must have only zeros or old contents when it comes
+ * into use. */
 static int mend_unused(struct recovery *recovery, uint64_t number)
 {
     struct fs *fs = recovery->journal->fs;
@@ -417,8 +420,8 @@ static int mend_unused(struct recovery *recovery, uint64_t number)
     return result;
 }
 
-/* Writes the frames that no mark vouches for once more, and turns the bytes behind the end into
- * zeros again. */
+/* Writes the frames that no mark reports as synced once more, and turns the bytes behind the end
+ * into zeros again. */
 static int mend_last(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;
@@ -444,7 +447,7 @@ static int mend_last(struct recovery *recovery)
     return end < recovery->scan.bytes ? mend_rest(recovery, journal->file, end) : 0;
 }
 
-/* The last used segment becomes the one that is written to. */
+/* Opens the last used segment for writing. */
 static int open_last(struct recovery *recovery)
 {
     struct disk_journal *journal = recovery->journal;

@@ -51,7 +51,8 @@ static int note_slab_file(void *context, const char *name)
     return 0;
 }
 
-/* They may be the last copy of the values, and the store would delete them. */
+/* Sets the store's slab files aside. They may be the last copy of the values, and the store would
+ * delete them. */
 static int set_slab_files_aside(const struct directory *directory)
 {
     for (;;) {
@@ -63,7 +64,8 @@ static int set_slab_files_aside(const struct directory *directory)
     }
 }
 
-/* Leaves journal->needed_lsn as the remaining checkpoint needs it. */
+/* Sets damaged checkpoints aside, or all of them. Afterwards journal->needed_lsn is what the
+ * remaining checkpoint needs. */
 static int set_checkpoints_aside(struct disk_journal *journal, const struct directory *directory,
                                  bool all)
 {
@@ -90,7 +92,8 @@ static int set_checkpoints_aside(struct disk_journal *journal, const struct dire
     return result == 0 && has_moved && bytes == 0 ? set_slab_files_aside(directory) : result;
 }
 
-/* Only a frame can say at which lsn a journal begins, and a frame needs a record. */
+/* Writes a dummy record into the new journal. Only a frame can say at which lsn a journal begins,
+ * and a frame needs a record. */
 static int write_placeholder(struct disk_journal *journal, uint64_t segment,
                              struct store_error *error)
 {
@@ -119,7 +122,8 @@ static int write_placeholder(struct disk_journal *journal, uint64_t segment,
     return 0;
 }
 
-/* Segment 1 always begins with lsn 1, so a journal that begins later has no such segment. */
+/* Makes the first segment of the new journal. Segment 1 always begins with lsn 1, so a journal that
+ * begins later starts with segment 2. */
 static int begin_empty_journal(struct disk_journal *journal, struct store_error *error)
 {
     struct segment_order order = {.fs = journal->fs,

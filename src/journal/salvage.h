@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* salvage.h -- what is left of a damaged data directory.
+/* salvage.h -- saves the intact records of a damaged data directory.
  *
  * A journal with a hole cannot be replayed. So its segments are set aside, under other names, and an
  * empty journal begins. The records that are still whole are read from there at each start, until the
@@ -10,22 +10,26 @@
 
 #include "disk_journal.h"
 
-/* After disk_journal_load_checkpoint() or disk_journal_recover() has returned CORRUPT: sets all segments
- * aside, beside those of earlier calls, and begins an empty journal with the same identity. The latest
- * checkpoint stays in force if it is whole. Close the journal then, and open it again. After a crash or an
- * error in between, the directory is still CORRUPT, and another call completes the work. Only if the
- * last step is cut off, the work may be complete: so note the repair in the file "members" before this
- * call. If the checkpoint needs a first lsn above 1, the new journal has a BOOT record with incarnation 0
- * there, which salvage_read() never hands out. Errors: IO, NOMEM. */
+/* Call this after disk_journal_load_checkpoint() or disk_journal_recover() has returned CORRUPT. It
+ * sets all segments aside, beside those of earlier calls, and begins an empty journal with the same
+ * identity. The latest checkpoint stays in force if it is whole. Close the journal then, and open
+ * it again. After a crash or an error in between, the directory is still CORRUPT, and another call
+ * completes the work. Only if the last step is cut off, the work may be complete: so note the
+ * repair in the file "members" before this call. If the checkpoint needs a first lsn above 1, the
+ * new journal has a BOOT record with incarnation 0 there, which salvage_read() never returns.
+ * Errors: IO, NOMEM. */
 int salvage_set_aside(struct disk_journal *journal, struct store_error *ret_error);
 
-/* The same for a directory whose files are whole but wrong, right after disk_journal_open(): no checkpoint
- * stays in force. Note the need in the file "members" before this call, and repeat it until it has succeeded. */
+/* Works like salvage_set_aside(), but sets all checkpoints aside too. It is for a directory whose
+ * files are intact but wrong. Call it right after disk_journal_open(). Note the need in the file
+ * "members" before this call, and repeat it until it has succeeded. */
 int salvage_set_all_aside(struct disk_journal *journal, struct store_error *ret_error);
 
 struct salvage_summary {
-    uint64_t records;      /* the number of intact records */
-    decree_slot last_slot; /* the highest slot known to have had a durable vote, whole or not */
+    uint64_t records; /* the number of intact records */
+    /* The highest slot that is known to have had a durable vote, whether or not its record is
+     * intact. */
+    decree_slot last_slot;
 };
 
 /* Calls restore for each intact record in the segments that salvage_set_aside() has set aside,
@@ -34,8 +38,9 @@ struct salvage_summary {
 int salvage_read(struct disk_journal *journal, disk_journal_restore *restore, void *context,
                  struct salvage_summary *ret_summary, struct store_error *ret_error);
 
-/* The same, and also hands out the accepts that have a wrong checksum but can still be read. Each of their fields may be wrong, so
- * they are only for people. Whole records may be among them. */
+/* Works like salvage_read(), and also passes to `damaged` the accepts that have a wrong checksum
+ * but can still be read. Each of their fields may be wrong, so they are only for people. Intact
+ * records may be among them. */
 int salvage_read_with_damaged(struct disk_journal *journal, disk_journal_restore *restore,
                               disk_journal_restore *damaged, void *context,
                               struct salvage_summary *ret_summary, struct store_error *ret_error);

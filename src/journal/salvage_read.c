@@ -34,7 +34,8 @@
 #define PASSES_MAX 64u
 
 struct salvage_scan { /* the caller sets the first three fields, and zeros the others */
-    int (*found)(void *context, const struct record_image *image);         /* not 0 ends the scan */
+    int (*found)(void *context,
+                 const struct record_image *image); /* a result other than 0 ends the scan */
     int (*found_damaged)(void *context, const struct record_image *image); /* may be NULL */
     void *context;
     int result;
@@ -104,7 +105,8 @@ static void run_hand_out(struct salvage_scan *scan, struct run run)
         scan->result = scan->found(scan->context, &record.image);
 }
 
-/* Rule 1. The seeds are computed, so a right checksum proves all records before it too. */
+/* Returns the intact records that follow each other from `start` on (rule 1 above). The seeds are
+ * computed, so a right checksum proves all records before it too. */
 static struct run run_forward(const struct salvage_scan *scan, uint64_t start, uint64_t limit,
                               uint64_t seed)
 {
@@ -121,7 +123,8 @@ static struct run run_forward(const struct salvage_scan *scan, uint64_t start, u
     return run;
 }
 
-/* Rule 2. The last record ends at most padding bytes before end. */
+/* Returns the intact records that lead up to `end` (rule 2 above). The last one ends at most
+ * `padding` bytes before it. */
 static struct run run_backward(const struct salvage_scan *scan, uint64_t lowest, uint64_t end,
                                uint64_t padding)
 {
@@ -154,7 +157,7 @@ static bool lengths_add_up(const struct salvage_scan *scan, struct run gap)
     return record.end == gap.end && count == gap.count;
 }
 
-/* Rule 3. */
+/* Delivers the intact records between two chains, if their lengths add up (rule 3 above). */
 static void scan_gap(struct salvage_scan *scan, struct run gap)
 {
     struct run run = {.end = gap.start};
@@ -168,7 +171,8 @@ static void scan_gap(struct salvage_scan *scan, struct run gap)
     }
 }
 
-/* A damaged size must not hide the beginning of a value, so the value ends with the gap at the latest. */
+/* Passes the damaged records in [start, end) to found_damaged(). A value whose size is too large is
+ * cut at `end`, so that its beginning is still shown. */
 static void hand_out_damaged(struct salvage_scan *scan, uint64_t start, uint64_t end)
 {
     struct record_image image;
@@ -208,7 +212,7 @@ static bool whole_header_at(const struct salvage_scan *scan, uint64_t at,
                                position_make(segment->number, at), ret_header, &sum);
 }
 
-/* Returns where the next frame begins. */
+/* Scans a frame whose header is intact. Returns where the next frame begins. */
 static uint64_t scan_with_header(struct salvage_scan *scan, uint64_t at,
                                  const struct frame_header *header)
 {
@@ -249,8 +253,9 @@ static struct run run_with_rebuilt_header(const struct salvage_scan *scan, uint6
                        frame_header_encode(&header, scan->segment.incarnation, position, data));
 }
 
-/* Tries each seed that a damaged header may have had. The stored one does not depend on the position, so
- * it counts only where a frame is known to begin. */
+/* Returns the intact records after a damaged frame header. It tries each seed that the header may
+ * have had. The stored one does not depend on the position, so it counts only where a frame is
+ * known to begin. */
 static struct run run_after_damaged_header(const struct salvage_scan *scan, uint64_t at,
                                            uint64_t limit, bool is_frame)
 {
@@ -316,7 +321,8 @@ static bool is_another_segment(const struct segment_scan *segment)
            (header.incarnation != segment->incarnation || header.number != segment->number);
 }
 
-/* The header says it. If that is damaged, any frame whose first record is whole does, or the length. */
+/* Returns true if the segment's file was reused. Its header says so. If that is damaged, any frame
+ * with an intact first record shows it, or else the file's length. */
 static bool is_reused(struct salvage_scan *scan)
 {
     struct segment_header segment;
@@ -340,8 +346,8 @@ static bool is_reused(struct salvage_scan *scan)
     return segment_is_reused(scan->segment.bytes);
 }
 
-/* Hands out the records of the next segment, which may have any length. known_end is a position where a
- * frame ends, or 0. Returns 0, or the error of found(). */
+/* Delivers the intact records of the next segment, which may have any length. known_end is a
+ * position where a frame ends, or 0. Returns 0, or the error of found(). */
 static int salvage_scan_segment(struct salvage_scan *scan, const struct segment_scan *segment,
                                 uint64_t known_end)
 {
@@ -420,7 +426,8 @@ static int salvage_found_damaged(void *context, const struct record_image *image
     return result;
 }
 
-/* Reads the mark of an end mark's file, or of a segment's first frame; zeros if there is none. */
+/* Reads how far the journal was synced, from a file "synced" or from a segment's first frame. The
+ * mark is all zero if the file has none. */
 static int salvage_read_mark(const struct salvage *salvage, const struct aside *aside,
                              struct end_mark *ret_mark)
 {
@@ -445,7 +452,8 @@ static int salvage_read_mark(const struct salvage *salvage, const struct aside *
     return 0;
 }
 
-/* The next mark of the same journal says where the last frame of a segment ends. */
+/* Finds where the last frame of a segment ends, from the next file of the same journal that has a
+ * synced position. */
 static int salvage_find_end(const struct salvage *salvage, size_t index, uint64_t *ret_position)
 {
     const struct aside *files = salvage->list.files;

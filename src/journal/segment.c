@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* segment.c -- making a segment: written under another name, synced, renamed, directory synced.
+/* segment.c -- makes a segment: writes it under another name, syncs it, renames it, and syncs the
+ * directory.
  *
  * On a full disk the file is deleted and made again later, since nothing was promised on it. Any other failure of a
  * sync or a direct write is fatal.
@@ -157,7 +158,8 @@ void segment_abandon(struct segment_maker *maker)
 
 /* ---- reuse ---- */
 
-/* The file loses its old name for good before any of its bytes change. */
+/* Opens an old segment's file for reuse. Its rename is made durable before any of its bytes
+ * change. */
 static int reuse_begin(struct segment_maker *maker, struct store_error *error)
 {
     struct fs *fs = maker->order.fs;
@@ -196,7 +198,8 @@ static int reuse_read_edges(struct segment_maker *maker, uint64_t bytes, struct 
     return 0;
 }
 
-/* The file must have exactly the length of a reused one, whatever has happened to it. */
+/* Writes the edges (format.h) behind a reused file. The file must end up with exactly the length of
+ * a reused one. */
 static int reuse_complete(struct segment_maker *maker, struct store_error *error)
 {
     size_t size = (size_t)segment_edges_bytes(maker->bytes);
@@ -231,8 +234,8 @@ static int reuse_advance(struct segment_maker *maker, uint64_t bytes, bool hurri
 
 /* ---- steps ---- */
 
-/* Reserved space reads as zeros too. But the first write to each of its blocks changes metadata, so its
- * sync takes longer. */
+/* Does one step of making a new file. Reserved space reads as zeros too, but the first write to
+ * each of its blocks changes metadata, so its sync takes longer. */
 static int segment_advance(struct segment_maker *maker, uint64_t bytes, bool hurries,
                            struct store_error *error)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* segment.h -- making the files of the journal, full of zeros or reused, before they are needed. */
+/* segment.h -- prepares the journal's files before they are needed. A file is filled with zeros, or
+ * an old one is reused. */
 #ifndef DECREE_STORE_SEGMENT_H
 #define DECREE_STORE_SEGMENT_H
 
@@ -20,19 +21,24 @@ struct segment_order {
     uint64_t bytes; /* the wanted size */
     /* If the disk is too full, the wanted size is halved, down to this size. */
     uint64_t bytes_min;
-    bool is_direct; /* the zeros go past the page cache; the fs has such writes */
+    /* The zeros are written with direct I/O, which the file system must support. */
+    bool is_direct;
     /* SEGMENT_NEW_NAME is the file of an old segment of this size. Only segment_step() supports
      * this. */
     bool reuses;
 };
 
-/* A maker starts as all zeros, except for its order. */
+/* The state of a segment that is being made. It starts as all zeros, except for `order`. */
 struct segment_maker {
     struct segment_order order;
     bool is_open, is_reserved, is_complete;
     int file;
-    uint64_t bytes, filled; /* the file's length, and its zeros or known edges so far */
-    uint8_t *edges;         /* while a reused file is open; followed by room for reading */
+    /* The file's length, and how much of it was filled with zeros, or read for its edges
+     * (format.h). */
+    uint64_t bytes, filled;
+    /* While a reused file is open, this has its edges (format.h), followed by a buffer for
+     * reading. */
+    uint8_t *edges;
 };
 
 /* The first function writes the name of a segment's file into name[FS_NAME_MAX]. The second returns
@@ -43,8 +49,9 @@ uint64_t segment_number(const char *name);
 /* Deletes what a crash may have left of a segment that was being made. */
 void segment_remove_unfinished(struct fs *fs, const char *directory);
 
-/* Makes the segment: durable, with its name. Any thread; one at a time in a directory. On failure
- * nothing counts as made, and it can be tried again. Errors: IO. */
+/* Makes the whole segment at once, durably and under its final name. Any thread may call this, but
+ * only one at a time for a directory. After a failure nothing counts as made, and it can be tried
+ * again. Errors: IO. */
 int segment_prepare(const struct segment_order *order, struct store_error *ret_error);
 
 /* Makes the segment in steps, so that others can use the disk in between. Call it until is_complete

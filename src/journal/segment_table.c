@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* segment_table.c -- see segment_table.h. */
+/* segment_table.c -- the list of the journal's segments; see segment_table.h. */
 #include "segment_table.h"
 
 #include <assert.h>

@@ -7,7 +7,7 @@
 
 struct segment_entry {
     decree_lsn first_lsn; /* the lsn of its first record, even if that is not written yet */
-    uint64_t bytes;       /* the size of the file, without edges */
+    uint64_t bytes;       /* the file's size, without the edges of a reused one */
     bool is_reused;
 };
 
@@ -30,10 +30,10 @@ void segment_table_add(struct segment_table *table, uint64_t number, decree_lsn 
 /* Takes out the first segment. */
 void segment_table_drop_first(struct segment_table *table);
 
-/* The number of segments, from the first on, that have only records before lsn. */
+/* Returns the number of segments, from the first on, that have only records before lsn. */
 uint32_t segment_table_before(const struct segment_table *table, decree_lsn lsn);
 
-/* The size of the first count segments. */
+/* Returns the size of the first count segments. */
 uint64_t segment_table_bytes(const struct segment_table *table, uint32_t count);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* slot_index.c -- see slot_index.h. */
+/* slot_index.c -- maps slots to positions in the journal; see slot_index.h. */
 #include "slot_index.h"
 
 #include <assert.h>
@@ -85,7 +85,8 @@ void slot_index_set(struct slot_index *index, decree_slot slot, uint64_t positio
 
 uint64_t slot_index_get(const struct slot_index *index, decree_slot slot)
 {
-    uint64_t place = slot / SLOT_INDEX_CHUNK_SLOTS - index->first_chunk; /* huge if it is before */
+    /* For a slot before first_chunk, this wraps around to a huge number. */
+    uint64_t place = slot / SLOT_INDEX_CHUNK_SLOTS - index->first_chunk;
     uint64_t position;
 
     if (place >= index->chunk_count || index->chunks[place] == NULL ||

@@ -14,22 +14,23 @@
 #define SLOT_INDEX_CHUNK_SLOTS 4096u
 
 struct slot_index {
-    uint64_t *
-        *chunks; /* from first_chunk on, by slot / SLOT_INDEX_CHUNK_SLOTS; NULL: nothing there */
+    /* The array is indexed by slot / SLOT_INDEX_CHUNK_SLOTS - first_chunk. A chunk without slots is
+     * NULL. */
+    uint64_t **chunks;
     uint64_t first_chunk; /* slots before it are not found */
     uint64_t chunk_count;
     uint64_t lowest;    /* positions before it are not found */
     uint32_t low_slots; /* the chunk of the lowest slots has room for so many */
 };
 
-/* A zeroed struct is an empty index. */
+/* Frees the index. A zeroed struct is an empty index. */
 void slot_index_release(struct slot_index *index);
 
-/* Position 0 is none. */
+/* These set and return the position of a slot. 0 means that the index has none. */
 void slot_index_set(struct slot_index *index, decree_slot slot, uint64_t position);
 uint64_t slot_index_get(const struct slot_index *index, decree_slot slot);
 
-/* The journal before this position is gone. */
+/* Forgets all positions before this one, because the journal was cut there. */
 void slot_index_cut(struct slot_index *index, uint64_t position);
 
 #endif

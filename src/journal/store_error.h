@@ -9,7 +9,7 @@
 struct store_error {
     int code;         /* decree_error: IO, CORRUPT, LOCKED, IDENTITY, VERSION, INVALID, NOMEM */
     int system_errno; /* the positive errno of the file operation that failed, or 0 */
-    /* A sync has failed, so all writes since the last good one are in doubt. The caller must
+    /* A sync has failed, so all writes since the last good one may be lost. The caller must
      * stop. */
     bool fatal;
     char text[512]; /* a sentence that names the file; no full stop, no newline */

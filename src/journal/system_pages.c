@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* system_pages.c -- see system_pages.h. */
+/* system_pages.c -- implements pages.h with the operating system's memory. */
 #include "system_pages.h"
 
 #include <stdbool.h>

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* system_pages.h -- the pages of the operating system; see pages.h. */
+/* system_pages.h -- implements pages.h with the operating system's memory. */
 #ifndef DECREE_STORE_SYSTEM_PAGES_H
 #define DECREE_STORE_SYSTEM_PAGES_H
 
 #include "pages.h"
 
-/* Static, without state, for any thread. */
+/* Returns a static allocator without state, which any thread may use. */
 const struct pages *pages_system(void);
 
 #endif
