@@ -14,7 +14,7 @@
 
 struct roster_outcome;
 
-/* A difference between this node and a peer; see abilities.h. */
+/* A way in which this node and a peer cannot work together; see abilities.h. */
 enum engine_difference {
     ENGINE_PEER_CANNOT_LOAD = 1,
     ENGINE_PEER_WITHOUT_REGISTERS,
@@ -57,15 +57,19 @@ enum engine_event_type {
     ENGINE_EVENT_VERSIONS_LOST,
     /* The node is repaired from the records of all members, and has applied up to `slot`. */
     ENGINE_EVENT_REPAIRED,
-    ENGINE_EVENT_RENEWED,      /* the node was a learner until the others had moved on */
+    /* The node is repaired. It was a learner until the others had begun a new era. */
+    ENGINE_EVENT_RENEWED,
     ENGINE_EVENT_RECOVERED,    /* the new cluster is durable; see engine_recovery() */
     ENGINE_EVENT_LEAD_RETURNS, /* this leader hands over to peer, which has a higher rank */
     ENGINE_EVENT_PEER_DIFFERS, /* `peer` differs at `slot` from this node and a majority. */
     ENGINE_EVENT_DISPUTE,      /* peer differs at slot, and no side has a majority */
     ENGINE_EVENT_DISPUTE_ENDS,
     ENGINE_EVENT_SWITCHED, /* The machine has switched to engine_version() at `slot`. */
-    ENGINE_EVENT_MACHINE,  /* see engine_machine_trouble(); repeated from time to time */
-    ENGINE_EVENT_FATE      /* see engine_fate(); peer has shown it, if it is not 0 */
+    /* The machine has trouble; see engine_machine_trouble(). This is repeated from time to time. */
+    ENGINE_EVENT_MACHINE,
+    /* The node has ended; see engine_fate(). `peer` is the member that has revealed the reason, or
+     * 0. */
+    ENGINE_EVENT_FATE
 };
 
 enum sample_part {
@@ -81,10 +85,11 @@ struct engine_event {
     enum sample_part part; /* the part that differs, for ENGINE_EVENT_PEER_DIFFERS */
 };
 
-struct engine_disk {                           /* see engine_machine.h */
+struct engine_disk {                           /* a machine on disk; see engine_machine.h */
     const struct decree_disk_machine *machine; /* copied; NULL: the machine is in memory */
     struct machine_runner runner;
-    uint32_t queue_max, batch_max; /* These count commands. 0 selects the default. */
+    /* These limit the commands in the queue, and in one call of apply. 0 selects the default. */
+    uint32_t queue_max, batch_max;
 };
 
 enum machine_trouble_kind {
@@ -127,12 +132,12 @@ struct machine_trouble {
     struct version_range range;    /* for MACHINE_UNFIT: the versions that the program has */
 };
 
-/* A start skips these amounts of numbers, in case its folder is an old copy (marks.h). They may all
- * be 0. */
+/* A start skips this many numbers of each kind. So it repeats none, even if its data directory is
+ * an old copy (marks.h). They may all be 0. */
 struct engine_numbers {
-    uint64_t sequences; /* of commands, and of the proposals of registers; below 2^60 */
-    uint64_t rounds;    /* of heartbeats and reads; below 2^32 */
-    uint64_t requests;  /* of the registers; below 2^40 */
+    uint64_t sequences; /* for commands and register proposals; below 2^60 */
+    uint64_t rounds;    /* for heartbeats and reads; below 2^32 */
+    uint64_t requests;  /* for requests of the registers; below 2^40 */
     uint64_t ballots;   /* below 2^16 */
 };
 
@@ -145,17 +150,19 @@ struct engine_progress {
     bool is_stalled; /* Commands cannot be decided (stall.h). This is set only for this node. */
     enum engine_rank rank; /* the rank that it has last reported */
     decree_slot applied;
-    uint64_t registers_behind; /* versions that it has not confirmed; see register/catch_up.h */
+    /* The number of register versions that the member has not confirmed; see
+     * register/catch_up.h. */
+    uint64_t registers_behind;
     /* For this node only, this counts the versions that it has found to be lost since its start. */
     uint64_t registers_lost;
-    /* The member has been behind for too long to blame only recent writes. */
+    /* The member's registers have been behind for too long to blame only recent writes. */
     bool registers_are_late;
 };
 
 struct engine_recovery {
     decree_slot decided;       /* the node knew all slots up to this one as decided */
     uint64_t kept;             /* commands after it that the node had voted for */
-    uint64_t missing;          /* slots between these that it lacks; they stay empty */
+    uint64_t missing;          /* slots among those commands that the node lacks; they stay empty */
     decree_slot first_missing; /* 0: none */
     bool damaged;              /* the folder has lost records */
     bool complete;             /* the new cluster is durable */

@@ -331,7 +331,7 @@ struct decree_value *stream_encode(const struct stream_message *message)
     return bytes;
 }
 
-/* The message also carries the chunk's index, so that traces can show it. */
+/* The message also carries the piece's index, so that traces can show it. */
 struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again)
 {
     struct reader reader;

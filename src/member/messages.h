@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* messages.h -- what members say to each other beside the protocols of their cores, and how it is packed.
+/* messages.h -- encodes the messages that members exchange beside the protocols of their cores.
  *
  * Each message has a struct. On the wire it uses the fields of a struct decree_message, because a new type or field
  * would end the connection to an earlier release. Only this codec knows which field holds what:
@@ -50,16 +50,17 @@
 #include "journal.h"
 #include "roster.h"
 
-/* The registers allow no higher incarnation. */
+/* A greeting may report no higher incarnation, because the registers allow none. */
 #define GREETING_INCARNATION_MAX (UINT64_C(1) << 24)
 #define SAMPLES_IN_NOTE 16u
 /* A piece of a checkpoint has the same size as in its file, so nothing is copied. */
 #define PIECE_BYTES (128u << 10)
 #define STAMP_RUN_MASK ((UINT64_C(1) << 28) - 1)
 
-struct packed { /* a message for a peer; it can be copied until it is sealed */
+struct packed { /* a message for a peer; it can be copied until packed_seal() */
     struct decree_message message;
-    struct decree_pvalue carrier; /* has a reference on the bytes, if the message has any */
+    struct decree_pvalue
+        carrier; /* carries the message's bytes, if any, and has a reference on them */
 };
 
 /* The first function completes the message for the transport. The second drops its bytes
@@ -70,7 +71,7 @@ void packed_release(struct packed *packed);
 /* ---- notes ---- */
 
 struct greeting_mark {    /* how far a node's journal has come */
-    uint64_t run;         /* a random name of the start; never 0 in a sender's own mark */
+    uint64_t run;         /* a random number for this start; never 0 in the sender's own mark */
     uint64_t incarnation; /* 0: the sender gives no marks yet */
     decree_lsn lsn;       /* the last durable record */
 };
@@ -78,34 +79,42 @@ struct greeting_mark {    /* how far a node's journal has come */
 struct greeting { /* what a node reports of itself to a peer, and what it remembers of that peer */
     enum feature_level level;
     bool can_load, has_registers;
-    bool can_exchange;             /* its machine has machine_exchange.h */
-    bool is_fresh;                 /* see standing.h */
-    bool is_volatile, lacks_base;  /* see engine_members.h */
-    bool wants_renewal;            /* the sender is in doubt, and asks the leader for a move */
+    /* Its machine implements machine_exchange.h. */
+    bool can_exchange;
+    bool is_fresh;                /* see standing.h */
+    bool is_volatile, lacks_base; /* see engine_members.h */
+    /* The sender is in doubt, and asks the leader to begin a new era (member_repair.h). */
+    bool wants_renewal;
     bool leads_first, leads_last;  /* its rank, see preference.h */
     bool is_stalled;               /* it leads, and decides nothing; see stall.h */
     struct version_range versions; /* the versions of its machine */
     /* The sender has durably agreed to the next_version of its roster; see switcher.h. */
     bool agrees;
-    bool is_before_oldest; /* it cannot run the version of its applied slot */
-    bool asks;             /* The sender asks for a greeting in return. */
-    bool recognises;       /* the sender has found the receiver's mark of it in its lineage */
+    /* The sender's program has dropped the version that is in force at its applied slot. */
+    bool is_before_oldest;
+    bool asks; /* The sender asks for a greeting in return. */
+    /* The sender has found the receiver's mark of it among its own starts (marks.h). */
+    bool recognises;
     uint64_t identity, former, epoch; /* These describe the sender's latest roster. */
     uint64_t applied_epoch;
     decree_slot applied;
-    uint64_t moved_era; /* the era of the move in which the sender has done its part, or 0 */
+    /* The era for which the sender has copied the log and the registers, or 0. */
+    uint64_t moved_era;
     uint64_t folder, doubt;
     struct greeting_mark mark;
-    /* What the sender knows of the receiver; 0: nothing. */
+    /* The sender remembers this run and this data directory of the receiver. 0 means that it knows
+     * none. */
     uint64_t your_run, your_folder;
-    struct greeting_mark your_mark; /* see marks.h */
+    /* The latest mark that the sender has seen from the receiver; see marks.h. */
+    struct greeting_mark your_mark;
     struct roster_contact contact;
 };
 
 struct sample {
     decree_slot slot;
     uint64_t digests[SAMPLE_PARTS];
-    uint32_t backed; /* in a note, a bit for each part: a majority of the voters has this digest */
+    /* In a message, this has a bit for each part whose digest a majority of the voters has. */
+    uint32_t backed;
 };
 
 struct samples_note {
@@ -120,8 +129,8 @@ struct samples_note {
 struct decree_value *greeting_encode(const struct greeting *greeting, const struct roster *roster);
 struct decree_value *samples_encode(const struct samples_note *note);
 
-/* Input is untrusted. They return false if it is invalid or another kind of note, and the output is undefined then.
- * roster->count is 0 if no roster came. */
+/* These decode untrusted input. They return false if it is invalid or another kind of note, and the
+ * output is undefined then. roster->count is 0 if no roster came. */
 bool greeting_decode(const struct decree_value *bytes, struct greeting *greeting,
                      struct roster *roster);
 bool samples_decode(const struct decree_value *bytes, struct samples_note *note);
@@ -134,7 +143,7 @@ const struct decree_value *note_unpack(const struct decree_message *message);
 /* ---- additions to the messages of the cores ---- */
 
 struct heartbeat_extra {
-    bool greets;                   /* the sender knows greetings */
+    bool greets;                   /* the sender's release has greetings */
     bool can_load, has_checkpoint; /* Earlier releases read has_checkpoint as can_load. */
 };
 
@@ -151,7 +160,7 @@ static inline bool hand_over_is_requested(const struct decree_message *hand_over
     return hand_over->count > 0;
 }
 
-struct stamp { /* the short form of the sender's mark */
+struct stamp { /* the short form of the sender's struct greeting_mark */
     decree_lsn lsn;
     uint64_t run; /* only the bits of STAMP_RUN_MASK */
 };
@@ -173,7 +182,7 @@ static inline struct stamp stamp_unpack(const struct decree_message *vote)
     return (struct stamp){vote->last, vote->age_ns};
 }
 
-/* These do the same for an ACCEPTED of the registers. */
+/* These put a stamp into an ACCEPTED message of the registers, and read it from there. */
 void stamp_pack_accepted(struct stamp stamp, struct decree_register_message *vote);
 struct stamp stamp_unpack_accepted(const struct decree_register_message *vote);
 
@@ -218,7 +227,8 @@ enum stream_kind {
     STREAM_STOP,
     /* To the receiver: */
     STREAM_OFFER, /* number: the applied slot */
-    STREAM_PIECE, /* This is piece `index`. number is about the size of the whole stream. */
+    /* This is piece `index`. `number` is about the size of the whole stream. */
+    STREAM_PIECE,
     STREAM_ALIVE, /* answers a repeated ask */
     STREAM_GONE   /* the stream has failed, or is unknown */
 };
@@ -228,20 +238,23 @@ struct stream_message {
     bool is_part;     /* A request or an ask concerns a part of the machine, without the core. */
     bool is_repeated; /* This ask is repeated after a silence. */
     bool is_last;     /* This piece is the last one. */
-    /* The receiver's and the sender's number for the stream; 0 if it is not known. */
+    /* The receiver numbers the stream with `request`, and the sender with `making`. 0 means
+     * unknown. */
     uint64_t request, making;
     uint64_t index, number;
     const uint8_t *body; /* borrowed */
     size_t size;
 };
 
-/* Completes a value from value_new() that has the body in its place. */
+/* Writes the head and the checksum into a value from value_new(), which has the body in its place
+ * already. */
 void stream_seal(struct decree_value *bytes, const struct stream_message *message);
 
 /* Copies the body. Returns NULL without memory. */
 struct decree_value *stream_encode(const struct stream_message *message);
 
-/* Takes over the reference on bytes. is_again: as in struct decree_message. */
+/* Takes over the reference on bytes. is_again becomes the field `again` of struct
+ * decree_message. */
 struct packed stream_pack(decree_node_id to, struct decree_value *bytes, bool is_again);
 
 /* Returns the bytes, which are borrowed from the message. Returns NULL if the message belongs to no
@@ -261,11 +274,11 @@ struct survey_ask {
 struct survey_answer {
     struct survey_ask ask; /* only question and first reach the peer */
     decree_slot decided;
-    /* The bounds: */
+    /* These fields answer a question for the bounds. */
     struct decree_ballot promised;
     decree_slot last; /* the last slot with a vote */
     bool is_damaged;
-    /* A page: */
+    /* These fields answer a question for a page of votes. */
     uint32_t slot_count, vote_count;
     const struct decree_pvalue *votes; /* borrowed */
 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* part.h -- what each part of a member may read, and how it answers.
+/* part.h -- the interface between the engine and the parts of a member, such as the saver and the
+ * steward. Parts read a shared view, and return effects.
  *
  *     engine --- a call; the view --->  part, with its own state
  *     engine <-------- effects --------
@@ -17,7 +18,7 @@
 #include "messages.h"
 #include "standing.h"
 
-/* One call has at most this many effects. It may greet all peers. */
+/* One call of a part has at most this many effects. That leaves room for greetings to all peers. */
 #define EFFECTS_MAX (4 * DECREE_MEMBERS_MAX)
 
 /* The state of the whole member, as its parts see it. Only the engine writes it. */
@@ -26,10 +27,11 @@ struct view {
     uint64_t now_ns;
     uint64_t incarnation;
     bool is_started;
-    bool is_busy;      /* the effects of the cores are borrowed, so no core may be stepped */
-    bool is_writing;   /* the journal is working on a checkpoint */
-    bool can_load;     /* The member can load a peer's checkpoint. */
-    bool can_exchange; /* see machine_exchange.h */
+    bool is_busy;    /* the effects of the cores are borrowed, so no core may be stepped */
+    bool is_writing; /* the journal is working on a checkpoint */
+    bool can_load;   /* The member can load a peer's checkpoint. */
+    /* The machine implements machine_exchange.h. */
+    bool can_exchange;
     decree_slot applied;
     /* The machine was loaded with a state that has all slots up to this one. */
     decree_slot machine_slot;
@@ -39,13 +41,13 @@ struct view {
     decree_lsn persisted; /* the last durable record, in the journal's numbers */
     decree_lsn awaited;   /* the last record that a sync was asked for, in the same numbers */
     uint32_t seats;       /* the seats of this member and of those that get messages, as a set */
-    enum feature_level level;      /* the level that all members have */
+    enum feature_level level;      /* the feature level that all members have */
     struct version_range versions; /* the versions that this program's machine can run */
     /* This version of the machine is in force at the applied slot, or at machine_slot if that is
      * later. */
     uint32_t version;
 
-    /* The rest is all zero if the members cannot change. */
+    /* The following fields are all zero if the members cannot change. */
     bool has_roster;
     bool is_volatile, lacks_base; /* see engine_members.h */
     bool is_repairing;            /* the node is in doubt, or recovering */
@@ -95,10 +97,12 @@ enum effect_type {
 struct ending {
     enum engine_fate fate;
     decree_node_id peer; /* the peer that has revealed the fate, or 0 */
-    uint64_t twin;       /* OUTDATED: the highest incarnation that a twin is known to have */
+    /* For ENGINE_FATE_OUTDATED, this is the highest incarnation that the node is known to have
+     * had. */
+    uint64_t twin;
 };
 
-struct effect { /* it has a reference on its value */
+struct effect { /* an effect holds a reference on its value */
     enum effect_type type;
     union {
         struct packed send;
@@ -112,11 +116,11 @@ struct effect { /* it has a reference on its value */
             struct decree_value *piece;
             bool is_first;
         } write;
-        struct { /* as for finish_checkpoint() */
+        struct { /* the arguments of the journal's finish_checkpoint() */
             decree_lsn first_lsn;
             uint64_t again_bytes;
         } finish;
-        struct { /* as for on_transfer() */
+        struct { /* the arguments of the hook on_transfer() */
             decree_node_id from;
             decree_slot slot;
             uint64_t bytes;
@@ -151,7 +155,7 @@ static inline void effects_send(struct effects *out, struct packed packed)
     effects_add(out, (struct effect){EFFECT_SEND, {.send = packed}});
 }
 
-/* Without memory the message is lost, as any may be. */
+/* Sends a message of a stream. Without memory it is lost, as any message may be. */
 static inline void effects_send_stream(struct effects *out, decree_node_id to,
                                        const struct stream_message *message)
 {

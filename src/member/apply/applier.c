@@ -114,7 +114,8 @@ static struct apply_item applier_pop(struct applier *applier)
     return item;
 }
 
-/* The member's own commands get half of the room, so they cannot keep out those of its peers. */
+/* The member's own commands get only half of the queue, so they cannot keep out those of its
+ * peers. */
 bool applier_has_room(const struct applier *applier, bool is_own)
 {
     return !applier->lacks_state &&
@@ -127,7 +128,7 @@ bool applier_is_whole(const struct applier *applier)
     return !applier->lacks_state && applier->stream.state != STREAM_TAKEN && !applier->has_failed;
 }
 
-/* ---- votes first ---- */
+/* ---- commands wait until their votes are durable ---- */
 
 bool applier_on_records(struct applier *applier, const struct decree_record *records,
                         uint32_t count, decree_lsn lsn)
@@ -225,7 +226,8 @@ void applier_end_stream(struct applier *applier)
     applier->stream = (struct applier_stream){.state = STREAM_NONE};
 }
 
-/* The job has ended a save that was under way. The peer asks again. */
+/* Finishes JOB_CONVERT. That job ends a save that is under way, so the peer that waits for the save
+ * must ask again. */
 static void applier_end_convert(struct applier *applier)
 {
     struct applier_stream *stream = &applier->stream;
@@ -294,7 +296,8 @@ static bool applier_is_own(const struct applier *applier, const struct decree_co
            command->incarnation == applier->view->incarnation;
 }
 
-/* Reads do not end a batch: a later state is as good for them. Returns false without memory. */
+/* Fills the job with the next commands of the queue. Reads do not end the batch, because a later
+ * state is as good for them. Returns false without memory. */
 static bool applier_fill_batch(struct applier *applier)
 {
     struct machine_job *job = &applier->job;
@@ -331,7 +334,8 @@ static bool applier_head_is_due(const struct applier *applier)
                             head->slot < applier_first_pending(applier));
 }
 
-/* The later jobs of a save need no place in the queue. Returns 0 if none is due. */
+/* Returns the next job of a save that has begun, or 0 if none is due. These jobs bypass the
+ * queue. */
 static enum job_kind applier_save_job(const struct applier *applier)
 {
     const struct applier_stream *stream = &applier->stream;
@@ -343,7 +347,8 @@ static enum job_kind applier_save_job(const struct applier *applier)
     return stream->state == STREAM_GIVES && stream->at == stream->size ? JOB_SAVE_NEXT : 0;
 }
 
-/* The queue and a save take turns. Returns false if nothing is due. */
+/* Chooses the next job, alternately from the queue and from a running save. Returns false if
+ * nothing is due. */
 static bool applier_prepare_job(struct applier *applier)
 {
     struct machine_job *job = &applier->job;
@@ -451,7 +456,8 @@ static bool applier_skips(struct applier *applier, uint32_t version)
     return true;
 }
 
-/* A command of this run cannot be in a state from an earlier one. */
+/* The state that was found at the start cannot contain a command of this run. If it seems to, it
+ * belongs to another history. */
 void applier_on_command(struct applier *applier, const struct decree_pvalue *decision)
 {
     const struct decree_value *value = decision->command.value;
@@ -515,7 +521,8 @@ void applier_on_checkpoint(struct applier *applier, struct decree_position posit
 
 /* ---- digests ---- */
 
-/* The sample gets its digest later, unless no command has come since the last one. */
+/* Returns the machine's digest if it is known for the last command. Otherwise it queues a job to
+ * compute it, and the comparison gets the digest later. */
 static uint64_t applier_digest(void *context)
 {
     struct applier *applier = context;

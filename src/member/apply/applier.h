@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* applier.h -- the part that feeds a machine on disk (decree/disk.h).
+/* applier.h -- queues commands and other work for a machine on disk (decree/disk.h).
  *
  *     decisions, reads,                  one job at a time         between two jobs
  *     syncs, digests,    -->  queue  -->  (machine_runner.h)  -->  completions
@@ -49,8 +49,8 @@ struct apply_item {
     decree_slot slot;
     /* Depending on the kind, this is a position's history, a read's name, or a digest's version. */
     uint64_t number;
-    struct decree_command command; /* with a reference */
-    uint32_t from, version;        /* as in struct machine_job */
+    struct decree_command command; /* the item holds a reference on the value */
+    uint32_t from, version;        /* versions of the machine, as in struct machine_job */
 };
 
 /* The records of one append, which are not durable yet. */
@@ -71,13 +71,17 @@ enum stream_state {
 /* The stream of a state to a peer (a give) or from a peer (a take). */
 struct applier_stream {
     enum stream_state state;
-    bool is_ended; /* The engine has ended this give. */
-    bool is_begun; /* The job that begins the load of this take is in the queue, or done. */
-    bool is_lent;  /* a job has the buffer, or will have it */
+    /* The engine has ended this stream to a peer. */
+    bool is_ended;
+    /* The job that begins to load the peer's state is queued, or done. */
+    bool is_begun;
+    bool is_lent; /* a job uses the buffer, or is about to */
     int error;
     uint8_t *buffer;
-    size_t at, size; /* the bytes that the engine has not read, or has written */
-    uint64_t bytes;  /* the size that save_begin has reported */
+    /* In a give, [at, size) is not read by the engine yet. In a take, the engine has written `size`
+     * bytes. */
+    size_t at, size;
+    uint64_t bytes; /* the size that save_begin has reported */
     uint8_t head[APPLIER_HEAD_BYTES];
     size_t head_at;
 };
@@ -114,7 +118,8 @@ struct applier {
     uint32_t entries_room;
 
     uint32_t syncs; /* the number of syncs in the queue */
-    /* After these syncs, the machine's durable state is at this position or a later one. */
+    /* When the queued syncs are done, the machine's durable state is at this position or a later
+     * one. */
     struct decree_position synced;
     struct engine_checks checks;
     uint64_t digest, digest_version; /* the digest is that of the state after digest_slot */
@@ -159,7 +164,8 @@ bool applier_has_room(const struct applier *applier, bool is_own);
 /* Returns false while the machine's files have no state that a restart could use. */
 bool applier_is_whole(const struct applier *applier);
 
-/* Returns checks for the comparison that ask for the given digest through the queue. */
+/* Returns a copy of `checks` whose digest function runs through the queue, for the comparison of
+ * members. */
 struct engine_checks applier_wrap_checks(struct applier *applier,
                                          const struct engine_checks *checks);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* applier_state.c -- see applier_state.h. */
+/* applier_state.c -- saves, sends and loads the state of a machine on disk; see applier_state.h. */
 #include "applier_state.h"
 
 #include <stdlib.h>
@@ -19,7 +19,7 @@ static void head_write(struct decree_position position, uint8_t *head)
     write_u64(&writer, position.history);
 }
 
-/* Errors: VERSION, for the state of a machine of another kind. */
+/* Decodes the position in a head. Errors: VERSION, for the state of a machine of another kind. */
 static int head_read(const uint8_t *head, size_t size, struct decree_position *ret_position)
 {
     struct reader reader;
@@ -114,7 +114,8 @@ static void *stream_begin(struct applier *applier, enum stream_state state)
     return &applier->stream;
 }
 
-/* A machine that is ahead of the log has no state for the core's slot. */
+/* Begins a stream to a peer. It fails if the machine is ahead of the log, because it then has no
+ * state for the core's slot. */
 static void *give_begin(void *context, const struct exchange_hint *hint)
 {
     struct applier *applier = context;
@@ -174,7 +175,8 @@ static void *take_begin(void *context, bool wants_all, struct exchange_hint *hin
     return stream_begin(context, STREAM_TAKES);
 }
 
-/* The load begins only with the first bytes, because the peer may have no state to give. */
+/* Queues a job that loads the buffer. The load begins only with the first bytes, because the peer
+ * may have no state to send. */
 static void take_lend(struct applier *applier)
 {
     struct applier_stream *stream = &applier->stream;
@@ -188,7 +190,8 @@ static void take_lend(struct applier *applier)
     stream->is_lent = stream->size > 0;
 }
 
-/* The machine gets no byte of a stream with a wrong head. */
+/* Buffers the next bytes of a peer's state. The machine gets no byte of a stream with a wrong
+ * head. */
 static int take_next(void *context, void *take, const uint8_t *data, size_t size, size_t *ret_taken)
 {
     struct applier_stream *stream = take;

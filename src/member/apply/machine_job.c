@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
-/* machine_job.c -- see machine_job.h. */
+/* machine_job.c -- runs one call of a machine on disk; see machine_job.h. */
 #include "machine_job.h"
 
 #include <stdio.h>
 
 #define SAVE_ROOM_MIN (128u << 10) /* decree/disk.h promises save_next this much room. */
 
-/* A machine may write a few bytes in each call, and a job for each would be slow. */
+/* Calls save_next until the buffer is nearly full. A machine may write only a few bytes in each
+ * call, and a job for each would be slow. */
 static int job_save_next(struct machine_job *job)
 {
     int more = 1;
@@ -53,7 +54,8 @@ static int job_convert(struct machine_job *job)
     return error;
 }
 
-/* The old state may be a wrong one, which must not return after a crash. */
+/* Ends the load, and syncs at once. The old state may be a wrong one, which must not return after a
+ * crash. */
 static int job_load_end(struct machine_job *job)
 {
     int error;

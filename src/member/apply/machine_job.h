@@ -61,7 +61,7 @@ void machine_job_init(struct machine_job *job, const struct decree_disk_machine 
                       const struct decree_machine_versions *versions);
 void machine_job_run(struct machine_job *job);
 
-/* Ends all that the machine has begun. */
+/* Ends the machine's open save and load, and closes it. */
 void machine_job_close(struct machine_job *job);
 
 #endif

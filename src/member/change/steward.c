@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* steward.c -- see steward.h. */
+/* steward.c -- proposes rosters, for operators' requests and for the leader's own steps; see
+ * steward.h. */
 #include "steward.h"
 
 #include <stdlib.h>
@@ -11,11 +12,11 @@
 #define REQUESTS_MAX 64u
 /* A member that has just started is heard within this many heartbeats. */
 #define HEALTH_HEARTBEATS 3u
-/* The answer to a removal waits at most this long for the end of its move. That is less than the
- * timeouts of clients. */
+/* The answer to a removal waits at most this long until the remaining voters have copied what they
+ * need. That is less than the timeouts of clients. */
 #define HANDOVER_NS UINT64_C(1500000000)
-/* A request waits at most this long behind others. That is longer than the handover of the request
- * before it. */
+/* A request waits at most this long behind others. That is longer than HANDOVER_NS, which the
+ * request before it may take. */
 #define QUEUE_NS UINT64_C(2000000000)
 
 struct change_request {
@@ -45,7 +46,8 @@ static const struct greeting *steward_greeting(const struct steward *steward, de
     return &peer->greeting;
 }
 
-/* Returns true if the member has changed. */
+/* Records a member's data directory, name and address from its greeting. Returns true if the entry
+ * has changed. */
 static bool steward_note_member(struct roster_member *member, const struct greeting *greeting)
 {
     const struct roster_contact *contact = &greeting->contact;
@@ -65,8 +67,8 @@ static bool steward_note_member(struct roster_member *member, const struct greet
     return true;
 }
 
-/* Begins the next roster: the latest, with an identity and with what members have reported of themselves. Returns
- * true if that alone is worth a change. */
+/* Drafts the next roster from the latest one. It adds an identity, and what members have reported
+ * of themselves. Returns true if that alone is worth a change. */
 static bool steward_draft(struct steward *steward)
 {
     struct roster *next = &steward->next;
@@ -89,8 +91,9 @@ static bool steward_draft(struct steward *steward)
     return changed;
 }
 
-/* The first roster locks out releases without rosters. So it waits until all founders have greeted, unless
- * the cluster is new. Volatile nodes recognise each other from memory, and use no slot for it. */
+/* Returns true if the first roster may be proposed. That roster locks out releases without rosters.
+ * So it waits until all founders have greeted, unless the cluster is new. Nodes without a disk
+ * recognise each other from memory, and use no slot for it. */
 static bool steward_may_found(const struct steward *steward)
 {
     bool all = true;
@@ -111,7 +114,8 @@ static bool steward_may_found(const struct steward *steward)
                         FOUNDERS_ELECTIONS * steward->view->election_ns));
 }
 
-/* Returns true if this member has applied the first roster, and so has a majority, or else each peer that runs. */
+/* Returns true if this member has applied the first roster, and a majority or all running peers
+ * have applied it too. */
 static bool steward_has_founded(const struct steward *steward)
 {
     uint32_t knowing = 1, lacking = 0;
@@ -152,8 +156,9 @@ bool steward_holds_commands(struct steward *steward)
                                           steward_may_be_first(steward));
 }
 
-/* Returns true if enough voters have done their part of the move. A voter without registers has no copy of
- * them, so it counts only if the registers cannot work anyway. */
+/* Returns true if enough voters have copied the log and the registers after a change of voters. A
+ * voter without registers has no copy of them, so it counts only if the registers cannot work
+ * anyway. */
 static bool steward_has_moved(const struct steward *steward)
 {
     const struct roster *roster = &steward->view->standing.roster;
@@ -177,7 +182,8 @@ static bool steward_has_moved(const struct steward *steward)
     return membership_size(voters & moved & ~without) >= need;
 }
 
-/* Begins a move among the same voters for members in doubt; see member_repair.h. */
+/* Drafts a roster that begins a new era with the same voters, if a member in doubt has asked for
+ * that; see member_repair.h. */
 static bool steward_renew(struct steward *steward)
 {
     struct roster *next = &steward->next;
@@ -213,7 +219,7 @@ static struct roster_health steward_health(const struct steward *steward)
     return health;
 }
 
-/* Returns true if a change is due, and then it is drafted. */
+/* Drafts the leader's next change of the roster. Returns false if none is due. */
 static bool steward_next_step(struct steward *steward)
 {
     struct roster *next = &steward->next;
@@ -231,7 +237,7 @@ static bool steward_next_step(struct steward *steward)
 
 /* ---- requests ---- */
 
-/* link points to the request. */
+/* Removes the request that `link` points to from the queue, and completes it. */
 static void change_finish(struct change_request **link, int error)
 {
     struct change_request *request = *link;
@@ -243,7 +249,9 @@ static void change_finish(struct change_request **link, int error)
     free(request);
 }
 
-/* Operators switch a member off as soon as they have the answer to its removal. */
+/* Completes a request whose roster has taken effect. The removal of a voter first waits until the
+ * others have copied from it, because operators switch a member off as soon as they have the
+ * answer. */
 static void change_on_effect(struct steward *steward, struct change_request *request)
 {
     uint64_t until_ns = steward->view->now_ns + HANDOVER_NS;
@@ -307,7 +315,8 @@ static bool change_hears_old_release(const struct steward *steward)
     return false;
 }
 
-/* An unhealthy cluster may be unable to answer a read. */
+/* Handles a refused request. A refusal for bad health needs no confirming read, because an
+ * unhealthy cluster may be unable to answer one. */
 static void change_on_refused(struct steward *steward, struct change_request *request)
 {
     enum roster_refusal refusal = request->outcome.refusal;
@@ -326,7 +335,8 @@ static void change_on_refused(struct steward *steward, struct change_request *re
                                                                steward) == 0;
 }
 
-/* Without a leader nothing is proposed, so that a change does not happen long after its request. */
+/* Checks the request against the latest roster, and proposes it. Without a leader nothing is
+ * proposed, so that a change does not happen long after its request. */
 static void change_try(struct steward *steward, struct change_request *request, bool has_leader)
 {
     bool accepted;
@@ -344,7 +354,8 @@ static void change_try(struct steward *steward, struct change_request *request, 
         request->is_proposed = change_propose(steward);
 }
 
-/* A request that is still behind others gets a refusal, because its outcome is known. */
+/* Ends the requests whose time is up. One that is still queued behind others is refused as busy,
+ * because it certainly had no effect. */
 static void change_expire(struct steward *steward)
 {
     struct change_request **link = &steward->requests;

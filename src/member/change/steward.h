@@ -18,20 +18,22 @@ struct steward {
     struct switcher *switcher;
     struct log_core *log;
     struct prng *prng;
-    /* As in struct engine_members_config. */
+    /* These fields are explained in struct engine_members_config. */
     bool saves_slots;
     bool (*may_promote)(void *context, const struct roster_member *member);
     void *context;
 
-    struct change_request *requests; /* in order; the first is under way */
+    struct change_request *requests; /* oldest first; the first is under way */
     bool proposing, reading;
     bool begins_switch;         /* The proposed roster begins a switch of the version. */
     const struct greeting *own; /* this node's own greeting; valid only during a turn */
     struct roster next;
 
-    bool founds_first; /* see engine_founding.h */
+    /* Commands wait until the cluster has its identity; see engine_founding.h. */
+    bool founds_first;
     bool has_commands; /* This run has applied a command of the machine. */
-    bool has_begun;    /* Commands need not wait any more in this run. */
+    /* steward_holds_commands() stays false for the rest of this run. */
+    bool has_begun;
 };
 
 /* Returns true while this member must not propose commands, because a new cluster has not settled its version (switcher.h) or
@@ -42,7 +44,8 @@ bool steward_holds_commands(struct steward *steward);
 int steward_request(struct steward *steward, const struct roster_change *change,
                     uint64_t timeout_ns, engine_changed *done, void *argument);
 
-/* own is what this node reports of itself in its greetings. */
+/* Advances the present request or the leader's own steps. `own` is what this node reports of itself
+ * in its greetings. */
 void steward_turn(struct steward *steward, const struct greeting *own);
 
 /* Completes all requests with LOST. */

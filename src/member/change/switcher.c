@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* switcher.c -- see switcher.h. */
+/* switcher.c -- decides when the cluster switches its machine's version; see switcher.h. */
 #include "switcher.h"
 
 /* The members have this many election timeouts to agree. Other members wait twice as long for the leader, which may
@@ -73,7 +73,8 @@ decree_node_id switcher_stranger(const struct switcher *switcher)
     return 0;
 }
 
-/* Returns true for a founder that a new cluster does not wait for. Volatile nodes have no roster before their first switch. */
+/* Returns true for a founder that a new cluster does not wait for. Nodes without a disk have no
+ * roster before their first switch. */
 static bool switcher_excuses(const struct switcher *switcher, const struct roster_member *member)
 {
     const struct roster *roster = &switcher->view->standing.roster;

@@ -25,26 +25,28 @@
 struct switcher {
     const struct view *view;
     const struct peers *peers;
-    bool is_automatic, is_stand_in; /* see struct engine_versions */
+    /* These fields come from struct engine_versions: switches_by_itself, and is_stand_in. */
+    bool is_automatic, is_stand_in;
 
     uint32_t wanted;   /* the version that this member's program asks for, or 0 */
     uint32_t pending;  /* the roster's next_version, as last seen */
     uint64_t since_ns; /* when that value was first seen */
 };
 
-struct switch_step { /* the two fields of the next roster */
+struct switch_step { /* the versions to put into the next roster */
     uint32_t machine_version, next_version;
 };
 
 enum version_support {
     SUPPORT_UNKNOWN = 1, /* Too few voters are heard. */
     SUPPORT_QUORUM,      /* A quorum is heard, and can run the version. */
-    SUPPORT_LACKING /* No such quorum is heard, but a founder that has dropped the version is. */
+    /* No such quorum is heard, and a founder that is heard has dropped the version. */
+    SUPPORT_LACKING
 };
 
 enum version_support switcher_support(const struct switcher *switcher, uint32_t version);
 
-/* As engine_member_versions(). */
+/* Returns the versions that a member can run. Both numbers are 0 if it is not heard. */
 struct version_range switcher_range_of(const struct switcher *switcher, decree_node_id member);
 
 /* If a new cluster waits for its first switch, returns a member that has no version in common with this one. Otherwise 0. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* versions.c -- see versions.h. */
+/* versions.c -- keeps a machine at the version that is in force; see versions.h. */
 #include "versions.h"
 
 #include <stdio.h>

@@ -20,13 +20,13 @@ struct versions {
     bool is_on_disk;
 
     uint32_t loading; /* the version of the state that is being loaded */
-    /* Its kind is 0 while all is well. After trouble, the machine gets no further call. */
+    /* The kind is 0 while all is well. After trouble, the machine gets no further call. */
     struct machine_trouble trouble;
 };
 
 struct version_range versions_range(const struct engine_versions *config);
 
-/* Returns the trouble of a program that needs this version, and lacks it. */
+/* Builds the report that the program needs this version of the machine, but cannot run it. */
 struct machine_trouble versions_unfit(const struct view *view, uint32_t version);
 
 /* Returns true while the machine is at a version that its program has dropped. It can neither apply nor save then. */
@@ -49,8 +49,9 @@ void versions_enter(struct versions *versions, uint32_t version);
 bool versions_require(struct versions *versions, uint32_t version);
 bool versions_convert(struct versions *versions, uint32_t version);
 
-/* A state of this version is about to be loaded. Errors: VERSION. That is trouble, unless a peer has sent a state from
- * before the last switch: it will have a later one soon. */
+/* Call this before a state of this version is loaded. Returns VERSION if the program cannot run it.
+ * That also sets `trouble`, unless a peer has sent a state from before the last switch: that peer
+ * will have a later one soon. */
 int versions_on_load(struct versions *versions, uint32_t version);
 
 #endif

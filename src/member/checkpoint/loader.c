@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* loader.c -- see loader.h. */
+/* loader.c -- writes the head of a checkpoint, and loads checkpoints; see loader.h. */
 #include "loader.h"
 
 #include <assert.h>
@@ -29,7 +29,8 @@ void loader_write_sum(const struct command_sum *commands, uint8_t *data)
     assert(!writer.failed && writer.at == writer.end);
 }
 
-/* Returns the room for the core's part. */
+/* Writes the optional sections of a checkpoint's head. Returns the space in which the caller writes
+ * the core's part. */
 static uint8_t *loader_begin_head(struct writer *writer, const struct command_sum *sum,
                                   const decree_slot *machine_slot, uint32_t version,
                                   size_t saved_size)
@@ -140,7 +141,7 @@ static int loader_read_header(struct loader *loader)
     return 0;
 }
 
-/* The sum has the same header as the core's part, which follows it. */
+/* Parses the section with the sum of commands, and prepares for the next section. */
 static int loader_take_sum(struct loader *loader)
 {
     struct reader reader;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* loader.h -- takes in the contents of a checkpoint, from this node's disk or from a peer.
+/* loader.h -- parses and loads the contents of a checkpoint, from this node's disk or from a peer.
  *
  *     contents:  the sum of commands, if all members know it; the mark of a local checkpoint, if it is one;
  *                the version of the machine, if it is above 1;
@@ -29,7 +29,7 @@
 
 #define LOADER_SUM_BYTES 24u
 
-/* The sum over the decisions after the slot `base`. */
+/* A checksum over all decisions after the slot `base`, by which members compare their logs. */
 struct command_sum {
     decree_slot base;
     uint64_t sum;
@@ -43,14 +43,14 @@ struct loader {
     size_t saved_bytes, saved_size; /* saved_size is 0 until it is known */
     void *load;                     /* the result of the machine's load_begin */
     decree_slot slot;               /* 0 until `saved` is complete */
-    /* This is the slot in the mark, or `slot` if the checkpoint has no mark. It is known when
-     * `slot` is. */
+    /* For a local checkpoint, this is the slot of the machine's state. Otherwise it equals `slot`.
+     * It is known when `slot` is. */
     decree_slot machine_slot;
     bool has_sum, is_local;
     struct command_sum commands;
 };
 
-/* Writes LOADER_SUM_BYTES. */
+/* Encodes the sum of commands into the LOADER_SUM_BYTES at data. */
 void loader_write_sum(const struct command_sum *commands, uint8_t *data);
 
 /* Writes all that comes before the machine's bytes, and returns its size. sum may be NULL; so may machine_slot, for
@@ -61,7 +61,8 @@ size_t loader_write_head(const struct decree_paxos *paxos, const struct command_
 size_t loader_copy_head(const struct loader *loader, decree_slot machine_slot, uint32_t version,
                         uint8_t *data, size_t size);
 
-/* Takes in such a head at once, without a machine. Errors: as loader_add(). */
+/* Reads a whole head, as loader_write_head() writes it, without calling a machine. Errors: as
+ * loader_add(). */
 int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, const uint8_t *data,
                     size_t size);
 
@@ -69,16 +70,17 @@ int loader_add_head(struct loader *loader, const struct decree_paxos *paxos, con
  * checkpoint is local. */
 decree_slot loader_peek(const struct decree_paxos *paxos, const uint8_t *data, size_t size);
 
-/* Returns true if the checkpoint with this first piece has the mark. */
+/* Returns true if the checkpoint with this first piece is marked as local, so that no peer can load
+ * it. */
 bool loader_peek_mark(const uint8_t *data, size_t size);
 
-/* Takes in the next bytes. Errors: CORRUPT, VERSION (the machine cannot load, or lacks the version), NOMEM, or the machine's.
- * After an error, drop it. */
+/* Takes in the next bytes. Errors: CORRUPT, VERSION (the machine cannot load, or lacks the
+ * version), NOMEM, or the machine's. After an error, call loader_drop(). */
 int loader_add(struct loader *loader, const struct decree_paxos *paxos,
                const struct decree_machine *machine, const uint8_t *data, size_t size);
 
 /* Call this when all bytes have come. The loaded state replaces the machine's. Errors: CORRUPT, or
- * the machine's; then the state is as before. saved stays until the loader is dropped. */
+ * the machine's; then the state is as before. loader->saved stays until the loader is dropped. */
 int loader_accept(struct loader *loader, const struct decree_machine *machine);
 
 /* Frees everything. Does nothing if nothing is being loaded. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* saver.c -- see saver.h. */
+/* saver.c -- writes a checkpoint in slices, beside the node's work; see saver.h. */
 #include "saver.h"
 
 #include <string.h>
@@ -16,7 +16,8 @@
 /* A state that has shrunk by less than this is not worth a checkpoint. */
 #define SMALLER_BYTES (UINT64_C(32) << 20)
 
-/* The new value has room for two pieces, so that the machine always finds room for one. */
+/* Allocates the buffer for the next piece. It is twice as large as a piece, so that the machine
+ * always finds room for a whole one. */
 static bool saving_new_piece(struct saving *saving)
 {
     struct decree_value *piece = value_new(2 * (size_t)PIECE_BYTES);
@@ -31,7 +32,8 @@ static bool saving_new_piece(struct saving *saving)
 
 /* ---- begin ---- */
 
-/* Also after a start, the first answer is about the state that was loaded. */
+/* saved_bytes is unknown after a start. The first measurement sets it, because that is about the
+ * state that was loaded. */
 bool saver_measure(struct saver *saver, uint64_t *ret_bytes)
 {
     uint64_t bytes = saver->machine->save_size(saver->machine->context);
@@ -99,7 +101,8 @@ void saver_copy_head(struct saver *saver, const struct loader *loader)
                 loader->slot);
 }
 
-/* While registers are rewritten, their new records look like the rewritten ones. */
+/* While the registers append their records again for a checkpoint, their new records cannot be told
+ * from these. So none of them counts as a command then. */
 void saver_count(struct saver *saver, const struct decree_value *value, bool is_of_register)
 {
     bool appends_again = saver->saving.appends_again;

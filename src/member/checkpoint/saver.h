@@ -16,8 +16,8 @@
 #include "loader.h"
 #include "part.h"
 
-/* After this long without a command, a checkpoint disturbs no writer, so it need not wait for the
- * end of a rest. */
+/* After this long without a command, a checkpoint disturbs no writer. So it may begin even during
+ * the pause that follows the last checkpoint. */
 #define SAVER_QUIET_NS UINT64_C(250000000)
 /* The machine is asked for the size of its state at this interval. */
 #define SAVER_SIZE_NS UINT64_C(100000000)
@@ -35,14 +35,17 @@ struct saving { /* one checkpoint */
     struct decree_value *piece; /* the piece that is being filled */
     uint8_t *room;              /* its bytes */
     uint32_t filled;
-    bool first;    /* the next piece is the first */
-    bool is_local; /* see machine_exchange.h */
+    bool first; /* the next piece is the first */
+    /* The checkpoint relies on the machine's own files, so no peer can load it; see
+     * machine_exchange.h. */
+    bool is_local;
     decree_slot slot;
     uint64_t state_bytes; /* the result of save_size() when the checkpoint began */
     decree_lsn first_lsn; /* the first record that the journal needs beside the checkpoint */
     /* This record must be durable before the checkpoint is finished. It is 0 until it is known. */
     decree_lsn needed_lsn;
-    bool appends_again;   /* Records that must outlive the cut are still being appended. */
+    /* Records that the journal still needs after the checkpoint are being appended again. */
+    bool appends_again;
     uint64_t again_bytes; /* about the size of those records */
     uint64_t next_ns;     /* time of the next slice */
     uint64_t given_ns;    /* when the last piece was given to the journal */
@@ -58,22 +61,25 @@ struct saver {
 
     struct saving saving;
     bool has_checkpoint;
-    /* The latest checkpoint may be local. A failed one counts too, because it may have its name. */
+    /* The latest checkpoint may be one that no peer can load. A failed one counts too, because its
+     * file may have got the final name. */
     bool may_be_local;
-    bool is_needed;          /* a peer waits for a checkpoint that it can load */
-    uint64_t saved_bytes;    /* save_size() of the state in the latest checkpoint; 0: not known */
-    uint64_t sized_ns;       /* when save_size() was last asked */
-    uint64_t rests_until_ns; /* The rest after the last checkpoint ends at this time. */
-    uint64_t command_ns;     /* when a record with a value was last appended */
+    bool is_needed;       /* a peer waits for a checkpoint that it can load */
+    uint64_t saved_bytes; /* save_size() of the state in the latest checkpoint; 0: not known */
+    uint64_t sized_ns;    /* when save_size() was last asked */
+    /* The pause after the last checkpoint ends at this time. */
+    uint64_t rests_until_ns;
+    uint64_t command_ns; /* when a record with a value was last appended */
     /* These count the requests for a checkpoint. Only a checkpoint that begins after a request
      * answers it. */
     uint64_t asked, answered;
     uint32_t refusals; /* how often in a row save_begin() has refused */
 };
 
-/* Returns true if a checkpoint could begin. While the machine has a loaded state and the core has not followed, the
- * two do not belong together. Under load, checkpoints take at most half of the time. But after a bulk load the rest
- * would only leave a long journal for a restart. */
+/* Returns true if a checkpoint could begin. While the machine has a loaded state and the core has
+ * not followed, the two do not belong together. Under load, a pause after each checkpoint limits
+ * them to half of the time. But after a bulk load that pause would only leave a long journal for a
+ * restart. */
 static inline bool saver_is_ready(const struct saver *saver)
 {
     const struct view *view = saver->view;
@@ -105,8 +111,8 @@ void saver_count(struct saver *saver, const struct decree_value *value, bool is_
 void saver_turn(struct saver *saver, decree_lsn rewritten);
 uint64_t saver_wake_at(const struct saver *saver);
 
-/* Call this when the journal has carried out an order. Returns true if that has completed the
- * checkpoint. */
+/* Call this when the journal has written a piece, or finished the checkpoint. Returns true if that
+ * has completed the checkpoint. */
 bool saver_on_written(struct saver *saver, int error);
 
 /* Gives up, if there is a checkpoint under way. */

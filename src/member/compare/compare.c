@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* compare.c -- see compare.h. */
+/* compare.c -- compares this member's checksums with those of its peers; see compare.h. */
 #include "compare.h"
 
 #include <string.h>
@@ -7,30 +7,33 @@
 #include "quick_checksum.h"
 #include "versions.h"
 
-/* A note has at most this many samples beyond the last slot that the peer has reported. */
+/* A message to a peer has at most this many samples beyond the last slot that the peer has
+ * reported. */
 #define SAMPLES_AHEAD 6u
 #define STORE_COMMAND 0x4bu /* the first byte of the store's commands; see machines.h */
 #define ODD_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-#define NOTE_ELECTIONS 3u /* A peer's note counts for this many election timeouts. */
+#define NOTE_ELECTIONS 3u /* A peer's samples count for this many election timeouts. */
 /* A difference waits this many election timeouts for a majority, before it is a dispute. */
 #define DISPUTE_ELECTIONS 3u
-/* It waits this many instead if a running voter has not reported the slot yet. */
+/* A difference waits this many election timeouts if a running voter has not reported the slot
+ * yet. */
 #define PATIENT_ELECTIONS 15u
 /* The first comparison waits this many election timeouts for running peers. */
 #define CHECK_ELECTIONS 5u
 
-/* The voters at one slot. Sets have a bit for each index in the roster. */
+/* This says which voters agree with this node at one slot. The sets have a bit for each index in
+ * the roster. */
 struct tally {
     uint32_t equal; /* the voters that agree with this node, and this node itself */
     uint32_t different;
     decree_node_id winner; /* a member that differs, and whose digest a majority has; or 0 */
 };
 
-/* The result for one part of the samples, from the newest sample back to the first one with a
- * majority. */
+/* The result of comparing one part of the samples, from the newest sample back to the first one on
+ * which a majority agrees. */
 struct finding {
     decree_slot agreed;
-    decree_slot slot; /* the oldest of these slots that differs, or 0 */
+    decree_slot slot; /* the oldest compared slot that differs, or 0 */
     struct tally tally;
 };
 
@@ -43,8 +46,9 @@ void compare_set_checks(struct compare *compare, const struct engine_checks *che
         compare->samples[i].digests[SAMPLE_STATE] = 0;
 }
 
-/* Before the first slot, the machine may lack its base. A machine that has loaded a state is ahead of the core
- * for a while. A machine that awaits its version has no state of this slot, and a digest of 0 is never compared. */
+/* Takes a sample of the applied slot, if the machine has the state of that slot. Before the first
+ * slot it may lack its base, and after a load it is ahead of the core for a while. A machine that
+ * awaits its version gets the digest 0, which is never compared. */
 static void compare_take_sample(struct compare *compare)
 {
     const struct engine_checks *checks = &compare->checks;
@@ -62,8 +66,9 @@ static void compare_take_sample(struct compare *compare)
     compare->samples[compare->count++] = sample;
 }
 
-/* The key-value store has a checksum of each record, so the end of its commands is enough beside their names and
- * sizes. The rule depends on the command alone, because members with different machines compare their sums. */
+/* Returns what a decision adds to the sum of commands. The key-value store has a checksum of each
+ * record, so the end of its commands is enough beside their names and sizes. The rule depends on
+ * the command alone, because members with different machines compare their sums. */
 static uint64_t compare_digest_of(const struct decree_pvalue *decision)
 {
     const struct decree_command *command = &decision->command;
@@ -133,8 +138,8 @@ static bool verdict_is_majority(const struct compare *compare, uint32_t set)
     return 2 * membership_size(set & voters) > membership_size(voters);
 }
 
-/* Returns the note of the member with this index. Returns NULL unless the note is recent, comes
- * from the member's present run, and is for this roster. */
+/* Returns the samples that the member with this index has sent. Returns NULL unless their message
+ * is recent, comes from the member's present run, and is for this roster. */
 static const struct samples_note *verdict_note(const struct compare *compare, uint32_t index)
 {
     const struct roster *roster = &compare->view->standing.roster;
@@ -149,7 +154,7 @@ static const struct samples_note *verdict_note(const struct compare *compare, ui
     return peer != NULL && peer->greeting.mark.run == witness->note.run ? &witness->note : NULL;
 }
 
-/* note may be NULL. */
+/* Returns the note's sample for this slot, or NULL. `note` may be NULL. */
 static const struct sample *verdict_find(const struct samples_note *note, decree_slot slot)
 {
     for (uint32_t i = note == NULL ? 0 : note->count; i > 0 && note->samples[i - 1].slot >= slot;
@@ -173,7 +178,8 @@ static const struct sample *verdict_match(const struct compare *compare, uint32_
     return note->kind == compare->checks.kind && sample->digests[part] != 0 ? sample : NULL;
 }
 
-/* A peer may hear a majority that this node does not hear. */
+/* Counts who agrees with one part of this node's sample. It also uses what peers report, because a
+ * peer may hear a majority that this node does not hear. */
 static struct tally verdict_tally(const struct compare *compare, const struct sample *own,
                                   enum sample_part part)
 {
@@ -204,8 +210,8 @@ static struct tally verdict_tally(const struct compare *compare, const struct sa
     return tally;
 }
 
-/* Returns the parts of a sample of this node that a majority has too, as in struct sample. Only those
- * count that differ in the last note of the receiver. */
+/* Returns a bit for each part of this node's sample that a majority has too, and that the receiver
+ * has reported differently. */
 static uint32_t verdict_backed_parts(const struct compare *compare, const struct sample *sample,
                                      const struct samples_note *receiver)
 {
@@ -267,7 +273,8 @@ static void verdict_adopt_base(struct compare *compare)
 
 /* ---- objections ---- */
 
-/* Each doubt of a member has a higher number than the one before. */
+/* Returns the number of the member's latest doubt. Each doubt has a higher number than the one
+ * before. */
 static uint64_t verdict_latest_doubt(const struct compare *compare,
                                      const struct roster_member *member)
 {
@@ -277,7 +284,8 @@ static uint64_t verdict_latest_doubt(const struct compare *compare,
                                                                   : member->renewed;
 }
 
-/* A voter that has come to this node's digest withdraws its objection. */
+/* Records which voters differ at this slot. A voter that now agrees with this node loses its
+ * entry. */
 static void verdict_note_objections(struct compare *compare, struct tally tally, decree_slot slot,
                                     enum sample_part part)
 {
@@ -295,7 +303,8 @@ static void verdict_note_objections(struct compare *compare, struct tally tally,
     }
 }
 
-/* agreed is a slot at which a majority has this node's digest. */
+/* Drops the objections that are obsolete. `agreed` is a slot at which a majority has this node's
+ * digest. */
 static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
                                     enum sample_part part)
 {
@@ -313,7 +322,7 @@ static void verdict_drop_objections(struct compare *compare, decree_slot agreed,
     }
 }
 
-/* Returns true if a voter that objects still sends notes. */
+/* Returns true if a voter that has differed from this node still sends samples. */
 static bool verdict_hears_objection(const struct compare *compare)
 {
     const struct roster *roster = &compare->view->standing.roster;
@@ -347,7 +356,8 @@ static void verdict_note_difference(struct compare *compare, decree_slot slot,
     status->differences++;
 }
 
-/* These peers will end by themselves. */
+/* Reports the peers that differ from a majority, once for each start of a peer. They will end by
+ * themselves. */
 static void verdict_report_outvoted(struct compare *compare, uint32_t set, decree_slot slot,
                                     enum sample_part part)
 {
@@ -431,9 +441,9 @@ static void verdict_on_difference(struct compare *compare, const struct finding 
                    verdict_member(compare, tally->different)->id, finding->slot);
 }
 
-/* `agreed` is the slot at which a majority agrees in all parts that this node has, or 0. A digest
- * that is unknown for a moment hides a difference, but must neither delay nor end the dispute,
- * because no checkpoint moves meanwhile. */
+/* Updates the status when no difference is found. `agreed` is the slot at which a majority agrees
+ * in all parts that this node has, or 0. A digest that is unknown for a moment hides a difference,
+ * but must neither delay nor end the dispute, because no checkpoint moves meanwhile. */
 static void verdict_on_peace(struct compare *compare, decree_slot agreed)
 {
     uint64_t elections = verdict_awaits_voter(compare, 0) ? CHECK_ELECTIONS : 1;
@@ -467,9 +477,9 @@ static void verdict_judge(struct compare *compare)
         verdict_on_peace(compare, commands.agreed);
 }
 
-/* ---- notes ---- */
+/* ---- messages with samples ---- */
 
-/* The peer gets the samples around its own last slot. */
+/* Sends the peer this node's samples around the last slot that the peer has applied. */
 static void compare_send(struct compare *compare, const struct peer *peer)
 {
     struct samples_note note = {.run = compare->view->run,
@@ -492,7 +502,8 @@ static void compare_send(struct compare *compare, const struct peer *peer)
         effects_send(compare->out, note_pack(peer->id, bytes));
 }
 
-/* A peer that has just started should not wait for its first comparison. */
+/* The first samples from a peer that has just started are answered at once, so that it need not
+ * wait for its first comparison. */
 void compare_on_note(struct compare *compare, decree_node_id from, const struct samples_note *note)
 {
     const struct peer *peer = peers_find(compare->peers, from);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* compare.h -- takes samples, sends them, and compares them with those of the peers; see engine_compare.h.
+/* compare.h -- detects members that have diverged. It takes checksums at some slots ("samples"),
+ * sends them, and compares them with those of the peers; see engine_compare.h.
  */
 #ifndef DECREE_MEMBER_COMPARE_H
 #define DECREE_MEMBER_COMPARE_H
@@ -11,18 +12,20 @@
 #define SAMPLES_KEPT 64u
 #define SLOT_BITS 64u
 
-struct compare_witness { /* the last note of a peer */
+struct compare_witness { /* the latest samples that a peer has sent */
     decree_node_id id;   /* 0 if the entry is unused */
     uint64_t heard_ns;
-    uint64_t reported_run; /* the run of the peer in which its difference was last reported */
+    /* The peer's start in which its difference was last reported. */
+    uint64_t reported_run;
     struct samples_note note;
 };
 
-/* A voter has differed from this node, and no majority has backed this node since. */
+/* This records that a voter has differed from this node, and that no majority has agreed with this
+ * node since. */
 struct objection {
     decree_node_id id; /* 0: none */
     decree_slot slot;  /* the latest slot at which it differed */
-    uint64_t doubt;    /* the voter's latest doubt at that time */
+    uint64_t doubt;    /* the number of the voter's latest doubt at that time */
 };
 
 struct compare {
@@ -36,9 +39,10 @@ struct compare {
     /* Entry k says when the last slot with k zero bits at its end was applied. */
     uint64_t passed_ns[SLOT_BITS];
     uint32_t count;
-    struct sample samples[SAMPLES_KEPT];                           /* in the order of slots */
-    struct compare_witness witnesses[DECREE_MEMBERS_MAX];          /* by seat */
-    struct objection objections[SAMPLE_PARTS][DECREE_MEMBERS_MAX]; /* by seat */
+    struct sample samples[SAMPLES_KEPT];                  /* in the order of slots */
+    struct compare_witness witnesses[DECREE_MEMBERS_MAX]; /* indexed by seat */
+    /* Each part has an entry for each seat. */
+    struct objection objections[SAMPLE_PARTS][DECREE_MEMBERS_MAX];
     bool is_unbacked;     /* This node differs from a voter, and no side has a majority. */
     uint64_t unbacked_ns; /* when that began */
     /* This status lacks base, is_repaired_next, and the fields that the scrubber supplies. */
@@ -59,7 +63,8 @@ void compare_on_load(struct compare *compare, const struct loader *loader);
 void compare_on_note(struct compare *compare, decree_node_id from, const struct samples_note *note);
 void compare_turn(struct compare *compare);
 
-/* Returns true while a voter differs or objects. */
+/* Returns true while a voter differs from this node, or has differed and no majority has agreed
+ * with this node since. */
 bool compare_is_contradicted(const struct compare *compare);
 
 #endif

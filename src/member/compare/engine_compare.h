@@ -36,7 +36,8 @@ struct engine;
 /* The checks that the state machine offers. Each function may be NULL. */
 struct engine_checks {
     void *context;
-    uint64_t kind; /* names the way in which digest is computed */
+    /* Identifies the method of `digest`. Only digests of the same kind are compared. */
+    uint64_t kind;
     /* Returns the digest of the state after the last command, or 0 if it is unknown at present. It
      * is called a few times in an election timeout, possibly between two commands of one turn. */
     uint64_t (*digest)(void *context);
@@ -62,7 +63,7 @@ struct engine_comparison {
     uint64_t scrubs;      /* complete passes */
 };
 
-/* Copies the checks. May be called at any time outside of turns. */
+/* Copies the checks. Call it at any time outside of turns. */
 void engine_set_checks(struct engine *engine, const struct engine_checks *checks);
 
 /* Makes the present pass of the scrub, or else the next, end within this time. */
@@ -70,7 +71,8 @@ void engine_scrub_within(struct engine *engine, uint64_t within_ns);
 
 struct engine_comparison engine_comparison(const struct engine *engine);
 
-/* Ends the node as if a majority differed from it: the owner has decided a dispute. Outside of turns. */
+/* Ends the node as if a majority differed from it, because the owner has decided a dispute. Call it
+ * outside of turns. */
 void engine_concede(struct engine *engine);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* scrubber.c -- see scrubber.h. */
+/* scrubber.c -- sets the pace of the machine's scrub; see scrubber.h. */
 #include "scrubber.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -40,7 +40,7 @@ static uint64_t scrub_allowance(const struct scrubber *scrubber, uint64_t ms, ui
     return work < WORK_PER_SLICE_MAX ? work : WORK_PER_SLICE_MAX;
 }
 
-/* Returns false while the scrub rests. */
+/* Begins a pass of the scrub. Returns false if it is too early for the next one. */
 static bool scrub_begin_pass(struct scrubber *scrubber)
 {
     uint64_t rest_ns = REST_ELECTIONS * scrubber->view->election_ns;

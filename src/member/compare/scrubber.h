@@ -17,11 +17,13 @@ struct scrubber {
 
     uint64_t sliced_ns, decisions; /* the time and the count of decisions at the last slice */
     uint64_t rate;                 /* commands per 1000 seconds, smoothed */
-    uint64_t debt, left; /* These are amounts of work (scrub.h). `left` is 0 between two passes. */
+    /* These are amounts of work (scrub.h). `debt` is what the last slice has done beyond its
+     * allowance. `left` is the rest of this pass, and 0 between two passes. */
+    uint64_t debt, left;
     uint64_t rests_until_ns;
     uint64_t due_ns; /* 0: the pass has no deadline */
     uint64_t passes;
-    const char *rot; /* NULL: none */
+    const char *rot; /* the damage that the scrub has found, or NULL */
 };
 
 /* Works like engine_scrub_within(). */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_core.c -- see log_core.h. */
+/* log_core.c -- tracks the open proposals and reads of the log's core; see log_core.h. */
 #include "log_core.h"
 
 #include <stdlib.h>
@@ -22,7 +22,7 @@ int log_core_open(struct log_core *log, const struct decree_config *config, bool
     return paxos_open_in(&log->paxos, &core, is_guest, log->pages);
 }
 
-/* Returns false without memory. */
+/* Allocates the table at its first use. Returns false without memory. */
 static bool log_core_take_waiters(const struct log_core *log, struct waiter **table, uint32_t count)
 {
     if (*table == NULL)
@@ -120,7 +120,7 @@ int log_core_propose(struct log_core *log, struct decree_event *event, decree_do
     return 0;
 }
 
-/* Returns false if no place is free. */
+/* Makes sure that the free list of reads has an entry. Returns false if it cannot. */
 static bool log_core_find_read_place(struct log_core *log)
 {
     if (log->reads_free == NO_PLACE && log->reads_used < log->reads_max &&

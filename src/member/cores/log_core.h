@@ -28,22 +28,24 @@ struct waiter {        /* an open proposal or read */
 /* The lsns in this struct are the core's own; see lsn_map.h. */
 struct log_core {
     const struct view *view;
-    const struct pages *pages; /* may be NULL */
+    const struct pages *pages; /* the allocator for the tables; may be NULL */
     struct decree_paxos *paxos;
-    uint64_t vote_bytes_max; /* 0: no bound */
+    uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
     uint64_t wake_at_ns;
     decree_lsn persisted;   /* the lsn that was reported to the core as durable */
     decree_lsn sync_asked;  /* the journal was asked to sync up to this lsn */
     decree_lsn sync_wanted; /* A part of the member waits for this record to be durable. */
     bool stepped;           /* The core was stepped since the last take. */
-    bool full_reported;     /* a request was refused, and none was accepted since */
+    /* A request was refused as FULL, and none was accepted since. */
+    bool full_reported;
 
     struct waiter *proposals; /* ring of proposals_max, a power of two */
     uint32_t proposals_max, proposals_open;
     uint64_t proposal_bytes; /* the size of the open proposals */
     struct waiter *reads;    /* table of reads_max */
     uint32_t reads_max, reads_open, reads_free;
-    uint32_t reads_used; /* the places from here on are free, and not in the list */
+    /* Entries from this index on were never used, so they are not in the free list. */
+    uint32_t reads_used;
     uint64_t proposals_made, reads_made;
 };
 
@@ -51,7 +53,7 @@ struct log_core {
 int log_core_open(struct log_core *log, const struct decree_config *config, bool is_guest);
 void log_core_close(struct log_core *log);
 
-/* Frees what is empty; see rest.h. */
+/* Frees the tables that are empty, to save memory while the member is idle; see paxos/rest.h. */
 void log_core_rest(struct log_core *log);
 
 /* Steps the core at the present time. Errors: as decree_paxos_step(). */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lsn_map.h -- one journal with two writers, each of which numbers its own records without gaps.
+/* lsn_map.h -- translates record numbers for a journal with two writers, the log's core and the
+ * registers. Each numbers its own records without gaps.
  *
  *     core        1   2   3           4   5             6
  *     registers               1   2           3   4
@@ -20,26 +21,28 @@
 #define LSN_RUNS_MAX 512u /* a power of two */
 
 struct lsn_run {
-    uint64_t first, count; /* successive lsns of the journal, all foreign */
+    uint64_t first, count; /* successive records of the registers, as lsns of the journal */
 };
 
 struct lsn_map { /* all zero: an empty journal */
     uint64_t appended;
-    uint64_t foreign;           /* foreign records among them */
-    uint64_t foreign_persisted; /* durable ones among these */
+    /* How many of the appended records belong to the registers. */
+    uint64_t foreign;
+    /* How many records of the registers are durable. */
+    uint64_t foreign_persisted;
     struct lsn_run runs[LSN_RUNS_MAX];
     uint32_t run_first, run_count;
 };
 
-/* The journal begins after this lsn, because what was before it is deleted. The core's numbers continue
- * from there, and those of the registers begin anew. */
+/* Notes that the journal begins after this lsn, because what was before it is deleted. The core's
+ * numbers continue from there, and those of the registers begin anew. */
 void lsn_map_begin(struct lsn_map *map, uint64_t lsn);
 
 /* Counts a restored record, which is durable already. */
 void lsn_map_restored(struct lsn_map *map, bool foreign);
 
-/* These count records that the core or the registers have appended. The map must have room for the
- * foreign ones. */
+/* These count records that the core or the registers have appended. The map must have room for
+ * those of the registers. */
 void lsn_map_append_own(struct lsn_map *map, uint32_t count);
 void lsn_map_append_foreign(struct lsn_map *map, uint32_t count);
 

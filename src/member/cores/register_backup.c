@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* register_backup.c -- see register_backup.h. */
+/* register_backup.c -- writes and reads a backup of the registers; see register_backup.h. */
 #include "register_backup.h"
 
 #include <stdlib.h>
@@ -19,7 +19,7 @@ enum tag { TAG_END = 0, TAG_KEY, TAG_VALUE, TAG_NAMED, TAG_DELETION, TAG_LOSS };
 
 /* An element is a key with its first version that is not compacted, or a version with its value. */
 struct element {
-    struct decree_value *bytes; /* a reference */
+    struct decree_value *bytes; /* the key or the value, with a reference */
     uint64_t version;
     enum tag tag;
 };
@@ -32,7 +32,7 @@ struct register_backup {
     /* This is the key that is being copied. It has a vote, so the core never frees it. */
     const struct cell *cell;
     size_t key_place; /* the index of that key's element */
-    uint64_t version; /* the next one; 0: the key is not copied yet */
+    uint64_t version; /* the next version to copy; 0: the key is not copied yet */
 
     struct state_writer state;
     size_t written; /* the number of written elements, including the head, the end and the sum */
@@ -82,7 +82,8 @@ static enum tag tag_of(struct decree_register_mark mark)
     return mark_is(mark, MARK_DELETION) ? TAG_DELETION : TAG_LOSS;
 }
 
-/* An undecided vote that follows an empty version cannot be chosen (run.h). */
+/* Returns true if the version belongs in the backup. An undecided vote that follows an empty
+ * version is left out, because it cannot be chosen (run.h). */
 static bool backup_takes(const struct register_backup *backup, const struct cell_version *version)
 {
     const struct element *last = &backup->elements[backup->count - 1];
@@ -92,8 +93,8 @@ static bool backup_takes(const struct register_backup *backup, const struct cell
             version->version == last->version + (last->tag != TAG_KEY));
 }
 
-/* The caller has made room for an element. A key begins again if a compaction has overtaken the
- * copy. */
+/* Copies the next element of the present key; the caller has made room for it. The key's copy
+ * begins again if a compaction has overtaken it. */
 static void backup_copy_next(struct register_backup *backup)
 {
     const struct cell *cell = backup->cell;
@@ -225,7 +226,8 @@ static int seeding_restore(struct register_seeding *seeding, struct register_rec
     return seeding->core == NULL ? 0 : registers_restore_record(seeding->core, &record);
 }
 
-/* A compaction needs a chosen version above it, so it comes last. */
+/* Completes a key by restoring its compaction. That comes last, because a compaction needs a chosen
+ * version above it. */
 static int seeding_end_key(struct register_seeding *seeding)
 {
     if (seeding->key_size == 0)
@@ -253,7 +255,8 @@ static int seeding_take_key(struct register_seeding *seeding, uint64_t first, co
     return 0;
 }
 
-/* No start of a node has the incarnation 0, so no later proposal has this mark. */
+/* Restores one version as chosen. Its mark has the incarnation 0, which no start of a node has, so
+ * no later proposal has the same mark. */
 static int seeding_take_version(struct register_seeding *seeding, enum tag tag, uint64_t version,
                                 const uint8_t *value, uint32_t size)
 {
@@ -328,7 +331,8 @@ static int seeding_take_head(struct register_seeding *seeding, struct reader *in
 static int seeding_take(void *context, struct reader *input)
 {
     struct register_seeding *seeding = context;
-    int error = DECREE_CORRUPT; /* bytes after the end */
+    /* This error remains if bytes follow the end of the backup. */
+    int error = DECREE_CORRUPT;
 
     switch (seeding->phase) {
     case SEEDING_HEAD:

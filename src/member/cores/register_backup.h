@@ -43,7 +43,8 @@
 
 struct register_backup;
 
-/* Begins to ask the peers; the core needs a wake then. Returns NULL without memory. */
+/* Begins a backup, which first asks the peers to confirm this member's versions. The core needs a
+ * wake afterwards. Returns NULL without memory. */
 struct register_backup *register_backup_new(struct decree_registers *core);
 void register_backup_free(struct register_backup *backup); /* NULL is fine */
 
@@ -61,14 +62,14 @@ int register_backup_read(struct register_backup *backup, uint8_t *data, size_t s
 /* ---- reading ---- */
 
 struct register_totals {
-    uint64_t keys; /* without deleted ones */
+    uint64_t keys; /* deleted keys are not counted */
     bool is_confirmed;
 };
 
 struct register_seeding;
 
-/* Gives all versions to a core as chosen, before its first record. With NULL, the bytes are only checked. Returns NULL without
- * memory. */
+/* Begins to load a backup into a core that has no records yet. All its versions count as chosen. If
+ * core is NULL, the bytes are only checked. Returns NULL without memory. */
 struct register_seeding *register_seeding_new(struct decree_registers *core);
 void register_seeding_free(struct register_seeding *seeding); /* NULL is fine */
 

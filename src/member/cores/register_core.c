@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* register_core.c -- see register_core.h. */
+/* register_core.c -- tracks the open requests of the registers' core; see register_core.h. */
 #include "register_core.h"
 
 #include <stdlib.h>
@@ -37,7 +37,7 @@ int register_core_step(struct register_core *registers, struct decree_register_e
     registers_set_upgraded(registers->core, registers->view->level >= FEATURES_0_3);
     error = decree_registers_step(registers->core, event);
     if (error == 0 || (error == DECREE_FULL && !registers->full_reported))
-        registers->stepped = true; /* also once on FULL: a take makes room in the core */
+        registers->stepped = true; /* also on the first FULL: a take makes room in the core */
     registers->full_reported = error == DECREE_FULL;
     return error;
 }
@@ -162,7 +162,7 @@ void register_core_answer(struct register_core *registers,
 
 /* ---- requests ---- */
 
-/* Returns false if no place is free. */
+/* Makes sure that the free list of requests has an entry. Returns false if it cannot. */
 static bool register_core_find_place(struct register_core *registers)
 {
     if (registers->waiters == NULL)

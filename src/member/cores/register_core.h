@@ -20,15 +20,18 @@
 struct register_core {
     const struct view *view;
     const struct lsn_map *lsns;
-    const struct pages *pages;               /* may be NULL */
-    struct decree_registers *core;           /* NULL: the member has no registers */
-    uint64_t records, sync_asked, persisted; /* by the registers' own numbers */
+    const struct pages *pages;     /* the allocator for the tables; may be NULL */
+    struct decree_registers *core; /* NULL: the member has no registers */
+    /* These are record numbers of the registers, and not lsns of the journal. */
+    uint64_t records, sync_asked, persisted;
     uint64_t wake_at_ns;
-    bool stepped;       /* The core was stepped since the last take. */
-    bool full_reported; /* a request was refused, and none was accepted since */
+    bool stepped; /* The core was stepped since the last take. */
+    /* A request was refused as FULL, and none was accepted since. */
+    bool full_reported;
     struct register_waiter *waiters;
     uint32_t waiters_max, waiters_open, waiters_free;
-    uint32_t waiters_used; /* the places from here on are free, and not in the list */
+    /* Entries from this index on were never used, so they are not in the free list. */
+    uint32_t waiters_used;
     struct register_call *calls;
     uint64_t calls_numbered;
     uint32_t calls_open;
@@ -43,7 +46,7 @@ void register_core_close(struct register_core *registers);
 
 /* ---- without registers, these do nothing ---- */
 
-/* Frees table and ring, unless a request is open. */
+/* Frees the table of requests and the ring of calls, unless a request is open. */
 void register_core_rest(struct register_core *registers);
 bool register_core_rise(struct register_core *registers); /* returns false without memory */
 
@@ -53,10 +56,12 @@ int register_core_restore(struct register_core *registers, struct decree_value *
 /* Steps the core with an event that has no data. Only REWRITE can fail: memory has run out. */
 bool register_core_tell(struct register_core *registers, enum decree_register_event_type type);
 
-/* Returns true while records that outlive a cut may still be appended again. */
+/* Returns true while the core may still append again the records that the journal needs after a
+ * checkpoint. */
 bool register_core_is_rewriting(const struct register_core *registers);
 
-/* See register_members.h. While the roster is NULL, requests wait. */
+/* Gives the core the members of the roster; see register_members.h. While the roster is NULL,
+ * requests wait. */
 void register_core_set_members(struct register_core *registers, const struct roster *roster);
 
 /* While the lsn map is full, the effects are not taken. Then the core fills up and refuses messages, until the

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* engine.c -- the turns of an engine: step, take, hand out. engine.h has the picture.
+/* engine.c -- runs the turns of an engine: it steps the cores, takes their effects, and carries
+ * these out. engine.h has the picture.
  *
- * The order in which the effects of a take are handed out only affects latency: the core itself
+ * The order in which the effects of a take are carried out only affects latency: the core itself
  * holds back every message that needs a durable record.
  *   1. Records.
  *   2. Messages, flushed at once: other nodes work on them while this one applies decisions. The
@@ -28,7 +29,7 @@
 /* The registers' records go to the journal in batches of this size. */
 #define RECORDS_AT_ONCE 64u
 
-/* ---- handing out the effects of the cores ---- */
+/* ---- carrying out the effects of the cores ---- */
 
 /* Appends the records of the register core. Returns true if they need a sync. */
 static bool engine_append_foreign(struct engine *engine,
@@ -60,7 +61,8 @@ static bool engine_append_foreign(struct engine *engine,
     return true;
 }
 
-/* A sync covers all records appended so far, because the journal writes them in one piece. */
+/* Appends the log's records, and asks for a sync if one is needed. A sync covers all records
+ * appended so far, because the journal writes them in one piece. */
 static void engine_append(struct engine *engine, const struct decree_effects *effects, bool sync)
 {
     struct log_core *log = &engine->log;
@@ -110,24 +112,26 @@ static bool engine_send_foreign(struct engine *engine,
     return sent > 0;
 }
 
-/* is_own says that the command comes from this member's program, and not from a peer. */
+/* Returns true if the engine takes no command now. is_own says that the command comes from this
+ * member's program, and not from a peer. */
 static bool engine_refuses_commands(const struct engine *engine, bool is_own)
 {
     return (engine->refuses_peers && !is_own) ||
            (engine->applier != NULL && !applier_has_room(engine->applier, is_own));
 }
 
-/* A vote that comes after its leader has decided the slots would only wake that leader. Only what
- * the leader itself has announced counts, because a leader that does not know of a decision needs
- * the vote. */
+/* Returns true if the leader has decided the slots of this vote already, so that the vote would
+ * only wake it. Only what the leader itself has announced counts, because a leader that does not
+ * know of a decision needs the vote. */
 static bool engine_vote_is_late(const struct engine *engine, const struct decree_message *vote)
 {
     return vote->count > 0 && ballot_equal(vote->ballot, engine->told.ballot) &&
            vote->slot + vote->count - 1 <= engine->told.decided;
 }
 
-/* The core does not know that this member drops the leader's commands before they reach it. It notices a stuck journal only when a
- * vote waits for that, but a peer must not give up its state in reliance on this member (shortage.h). */
+/* Returns true if this member should report that it cannot vote. The core cannot know that: the
+ * leader's commands are dropped before they reach it, and it notices a stuck journal only when a
+ * vote waits. But a peer must not give up its state in reliance on this member (shortage.h). */
 static bool engine_cannot_vote(const struct engine *engine)
 {
     return engine_refuses_commands(engine, false) || engine_is_paused(engine) ||
@@ -167,7 +171,8 @@ static void engine_send_own(struct engine *engine, struct decree_message own)
     }
 }
 
-/* Returns false if the command is held. */
+/* Applies the command to the machine. Returns false if the command must wait until the machine is
+ * repaired (holder.h). */
 static bool engine_offer_command(struct engine *engine, const struct decree_pvalue *decision,
                                  void **ret_result)
 {
@@ -189,8 +194,8 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
 {
     const struct decree_command *command = &decision->command;
     bool configures = (command->incarnation & DECREE_CONFIGURES) != 0;
-    bool is_loaded = decision->slot <=
-                     engine->view.machine_slot; /* the machine's state contains it */
+    /* A state that was loaded may contain the decision already. */
+    bool is_loaded = decision->slot <= engine->view.machine_slot;
     bool is_for_machine = !is_loaded && !configures && command->origin != 0;
     void *result = NULL;
 
@@ -209,7 +214,7 @@ static void engine_apply_one(struct engine *engine, const struct decree_pvalue *
     engine->counters.decisions += !is_loaded;
     engine->steward.has_commands |= is_for_machine;
     if (is_for_machine && engine->applier != NULL)
-        applier_on_command(engine->applier, decision); /* it completes the proposal */
+        applier_on_command(engine->applier, decision); /* the applier completes the proposal */
     else if (is_for_machine)
         is_loaded = !engine_offer_command(engine, decision,
                                           &result); /* its result is unknown too */
@@ -302,7 +307,7 @@ static void engine_prefetch_proposal(struct engine *engine, const struct decree_
             engine_prefetch(engine, &effects->records[i].pvalue, 1);
 }
 
-/* `foreign` has the effects of the registers, or is NULL. */
+/* Carries out the effects of one take. `foreign` has the effects of the registers, or is NULL. */
 static void engine_hand_out(struct engine *engine, const struct decree_effects *effects,
                             const struct decree_register_effects *foreign)
 {
@@ -323,7 +328,7 @@ static void engine_hand_out(struct engine *engine, const struct decree_effects *
     }
     if (flush || effects->message_count > 0)
         engine->transport->ops->flush(engine->transport);
-    /* After the messages, because the peers' writes take longer. */
+    /* The journal is flushed after the messages, because the peers' writes take longer. */
     journal_port_flush(engine->journal);
     if (engine->hooks.on_passed_on != NULL && foreign == NULL &&
         engine_only_passes_on(engine, effects))
@@ -607,7 +612,9 @@ static void engine_on_persisted(void *context, decree_lsn lsn)
     engine->view.persisted = lsn;
 }
 
-/* A checkpoint is expensive, and another member may still have the slots. So only a repeated request gets one. */
+/* Receives the slots that the journal has read for a peer. If it lacks them, the peer is offered a
+ * checkpoint, but only after a repeated request: a checkpoint is expensive, and another member may
+ * still have the slots. */
 static void engine_on_fetched(void *context, decree_node_id to, const struct decree_pvalue *pvalues,
                               uint32_t count)
 {
@@ -616,7 +623,7 @@ static void engine_on_fetched(void *context, decree_node_id to, const struct dec
     struct engine *engine = context;
 
     if (count > 0)
-        (void)log_core_step(&engine->log, &event); /* no room: the peer asks again */
+        (void)log_core_step(&engine->log, &event); /* if the core is full, the peer asks again */
     else if ((engine->asking_again & roster_seat_bit(to)) != 0)
         engine_offer_checkpoint(engine, to);
 }

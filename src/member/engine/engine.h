@@ -70,8 +70,8 @@ struct engine_hooks { /* each may be NULL */
     void (*on_checkpoint)(void *context, decree_slot slot, uint64_t bytes, uint64_t duration_ns);
     /* The state machine has refused to save its state for a minute, so the journal grows. */
     void (*on_checkpoint_refused)(void *context);
-    /* Called once for each peer. A difference that shows again and again is repeated from time to
-     * time; see engine_warn(). */
+    /* Reports that this node and a peer differ in what they can do, once for each peer. A
+     * difference that shows again and again is repeated from time to time; see engine_warn(). */
     void (*on_difference)(void *context, enum engine_difference difference, decree_node_id peer);
     /* This node begins to receive a peer's checkpoint. */
     void (*on_transfer_begin)(void *context, decree_node_id from, uint64_t bytes);
@@ -91,9 +91,13 @@ struct engine_config {
     /* The versions of either kind of machine. They require `members`. */
     struct engine_versions versions;
     struct engine_hooks hooks;
-    uint64_t vote_bytes_max; /* see log_core_has_room(); 0: no bound */
-    bool keeps_recent;       /* see paxos_keep_recent() */
-    bool announces_promptly; /* see paxos_announce_promptly() */
+    /* This limits the memory for votes that are not applied; see log_core_has_room(). 0 means no
+     * limit. */
+    uint64_t vote_bytes_max;
+    /* The core keeps only recent slots in memory; see paxos_keep_recent(). */
+    bool keeps_recent;
+    /* A leader announces each decision at once; see paxos_announce_promptly(). */
+    bool announces_promptly;
     /* The peers poll, so a message to them is cheap, and all messages are sent before this member's
      * own write. */
     bool peers_poll;
@@ -120,7 +124,8 @@ void engine_close(struct engine *engine);
 /* Completes all open requests with LOST. Afterwards the owner may only read the state, and close. */
 void engine_abandon(struct engine *engine);
 
-/* The sinks that journal and transport report to. They live as long as the engine. */
+/* Return the callbacks through which the journal and the transport report. They live as long as the
+ * engine. */
 const struct journal_sink *engine_journal_sink(struct engine *engine);
 const struct transport_sink *engine_transport_sink(struct engine *engine);
 
@@ -191,7 +196,8 @@ void engine_hand_over(struct engine *engine, decree_node_id to);
  * the lead on to a member of higher rank (preference.h). */
 void engine_resign(struct engine *engine, decree_node_id to);
 
-/* Hands out everything that is due. Returns false if there was nothing to do. */
+/* Does all work that is due: it appends records, sends messages and applies decisions. Returns
+ * false if there was nothing to do. */
 bool engine_turn(struct engine *engine);
 
 /* Returns the latest time for the next engine_turn() if nothing arrives earlier, or UINT64_MAX if
@@ -207,11 +213,11 @@ uint64_t engine_proposal_bytes(const struct engine *engine);
 /* While this is on, the engine drops the commands that peers send, and asks for none. The peers repeat them later. */
 void engine_refuse_peers(struct engine *engine, bool is_on);
 
-/* Every slot up to the returned one is applied at this node. */
+/* Returns the slot up to which this node has applied all decisions. */
 decree_slot engine_applied(const struct engine *engine);
 
-/* Returns the same for the machine. It may be ahead because it has loaded a later state, or behind
- * because commands are held (holder.h). */
+/* Returns the slot up to which the machine has the commands. It may be ahead of engine_applied()
+ * because it has loaded a later state, or behind because commands wait for a repair (holder.h). */
 decree_slot engine_machine_slot(const struct engine *engine);
 
 /* Returns the member from which this node is receiving a checkpoint, or 0. The outputs show the

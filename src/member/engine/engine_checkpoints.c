@@ -29,7 +29,8 @@ static bool engine_saves_locally(struct engine *engine)
     return members_know_sums(engine) || peers_started_level(&engine->peers) >= FEATURES_0_3;
 }
 
-/* The journal is cut only when all members can catch up by a checkpoint (abilities.h). */
+/* Returns true if a checkpoint should begin. The journal is cut only when all members can catch up
+ * by a checkpoint (abilities.h). */
 static bool engine_wants_checkpoint(struct engine *engine)
 {
     struct journal *journal = engine->journal;
@@ -151,7 +152,8 @@ void engine_offer_checkpoint(struct engine *engine, decree_node_id to)
     }
 }
 
-/* The peer lacks the state before the first slot, so this node writes a checkpoint if it has none. */
+/* Offers a checkpoint to a peer that lacks the state before the first slot. This node first writes
+ * one if it has none. */
 void engine_offer_base(struct engine *engine, decree_node_id to)
 {
     if (engine->saver.has_checkpoint || (engine->view.applied > 0 && engine_saves_locally(engine)))
@@ -259,8 +261,8 @@ static void engine_clear_for_stream(struct engine *engine)
     engine->journal->ops->permit_checkpoints(engine->journal);
 }
 
-/* A checkpoint that is about to get its final name must first be reported to the machine, so no
- * state is taken meanwhile. */
+/* Returns true if a peer's state may be received now. That must wait while a checkpoint gets its
+ * final name, because the machine must first hear of that checkpoint. */
 static bool engine_may_take_state(const struct engine *engine)
 {
     return engine->saver.saving.state != SAVER_FINISHING && !transfer_is_moving(&engine->transfer);
@@ -276,8 +278,9 @@ static void engine_on_offer(struct engine *engine, decree_node_id from, decree_s
     taker_begin(&engine->taker, from, TAKER_NEEDS_SLOTS);
 }
 
-/* A part is checked against the receiver's own checksums, so even a member with a doubtful state
- * may send one. */
+/* Passes a message of a stream to the sender's or the receiver's side. A part of the state is
+ * checked against the receiver's own checksums, so even a member whose state may be wrong can send
+ * one. */
 static void engine_on_stream_message(struct engine *engine, decree_node_id from,
                                      const struct stream_message *message,
                                      struct decree_value *bytes)
@@ -322,7 +325,8 @@ void engine_make_way(struct engine *engine)
     engine_carry_out(engine);
 }
 
-/* If the core has passed the peer's slot meanwhile, the member's next checkpoint has the new state. */
+/* Writes a checkpoint of the state that a peer has sent. If the core has passed the peer's slot
+ * meanwhile, the member's next checkpoint has the new state instead. */
 static void engine_save_taken(struct engine *engine)
 {
     struct saver *saver = &engine->saver;

@@ -9,7 +9,7 @@
 
 struct decree_paxos *engine_log_core(const struct engine *engine);
 
-/* The engine must have registers. */
+/* Returns the core of the registers. The engine must have registers. */
 struct decree_registers *engine_register_core(const struct engine *engine);
 
 /* These are for checkers. The first returns the version below which this node has compacted a key.
@@ -18,7 +18,7 @@ uint64_t engine_register_first(const struct engine *engine, struct decree_regist
 bool engine_register_keeps(const struct engine *engine, struct decree_register_key key,
                            uint64_t version);
 
-/* The next turn wakes both cores, because their timers were moved. */
+/* Makes the next turn wake both cores. Call it after changing their timers. */
 void engine_wake_cores(struct engine *engine);
 
 #endif

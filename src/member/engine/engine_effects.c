@@ -85,8 +85,8 @@ void engine_save_standing(struct engine *engine)
     engine->out.wants &= ~(uint32_t)WANT_SAVE;
 }
 
-/* A diverged node that may have the only copy of a vote keeps using its files. Its next start may
- * still cure an error that was only in memory. */
+/* A diverged node that may have the only copy of a vote keeps its files. Its next start may still
+ * cure an error that was only in memory. */
 void engine_end(struct engine *engine, struct ending end)
 {
     struct standing *standing = &engine->view.standing;
@@ -158,7 +158,8 @@ static void engine_carry_out_one(struct engine *engine, struct effect effect)
     }
 }
 
-/* A journal may answer during its call. The effects of that answer then join the list. */
+/* A journal may answer while it is being called. The effects of that answer are appended to the
+ * list, and carried out in this loop too. */
 void engine_carry_out(struct engine *engine)
 {
     struct effects *out = &engine->out;

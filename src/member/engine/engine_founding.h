@@ -10,7 +10,8 @@
 
 #include "engine.h"
 
-/* The first roster will not wait for absent founders, and this member's commands will wait for it. Call this before the start. */
+/* Makes the first roster come before this member's commands, without waiting for absent founders.
+ * Call this before the start. */
 void engine_found_first(struct engine *engine);
 
 /* Returns true if the last greeting of this peer has another identity, and neither cluster comes from a recovery. */

@@ -47,13 +47,16 @@ struct engine {
     decree_lsn persisted_seen;
     bool can_save; /* machine and journal support checkpoints */
     bool peers_poll;
-    bool is_awaited;    /* see engine_await() */
-    bool refuses_peers; /* see engine_refuse_peers() */
+    /* The owner waits for a switch or a save, so the engine is not idle; see engine_await(). */
+    bool is_awaited;
+    /* The engine drops the commands that peers send. */
+    bool refuses_peers;
     /* A bit for the seat of each peer that has asked for the same slots before. */
     uint32_t asking_again;
     /* A bit for the seat of each peer whose last answer said that it cannot vote. */
     uint32_t not_voting;
-    /* The taker's last request for a whole state that was made for lack of disk space. */
+    /* The number of the last request for a peer's whole state that was made for lack of disk
+     * space. */
     uint64_t whole_request;
     /* The earliest time at which a recurring difference is reported again. */
     uint64_t warn_ns;
@@ -65,7 +68,8 @@ struct engine {
     } told;              /* what the leader announced in its last p2a */
     uint64_t tail_bytes; /* the value last passed to the journal's keep_tail() */
     struct engine_counters counters;
-    /* The owner's clock is ahead of the engine's by this much; see engine_rest.h. */
+    /* The owner's clock is ahead of the engine's by this much, because the engine was paused
+     * (engine_rest.h). */
     uint64_t paused_ns;
 
     /* The deadline for the next turn of the parts that depend on the roster. */
@@ -124,14 +128,15 @@ static inline bool engine_is_silent(const struct engine *engine)
     return engine->view.fate != ENGINE_FATE_NONE || engine->view.standing.recovering;
 }
 
-/* Returns true if messages other than notes may pass between this node and the peer, which may be NULL. */
+/* Returns true if the peer, which may be NULL, may exchange protocol messages with this node.
+ * Greetings and other notes (messages.h) always pass. */
 static inline bool engine_works_with(const struct engine *engine, const struct peer *peer)
 {
     return engine->marks.has_heard && peers_is_partner(&engine->peers, peer);
 }
 
-/* These messages promise nothing and count in no quorum. So they may pass even while the node takes
- * no part in the protocol. */
+/* Returns true for messages that promise nothing and count in no quorum. They may pass even while
+ * the node takes no part in the protocol. */
 static inline bool engine_is_about_the_past(enum decree_message_type type)
 {
     return type == DECREE_CATCH_UP || type == DECREE_DECISION || type == DECREE_CHECKPOINT ||
@@ -167,7 +172,8 @@ void engine_apply(struct engine *engine, const struct decree_effects *effects);
 
 /* ---- engine_machine.c ---- */
 
-/* Call this after members_open(). Errors: NOMEM. */
+/* Opens the queue for a machine on disk, and the machine. Call this after members_open(). Errors:
+ * NOMEM. */
 int engine_open_applier(struct engine *engine, const struct engine_config *config);
 void engine_turn_applier(struct engine *engine);
 
@@ -182,10 +188,10 @@ void engine_turn_saver(struct engine *engine);
 void engine_turn_transfer(struct engine *engine);
 void engine_turn_streams(struct engine *engine);
 
-/* Call this before decisions are applied while the taker has a stream. */
+/* Call this before decisions are applied while a peer's state is being received. */
 void engine_make_way(struct engine *engine);
 
-/* These two are called while commands are held. */
+/* These two are called while commands wait for a repair of the machine (holder.h). */
 void engine_turn_holder(struct engine *engine);
 uint64_t engine_holder_wake_at(const struct engine *engine);
 
@@ -205,7 +211,7 @@ int engine_follow_loader(struct engine *engine);
 
 /* ---- engine_room.c ---- */
 
-/* Returns true while this member takes no command of a peer, for lack of room. */
+/* Returns true while this member drops its peers' commands, for lack of disk space. */
 bool engine_is_paused(const struct engine *engine);
 
 /* Returns false if the message, which has commands, must be dropped. */
@@ -214,8 +220,9 @@ bool engine_has_room_for(struct engine *engine, const struct decree_message *mes
 /* Gives up a stream that has just begun, if its state does not fit the disk. */
 void engine_judge_stream(struct engine *engine);
 
-/* Call this once in each heartbeat, during a pause without a stream. Returns true if a peer is
- * ahead, so that only its state can help. */
+/* Asks for a peer's state in place of its commands. Call this once in each heartbeat, while the
+ * member lacks disk space and receives no state. Returns true if a peer is ahead, so that only its
+ * state can help. */
 bool engine_ask_for_smaller_state(struct engine *engine);
 
 /* ---- engine_members.c ---- */
@@ -234,7 +241,8 @@ void members_on_load(struct engine *engine);
 void members_on_note(struct engine *engine, const struct decree_message *message);
 void members_on_heartbeat(struct engine *engine, const struct decree_message *heartbeat);
 
-/* Ends the node if the core has met a twin (marks.h). */
+/* Ends the node if the log has commands from a start of it that its journal does not know
+ * (marks.h). */
 void members_check_twin(struct engine *engine);
 
 /* Returns true if all members can read the sum of commands in a checkpoint. */
@@ -297,7 +305,7 @@ void engine_carry_out(struct engine *engine);
 /* Queues a message other than a note, unless its receiver must not get it. Returns true if it did. */
 bool engine_send(struct engine *engine, const struct peer_message *message);
 
-/* These do at once what the effect of that name does. */
+/* These carry out an effect (part.h) at once, without adding it to the list. */
 void engine_send_now(struct engine *engine, struct packed packed);
 void engine_report(struct engine *engine, enum engine_event_type type, decree_node_id peer,
                    decree_slot slot);

@@ -54,7 +54,7 @@ int engine_copy_versions(struct engine_versions *ret_versions,
     return 0;
 }
 
-/* If one start opens a second engine, the machine is opened again. So machine_slot is reset
+/* A start may open a second engine, which opens the machine again. So machine_slot is reset
  * here. */
 int engine_open_applier(struct engine *engine, const struct engine_config *config)
 {

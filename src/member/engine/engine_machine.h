@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_machine.h -- what an engine offers for a machine on disk (decree/disk.h), and for versions (decree/machine.h).
+/* engine_machine.h -- the engine's functions for a machine on disk (decree/disk.h), and for
+ * versions (decree/machine.h).
  *
  * With a machine on disk (applier.h), an engine has engine_config.disk in place of machine and exchange. It needs a roster, and a journal that keeps
  * checkpoints. engine_open() opens the machine, and engine_close() closes it. engine_applied() counts the commands that
@@ -12,7 +13,8 @@
 
 struct engine;
 
-/* Copies a program's struct, and checks it. sentence has SENTENCE_BYTES. Errors: INVALID. */
+/* Copies a program's struct, and checks it. After an error, `sentence` has the reason; it needs
+ * room for SENTENCE_BYTES. Errors: INVALID. */
 int engine_copy_machine(struct decree_disk_machine *ret_machine,
                         const struct decree_disk_machine *given, char *sentence);
 
@@ -27,7 +29,7 @@ bool engine_lacks_state(const struct engine *engine);
  * the engine's next step. */
 const struct decree_value *engine_voted_command(const struct engine *engine, decree_slot slot);
 
-/* Works like engine_copy_machine(). given may be NULL. */
+/* Copies and checks a program's versions, like engine_copy_machine(). `given` may be NULL. */
 int engine_copy_versions(struct engine_versions *ret_versions,
                          const struct decree_machine_versions *given, bool is_on_disk,
                          char *sentence);
@@ -47,7 +49,7 @@ struct engine_switch engine_switch_progress(const struct engine *engine, uint32_
 /* Asks for a checkpoint with all slots that are applied now. Errors: REFUSED: the machine or the journal cannot save. */
 int engine_save(struct engine *engine, uint64_t *ret_ticket);
 
-/* Returns true when that checkpoint is durable. */
+/* Returns true when the checkpoint that engine_save() has given this ticket for is durable. */
 bool engine_has_saved(const struct engine *engine, uint64_t ticket);
 
 #endif

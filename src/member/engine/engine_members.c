@@ -52,7 +52,8 @@ static void members_learn(struct engine *engine, const struct roster *roster)
     engine->out.wants |= WANT_TURN | WANT_GREETINGS | WANT_SAVE;
 }
 
-/* Returns the version of the machine that is in force with this configuration. */
+/* Takes over a decided configuration and its roster. Returns the version of the machine that is in
+ * force with it. */
 static uint32_t members_apply(struct engine *engine, const struct decree_members *configuration)
 {
     int error = configuration_check(configuration, engine->view.self, &engine->view.configured);
@@ -60,7 +61,8 @@ static uint32_t members_apply(struct engine *engine, const struct decree_members
     engine->view.applied_epoch = configuration->epoch;
     engine->applied_lsn = 0;
     engine->out.wants |= WANT_TURN | WANT_GREETINGS;
-    assert(error == 0); /* the core counts by the same configuration */
+    /* The core has accepted the same configuration. */
+    assert(error == 0);
     if (!roster_decode(configuration->notes, configuration->notes_size, &engine->scratch))
         return 1;
     members_learn(engine, &engine->scratch);
@@ -154,8 +156,9 @@ static void members_spread_roster(struct engine *engine)
                                                : ENGINE_FATE_FOREIGN});
 }
 
-/* The former voters leave when the move ends. So a voter reports its part as done only when it has the log
- * up to the change and the registers, and both are durable. */
+/* Checks whether this voter has done its part after a change of voters. The former voters leave
+ * when enough have. So the log up to the change and the registers must both be here, and
+ * durable. */
 static void members_check_moved(struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;
@@ -185,7 +188,7 @@ void members_check_twin(struct engine *engine)
                                        .twin = twin < GREETING_INCARNATION_MAX ? twin : 0});
 }
 
-/* The standing remembers the answer, so a member that is down later does not matter. */
+/* The standing remembers the result, so it holds even if a member is down later. */
 bool members_know_sums(struct engine *engine)
 {
     bool know = engine->view.standing.saves_sums || engine->view.level >= FEATURES_0_3;
@@ -202,7 +205,7 @@ bool members_know_sums(struct engine *engine)
     return know;
 }
 
-/* ---- the lists of register/catch_up.h ---- */
+/* ---- lists of register versions for peers; see register/catch_up.h ---- */
 
 static bool members_list_for(const struct engine *engine, const struct peer *peer)
 {
@@ -367,7 +370,8 @@ static uint64_t members_later_incarnation(const struct engine *engine, uint64_t 
     return of_log > of_registers ? of_log : of_registers;
 }
 
-/* A long start takes further incarnations (paxos/numbers.h). The bound stays far ahead of them. */
+/* Keeps the standing's start_bound far above the incarnations in use. A node that runs for long
+ * takes further incarnations (paxos/numbers.h). */
 static void members_raise_start_bound(struct engine *engine)
 {
     uint64_t incarnation = members_later_incarnation(engine,
@@ -385,7 +389,7 @@ static void members_report_peers(struct engine *engine)
     engine_report(engine, ENGINE_EVENT_PEERS, 0, 0);
 }
 
-/* The doubt ends when everything that the repair has fetched is durable. */
+/* Advances the repair. The doubt ends when everything that the repair has fetched is durable. */
 static void members_repair(struct engine *engine)
 {
     struct standing *standing = &engine->view.standing;

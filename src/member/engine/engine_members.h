@@ -24,26 +24,28 @@ struct engine_numbers engine_numbers_draw(uint64_t seed);
 /* The standing is copied. It replaces self, members and quorums in the settings of both cores. */
 struct engine_members_config {
     const struct standing *standing;
-    const struct roster_contact *contact; /* this node's contact, from its settings */
-    uint64_t folder;                      /* from disk_journal_folder_id() */
-    struct engine_numbers numbers;        /* drawn anew for each start */
+    const struct roster_contact *contact; /* this node's name and address, from its settings */
+    uint64_t folder;               /* the data directory's number, from disk_journal_folder_id() */
+    struct engine_numbers numbers; /* drawn anew for each start */
     /* The node stores nothing on disk. Its folder id is a random number, so its next run looks like
      * a member whose folder was emptied. */
     bool is_volatile;
     /* The machine has applied the slots up to this one already, in a first attempt to start that
      * damage has ended. */
     decree_slot machine_slot;
-    /* A founder's machine is empty instead of at the base (ROSTER_HAS_BASE), because a checkpoint has replaced
-     * that. If the checkpoint is lost, the node needs a peer's. */
+    /* This founder's machine is empty, although the cluster began with a state (ROSTER_HAS_BASE),
+     * because a checkpoint has replaced that state. If the checkpoint is lost, the node needs a
+     * peer's. */
     bool lacks_base;
     /* If set, a single founder spends no slot on a roster before its first change. It has no peer
      * to recognise. */
     bool saves_slots;
     /* If set, this node sends its peers no lists of register versions. The lab needs that, because
-     * only the player begins requests there. */
+     * only its user begins requests there. */
     bool without_catch_up;
     enum engine_rank rank;
-    bool compares; /* see engine_compare.h */
+    /* Members compare their states; see engine_compare.h. */
+    bool compares;
     /* Called like the hooks of engine.h, and only after engine_start() has begun. May be NULL. */
     void (*on_event)(void *context, const struct engine_event *event);
     /* The leader calls this, and a joining member gets its vote only when this returns true. May be
@@ -106,16 +108,18 @@ struct engine_recovery engine_recovery(const struct engine *engine);
  * A roster of another cluster, or an older one, is ignored. */
 void engine_learn_roster(struct engine *engine, const struct roster *roster);
 
-/* A lead is chosen if somebody has asked for this very node to lead, until the node loses that lead. engine_campaign() and a
- * peer's engine_hand_over() choose it. engine_choose_own_lead() does so for a node that leads already; it returns false
- * while a hand-over that the node has just begun may still take the lead away. */
+/* A node's lead counts as chosen if somebody has asked for this very node to lead, with
+ * engine_campaign() or a peer's engine_hand_over(). That lasts until the node loses the lead.
+ * engine_choose_own_lead() marks the lead of a node that leads already. It returns false while a
+ * hand-over that the node has just begun may still take the lead away. */
 bool engine_lead_is_chosen(const struct engine *engine);
 bool engine_choose_own_lead(struct engine *engine);
 
 /* ---- changes ---- */
 
-/* Asks for a change, which is copied. It waits for earlier changes, and for the end of a move. Errors,
- * without a call of done: FULL, NOMEM; MISUSE: the members of this engine cannot change. */
+/* Asks for a change, which is copied. It waits for earlier changes, and until the voters of the
+ * last change have copied their data. Errors, without a call of done: FULL, NOMEM; MISUSE: the
+ * members of this engine cannot change. */
 int engine_change(struct engine *engine, const struct roster_change *change, uint64_t timeout_ns,
                   engine_changed *done, void *argument);
 

@@ -8,7 +8,8 @@
 #include "registers_core.h"
 #include "rest.h"
 
-#define ROUND_TRIP_FIRST_NS UINT64_C(100000) /* the first bucket, as in etcd */
+/* The upper bound of the histogram's first bucket is the same as in etcd. */
+#define ROUND_TRIP_FIRST_NS UINT64_C(100000)
 #define ROUND_TRIP_BOUNDS 16u
 
 /* ---- open and close ---- */
@@ -47,7 +48,8 @@ static void engine_connect_parts(struct engine *engine)
     engine->scrubber.checks = &engine->compare.checks;
 }
 
-/* The log begins with the founders, whoever is a member now. ids has room for all. */
+/* Gives the core the founders as its members, because the log begins with them, whoever is a member
+ * now. `ids` has room for all. */
 static void engine_set_founders(struct decree_config *core, const struct standing *standing,
                                 decree_node_id *ids)
 {
@@ -60,7 +62,7 @@ static void engine_set_founders(struct decree_config *core, const struct standin
     core->vote_quorum = standing->roster.first_quorums.vote;
 }
 
-/* With a roster, the registers get their members at the start. */
+/* Opens the core of the registers. With a roster, it gets its real members only at the start. */
 static int engine_open_registers(struct engine *engine, const struct engine_config *config)
 {
     struct decree_registers_config registers = *config->registers;
@@ -216,7 +218,8 @@ int engine_load_end(struct engine *engine)
         engine->view.machine_slot = max_u64(engine->view.machine_slot, engine->loader.machine_slot);
     if (error == 0)
         error = engine_follow_loader(engine);
-    if (error == 0) /* the first records of the journal may refer to deleted ones */
+    /* The first records of the journal may refer to deleted ones. */
+    if (error == 0)
         (void)register_core_tell(&engine->registers, DECREE_REGISTER_EVENT_CUT);
     loader_drop(&engine->loader, &engine->machine);
     return error;
@@ -278,7 +281,7 @@ int engine_prepare(struct engine *engine, struct journal_members *ret_members)
     return members_prepare(engine, ret_members);
 }
 
-/* A journal in memory has no place for a checkpoint. */
+/* A journal in memory cannot store a checkpoint, so the node can then neither save nor load. */
 void engine_start(struct engine *engine, struct journal *journal, struct transport *transport)
 {
     struct decree_event event = {.type = DECREE_EVENT_START};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_rest.c -- see engine_rest.h. */
+/* engine_rest.c -- finds idle engines, pauses them and frees their memory; see engine_rest.h. */
 #include "engine_rest.h"
 
 #include <string.h>
@@ -57,7 +57,8 @@ static bool engine_is_level_with(const struct engine *engine, const struct peer 
            peer->greeting.applied_epoch == engine->view.applied_epoch;
 }
 
-/* The first roster of a cluster waits for absent founders by the clock, unless there is only one (steward.c). */
+/* A cluster of several members without a roster is not calm, because its first roster waits for
+ * absent founders by the clock (steward.c). */
 bool engine_is_calm(const struct engine *engine)
 {
     const struct roster *roster = &engine->view.standing.roster;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* engine_room.c -- passes facts about the peers to shortage.h, and carries out its decisions. */
+/* engine_room.c -- handles a full disk: passes facts about the peers to shortage.h, and carries out
+ * its decisions. */
 #include "engine_room.h"
 
 #include "engine_inside.h"
@@ -8,7 +9,8 @@
 /* A command takes about this many bytes in the journal besides its value. */
 #define RECORD_BYTES 64u
 
-/* A member that has just started may not have heard all its peers yet, so it does not count as needed. */
+/* Collects what shortage.h must know about the peers. A member that has just started may not have
+ * heard all its peers yet, so it does not count as needed. */
 static struct shortage_peers engine_shortage_peers(const struct engine *engine)
 {
     const struct view *view = &engine->view;
@@ -58,7 +60,8 @@ void engine_note_room(struct engine *engine, const struct shortage_room *room, u
 {
     assert(engine->view.has_roster);
     shortage_on_room(&engine->shortage, room, admitted, engine->view.now_ns);
-    /* Without a checkpoint, the next start may need the machine's files for the base, so the member must not give them up. */
+    /* Without a checkpoint, the next start may need the machine's files for the state that the
+     * cluster began with, so the member must not give them up. */
     if (!engine->saver.has_checkpoint)
         engine->shortage.room.instead_bytes = 0;
 }

@@ -14,14 +14,16 @@ struct engine_shortage {
     /* The member drops its peers' commands. The owner must keep measuring, because only that can
      * end the pause. */
     bool is_paused;
-    bool is_on; /* The pause has lasted a while, and the cluster continues without this member. */
+    /* The member has dropped commands for a while, and the cluster continues without it. */
+    bool is_on;
     /* The owner must close the engine, delete the machine's files, and start again. */
     bool gives_up;
 };
 
 struct engine_shortage engine_shortage(const struct engine *engine);
 
-/* Reports a measurement. `admitted` is the value that admitted_bytes had before it. */
+/* Reports a measurement of the free disk space. `admitted` is the value that admitted_bytes had
+ * before the measurement. */
 void engine_note_room(struct engine *engine, const struct shortage_room *room, uint64_t admitted);
 
 #endif

@@ -2,8 +2,8 @@
 /* engine_versions.c -- steps the parts that know the version of the machine: versions.h and switcher.h. */
 #include "engine_inside.h"
 
-/* If one start opens a second engine, the first engine has already given the machine its
- * version. */
+/* A start may open a second engine. The first one has then given the machine its version
+ * already. */
 void engine_open_versions(struct engine *engine, const struct engine_config *config)
 {
     struct versions *versions = &engine->versions;
@@ -97,7 +97,8 @@ void engine_warn_of_versions(struct engine *engine)
         engine_warn(engine, ENGINE_NO_COMMON_VERSION, stranger);
 }
 
-/* A node without a folder cannot return with another program. */
+/* A node without a data directory agrees at once, because it cannot restart with another
+ * program. */
 bool engine_agrees(const struct engine *engine)
 {
     const struct standing *standing = &engine->view.standing;

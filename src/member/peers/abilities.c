@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* abilities.c -- see abilities.h. */
+/* abilities.c -- tracks what each member can do; see abilities.h. */
 #include "abilities.h"
 
 static void abilities_report(struct abilities *abilities, enum engine_difference kind,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* abilities.h -- members may differ in whether they can load a checkpoint, and whether they serve registers.
+/* abilities.h -- tracks which members can load a checkpoint, and which serve registers.
  *
  * A member that is behind a cut of the journals can only catch up by a checkpoint. So a node cuts its journal when
  * every member has said that it can load one. Once the cluster has its identity, which locks out release 0.1.0, two
@@ -26,8 +26,8 @@ struct abilities {
     bool peer_has_checkpoint;
 };
 
-/* peer is the heartbeat's sender. It is NULL if the sender is unknown, or if this node has no
- * registers itself. */
+/* Notes what a heartbeat says about its sender's abilities. `peer` is that sender. It is NULL if
+ * the sender is unknown, or if this node has no registers itself. */
 void abilities_on_heartbeat(struct abilities *abilities, const struct decree_message *heartbeat,
                             const struct peer *peer);
 
@@ -37,7 +37,8 @@ bool abilities_permit_cut(const struct abilities *abilities);
 /* Returns true if the first checkpoint should wait all the same, because a member that came later cannot load. */
 bool abilities_delay_cut(const struct abilities *abilities);
 
-/* Returns true if the peer knows the messages of a checkpoint. One that cannot load then reports what it lacks. */
+/* Returns true if the peer knows the messages of a checkpoint. A peer that knows them but cannot
+ * load then reports what it lacks. */
 bool abilities_may_offer(const struct abilities *abilities, decree_node_id to);
 
 /* Returns true if so many voters run without registers that the operation cannot get its quorums. */

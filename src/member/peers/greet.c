@@ -6,9 +6,9 @@
 
 /* ---- sending ---- */
 
-/* Returns the folder id that the peer must have, or 0 for any. Data of an earlier release cannot
- * belong to a cluster that has never run such a release. A new folder without a roster cannot know
- * that, so it waits until the others have one. */
+/* Returns the id of the data directory that the peer must have, or 0 for any. Data of an earlier
+ * release cannot belong to a cluster that has never run such a release. A new folder without a
+ * roster cannot know that, so it waits until the others have one. */
 static uint64_t greet_expected_folder(const struct peers *peers, const struct peer *peer)
 {
     const struct greeting *greeting = &peer->greeting;
@@ -43,7 +43,8 @@ static void greet_peer(struct peers *peers, struct peer *peer, const struct gree
     peer->greeted_ns = peers->view->now_ns;
 }
 
-/* Greetings are frequent only while something waits for them. */
+/* Returns the time between two greetings to this peer. They are frequent only while something waits
+ * for them. */
 static uint64_t greet_interval_ns(const struct peers *peers, const struct peer *peer)
 {
     const struct roster *roster = &peers->view->standing.roster;
@@ -74,8 +75,8 @@ void greet_turn(struct peers *peers, const struct greeting *own)
 
 /* ---- receiving ---- */
 
-/* Release 0.2.0 does not report when it has compared a mark. So the mark of one of its runs counts
- * only once its next run sends a greeting. */
+/* Stores the peer's greeting. Release 0.2.0 does not report when it has compared a mark. So the
+ * mark of one of its runs counts only once its next run sends a greeting. */
 static void greet_remember(struct peers *peers, struct peer *peer, const struct greeting *greeting)
 {
     const struct greeting *last = &peer->greeting;
@@ -93,7 +94,8 @@ static void greet_remember(struct peers *peers, struct peer *peer, const struct 
     peers->out->wants |= WANT_TURN;
 }
 
-/* One peer may be the one that is wrong. So this node gives up only when most voters contradict it. */
+/* Notes that a peer belongs to another cluster, or refuses this node's data directory. That peer
+ * may be the one that is wrong, so this node gives up only when most voters contradict it. */
 static void greet_on_foreign(struct peers *peers, struct peer *peer)
 {
     const struct roster *roster = &peers->view->standing.roster;
@@ -124,8 +126,8 @@ static bool greet_is_from_successor(const struct peers *peers, const struct gree
     return greeting->former != 0 && roster_added_in(peers->view->self) == 0 && !is_blank;
 }
 
-/* Returns true if the peer and this node belong to the same cluster. A log that is as long as the
- * peer's has all of its rosters. */
+/* Returns true if the peer and this node belong to the same cluster. A node that has applied as
+ * many slots as the peer must also have applied all of the peer's rosters. */
 static bool greet_check_cluster(struct peers *peers, struct peer *peer, bool is_blank)
 {
     const struct greeting *greeting = &peer->greeting;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* lineage.c -- see lineage.h. */
+/* lineage.c -- the list of a member's latest starts; see lineage.h. */
 #include "lineage.h"
 
 #include <assert.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* lineage.h -- the latest starts of a member, and how far its journal came in each.
+/* lineage.h -- lists the latest starts of a member and how far its journal came in each, so that an
+ * old copy of its data directory can be detected.
  *
  * A mark names a moment in the life of a member: a start, and a record that was durable then. A folder has the
  * state of that moment if its lineage lists the start, and the journal reached the record in it. An old copy
@@ -22,21 +23,22 @@
 #define LINEAGE_BYTES_MAX ((size_t)2 * VARINT_BYTES_MAX + LINEAGE_STARTS_MAX * MARK_BYTES_MAX)
 
 struct lineage {
-    uint64_t
-        floor; /* starts up to this incarnation were displaced, or a repair has followed them */
+    /* Starts up to this incarnation are not listed, because the list was full or a repair has
+     * followed them. */
+    uint64_t floor;
     uint32_t count;
     /* A run of 0 stands for a start of a release without lineages. */
     struct greeting_mark starts[LINEAGE_STARTS_MAX];
 };
 
-/* Lists a start with a higher incarnation than all others. */
+/* Appends a start, whose incarnation must be higher than all others. */
 void lineage_add(struct lineage *lineage, struct greeting_mark start);
 
 /* Call this when the member starts again. Its last start has ended with this record, unless it had
  * ended before. */
 void lineage_close(struct lineage *lineage, decree_lsn lsn);
 
-/* Raises the floor. */
+/* Raises lineage->floor to this incarnation, so that earlier starts are not checked any more. */
 void lineage_forget(struct lineage *lineage, uint64_t incarnation);
 
 /* Returns true if the folder has the state of the mark, or the mark is too old to tell. */

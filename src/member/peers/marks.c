@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: MIT */
-/* marks.c -- see marks.h. */
+/* marks.c -- detects a member that runs on an old copy of its data directory; see marks.h. */
 #include "marks.h"
 
 #include "numbers.h"
 #include "register_numbers.h"
 
-/* At most this many memos with the peers' marks are appended in a heartbeat interval. */
+/* At most this many records with the peers' marks are appended in a heartbeat interval. */
 #define MEMOS_PER_HEARTBEAT 10u
 #define PEERS_BYTES_MAX (ROSTER_SEATS * (VARINT_BYTES_MAX + MARK_BYTES_MAX + 1))
 
@@ -21,7 +21,7 @@ static uint64_t marks_wait_ends_ns(const struct marks *marks)
     return marks->answers ? UINT64_MAX : marks->view->started_ns + marks->view->election_ns / 2;
 }
 
-/* Call this after each change that gives the next turn work. */
+/* Computes when marks_turn() must run next. Call this after each change that gives it work. */
 static void marks_plan(struct marks *marks)
 {
     marks->wake_ns = marks->lineage_due ? 0 : marks_wait_ends_ns(marks);
@@ -30,7 +30,7 @@ static void marks_plan(struct marks *marks)
     marks->is_waiting = marks->read_due || (marks->listed_lsn != 0 && !marks->gives_marks);
 }
 
-/* ---- memos ---- */
+/* ---- the journal's records with marks, called memos ---- */
 
 static void marks_write_peers(const struct marks *marks, struct writer *writer)
 {
@@ -55,7 +55,8 @@ static void marks_read_peers(struct marks *marks, struct reader *reader)
     }
 }
 
-/* Returns the core's lsn of the memo, or 0 if there is no room now. */
+/* Appends a record with the lineage or the peers' marks. Returns its lsn in the core's numbers, or
+ * 0 if there is no room now. */
 static decree_lsn marks_append(struct marks *marks, enum memo_kind kind)
 {
     struct decree_status status;
@@ -127,7 +128,8 @@ void marks_restore(struct marks *marks, const struct decree_record *record, bool
         marks->has_lineage = lineage_read(&reader, &marks->lineage);
 }
 
-/* An earlier release has not recorded the name of its start, so any name counts for that one. */
+/* An earlier release has not recorded the random number of its start, so that start is listed with
+ * 0, which matches any number. */
 void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn)
 {
     struct decree_status status;
@@ -167,7 +169,8 @@ static void marks_confirm(struct marks *marks)
     marks_on_read(marks);
 }
 
-/* A folder at its first start is no copy of a used one, and a recovery makes a cluster without witnesses. */
+/* A data directory at its first start is no copy of a used one, and after a recovery no peer can
+ * know better. So both are confirmed at once. */
 void marks_start(struct marks *marks, const struct engine_numbers *numbers)
 {
     (void)marks_rewrite(marks);
@@ -181,7 +184,8 @@ void marks_start(struct marks *marks, const struct engine_numbers *numbers)
 
 /* ---- marks ---- */
 
-/* A later mark of this very start comes from a machine that was resumed with its memory. */
+/* A later mark of this very start means that a virtual machine was resumed from an earlier image of
+ * its memory. */
 bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_mark seen)
 {
     if (seen.run == marks->view->run ? seen.lsn <= marks->view->persisted

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: MIT */
-/* marks.h -- a member on an old copy of its folder is exposed, and answers nothing wrongly before that.
+/* marks.h -- detects a member that runs on an old copy of its data directory, and keeps it from
+ * giving wrong answers until then.
  *
- * A copy cannot know by itself that it is one. Its twins are the starts that it has forgotten, and a witness is
- * a member that has worked with a twin.
+ * A member cannot know by itself that its directory is a copy. The starts that such a copy has
+ * forgotten are called its twins, and a witness is a member that has worked with a twin.
  *
- * WITNESSES. Greetings and votes carry a mark of their sender (lineage.h). Each member keeps the latest mark of
- * every peer in its journal, and repeats it in its greetings. A member whose lineage lacks the mark ends as
- * OUTDATED, and its next start repairs it. Two members exchange nothing but greetings before that comparison,
- * so a copy never works with a witness. A witness takes marks only from a start that has passed the comparison,
- * so the copy cannot replace the evidence.
+ * WITNESSES. Greetings and votes carry a mark, which says how far their sender's journal has come
+ * (lineage.h). Each member keeps the latest mark of every peer in its journal, and repeats it in
+ * its greetings. A member whose lineage lacks the mark ends as OUTDATED, and its next start repairs
+ * it. Two members exchange nothing but greetings before that comparison, so a copy never works with
+ * a witness. A witness takes marks only from a start that has passed the comparison, so the copy
+ * cannot replace the evidence.
  *
  * THE HEARING. A member that was away is no witness, and may answer first. So a start takes no part until all
  * peers have answered, or for half an election timeout after the first answer. When all have answered, the
@@ -64,18 +66,26 @@ struct marks {
     uint64_t wake_ns;
     bool is_waiting; /* marks_turn() waits for the journal, or for room in the core. */
     struct lineage lineage;
-    struct peer_mark peers[ROSTER_SEATS]; /* by seat */
-    bool has_lineage;                     /* while restoring: a memo follows the last start */
-    bool lineage_due, peers_due;          /* a memo is to be appended */
-    uint64_t peers_at_ns;                 /* the next memo of the peers waits until then */
-    decree_lsn peers_lsn;                 /* the core's lsn of the last memo of the peers */
-    bool is_listed;                       /* The lineage lists this start. */
-    decree_lsn listed_lsn; /* the core's lsn of the memo that lists it; 0 until that is appended */
-    bool gives_marks;      /* that memo is durable */
-    uint64_t hearing_ends_ns; /* 0: no peer has answered */
+    struct peer_mark peers[ROSTER_SEATS]; /* indexed by seat */
+    /* During the restore, this says that a record with the lineage has followed the last start. */
+    bool has_lineage;
+    /* A record with the lineage, or with the peers' marks, must be appended. */
+    bool lineage_due, peers_due;
+    /* The next record with the peers' marks waits until this time. */
+    uint64_t peers_at_ns;
+    decree_lsn peers_lsn; /* the core's lsn of the last record with the peers' marks */
+    bool is_listed;       /* The lineage lists this start. */
+    /* The core's lsn of the record whose lineage lists this start. It is 0 until that record is
+     * appended. */
+    decree_lsn listed_lsn;
+    /* That record is durable, so this node may send its marks to peers. */
+    bool gives_marks;
+    /* The wait for the remaining peers' answers ends at this time. It is 0 while no peer has
+     * answered. */
+    uint64_t hearing_ends_ns;
     bool has_heard, is_confirmed;
-    /* The node may give answers that need no peer, because the hearing has ended, or no peer has
-     * answered for as long. */
+    /* The node may give answers that need no peer, because the wait for the peers' answers is
+     * over. */
     bool answers;
     bool read_due;
 };
@@ -91,12 +101,14 @@ void marks_restore(struct marks *marks, const struct decree_record *record, bool
 void marks_prepare(struct marks *marks, const struct engine_numbers *numbers, decree_lsn lsn);
 void marks_start(struct marks *marks, const struct engine_numbers *numbers);
 
-/* Appends both memos again, for a cut of the journal. Returns false if there is no room. */
+/* Appends the lineage and the peers' marks again, so that the journal can be cut. Returns false if
+ * there is no room. */
 bool marks_rewrite(struct marks *marks);
 
 /* ---- this node's marks ---- */
 
-/* Records that nobody waits for do not count, or the memos of two members would cause each other for ever. */
+/* Returns this node's present mark. It leaves out records that nobody waits for. Otherwise two
+ * members would record each other's new marks for ever. */
 static inline struct greeting_mark marks_own(const struct marks *marks)
 {
     const struct view *view = marks->view;
@@ -111,7 +123,8 @@ static inline struct stamp marks_stamp(const struct marks *marks)
     return (struct stamp){marks_own(marks).lsn, marks->view->run & STAMP_RUN_MASK};
 }
 
-/* Returns false, and ends the node, if the folder lacks the state that the witness has seen. */
+/* Checks the mark that a peer has last seen from this node. Returns false, and ends the node, if
+ * the data directory lacks that state. */
 bool marks_compare(struct marks *marks, decree_node_id witness, struct greeting_mark seen);
 
 /* ---- the marks of peers ---- */

@@ -178,8 +178,9 @@ struct roster_health peers_health(const struct peers *peers)
     return health;
 }
 
-/* A member that has not greeted this start has at least the level that the identity demands. So has one without
- * greetings, because it is ignored until it is upgraded. */
+/* Returns the feature level that the peer certainly has. One that has not greeted this start has at
+ * least the level that a cluster with an identity requires. So has one without greetings, because
+ * it is ignored until it is upgraded. */
 static enum feature_level peers_level_of(const struct peers *peers, const struct peer *peer)
 {
     enum feature_level least = peers->view->standing.roster.identity != 0 ? FEATURES_USERS

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* peers.h -- the nodes that a member talks to. Two nodes work together only when each has recognised the other.
+/* peers.h -- tracks the nodes that a member talks to. Two nodes work together only when each has
+ * recognised the other.
  *
  *     this node                                        a peer
  *     "run 7, folder F, cluster I" ------------------> compares them with what it knows
@@ -31,7 +32,8 @@ struct peer {
     bool is_member;    /* A peer that is no member is a stranger. */
     uint64_t until_ns; /* A stranger is forgotten at this time. */
     bool needs_answer;
-    bool is_unstarted_founder; /* by the latest roster */
+    /* The latest roster lists the peer as a founder that has never started. */
+    bool is_unstarted_founder;
     uint64_t heard_ns; /* when it was last heard; 0 if its port has refused a connection since */
     uint64_t greeted_ns;
     /* The peer's folder id, from the roster or else from its first greeting. */
@@ -46,15 +48,15 @@ struct peers {
     struct effects *out;
     struct marks *marks;
 
-    /* These were the applied slots one and two samples ago. They define which members count as
-     * caught up. */
+    /* These are the slots that this node had applied at the last two of its periodic checks. A
+     * member counts as caught up by comparison with them. */
     decree_slot recent[2];
     uint64_t sampled_ns;
     uint32_t count;
     struct peer all[PEERS_MAX];
 };
 
-/* Returns count for an unknown node. */
+/* Returns the node's index in peers->all, or peers->count if it is unknown. */
 static inline uint32_t peers_index(const struct peers *peers, decree_node_id id)
 {
     uint32_t i = 0;
@@ -72,8 +74,9 @@ static inline const struct peer *peers_find(const struct peers *peers, decree_no
     return i < peers->count ? &peers->all[i] : NULL;
 }
 
-/* A peer of release 0.3.0 would not notice a switch of the machine's version, and would go on under the old one. Before
- * a switch, the test only concerns a founder for which the switch does not wait; see switcher.h. */
+/* Returns true if the peer can run the machine's version. A peer of release 0.3.0 would not notice
+ * a switch of the machine's version, and would go on under the old one. Before a switch, the test
+ * only concerns a founder for which the switch does not wait; see switcher.h. */
 static inline bool peers_can_run_version(const struct peers *peers, const struct peer *peer)
 {
     const struct roster *roster = &peers->view->standing.roster;
@@ -106,7 +109,7 @@ uint32_t peers_follow_roster(struct peers *peers);
 /* Call this once in each heartbeat. */
 void peers_tick(struct peers *peers);
 
-/* Reports to the marks which peers have answered. */
+/* Passes on to marks_hear() whether any peer, and whether all, have answered this start. */
 void peers_hear(struct peers *peers);
 
 /* Returns true if the heartbeat is the first that shows a release without greetings. */
@@ -117,10 +120,11 @@ void peers_on_unreachable(struct peers *peers, decree_node_id id);
 struct engine_progress peers_progress(const struct peers *peers, decree_node_id member);
 struct roster_health peers_health(const struct peers *peers);
 
-/* Works like engine_level(), but *ret_member is an id, and 0 instead of NULL. */
+/* Returns the feature level that all members certainly have. *ret_member is a member that is known
+ * to have no higher level, or 0. */
 enum feature_level peers_level(const struct peers *peers, decree_node_id *ret_member);
 
-/* Does the same, but ignores members that have never started. */
+/* Works like peers_level(), but ignores members that have never started. */
 enum feature_level peers_started_level(const struct peers *peers);
 
 /* ---- greet.c: the greetings ---- */
@@ -134,7 +138,8 @@ struct peer *greet_receive(struct peers *peers, decree_node_id from,
                            const struct greeting *greeting, const struct roster *roster,
                            bool is_blank);
 
-/* Call this after the engine has learned that roster. Returns true if the sender is recognised. */
+/* Call this after greet_receive(), once the engine has learned the roster that came with the
+ * greeting. Returns true if the sender is recognised. */
 bool greet_recognise(struct peers *peers, struct peer *peer);
 
 #endif

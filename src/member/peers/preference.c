@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* preference.c -- see preference.h. */
+/* preference.c -- moves the lead to the members that should have it; see preference.h. */
 #include "preference.h"
 
 #include "arithmetic.h"
@@ -7,7 +7,8 @@
 #include "give_way.h"
 #include "repair.h"
 
-/* A voter must be steady for this many election timeouts before it is offered the lead. */
+/* A voter must be heard and caught up for this many election timeouts before it is offered the
+ * lead. */
 #define STEADY_ELECTIONS 3u
 /* A voter's losses of the lead are forgotten when it has been steady for this many election
  * timeouts. */
@@ -33,8 +34,9 @@ enum engine_rank preference_rank_of(const struct preference *preference, decree_
     return peer->greeting.leads_first ? ENGINE_RANK_FIRST : ENGINE_RANK_NORMAL;
 }
 
-/* Returns NULL for a node that is not a peer of this member. A restart keeps the losses, so that a member that
- * crashes again and again is not made the leader each time. */
+/* Returns the entry of a peer, or NULL for a node that is no member. The count of its lost leads
+ * survives its restart, so that a member that crashes again and again is not made the leader each
+ * time. */
 static struct candidate *preference_candidate(struct preference *preference, decree_node_id id)
 {
     const struct peer *peer = peers_find(preference->peers, id);
@@ -81,7 +83,8 @@ static void preference_watch(const struct preference *preference, struct candida
         candidate->losses = 0;
 }
 
-/* The clients wait while a new leader learns what it lacks, so it must be closer than "caught up" demands. */
+/* Returns true if the candidate may be offered the lead now. Clients wait while a new leader learns
+ * what it lacks, so it must be closer than "caught up" demands. */
 static bool preference_is_ready(const struct preference *preference,
                                 const struct candidate *candidate)
 {
@@ -111,8 +114,9 @@ static void preference_offer(struct preference *preference, struct candidate *ca
     effects_report(preference->out, ENGINE_EVENT_LEAD_RETURNS, candidate->id, 0);
 }
 
-/* When its link fails or returns, a node may for a heartbeat have answers of a quorum, and no word of the leader. It
- * would then take the lead that it is not yet meant to have. */
+/* Returns how long this node listens for a leader of a lower rank before it scouts. When its link
+ * fails or returns, a node may for a heartbeat hear a quorum but not the leader. It would then take
+ * the lead too early. */
 static uint64_t preference_listen_ns(const struct preference *preference)
 {
     bool is_waiting = preference->leader != 0 &&

@@ -21,11 +21,14 @@
 struct candidate { /* a peer, as a possible leader */
     decree_node_id id;
     uint64_t run;
-    uint64_t steady_ns; /* since when the peer has been steady; 0 if it is not */
+    /* The peer has been heard and caught up, without a restart, since this time. It is 0 if the
+     * peer is not. */
+    uint64_t steady_ns;
     /* The peer has given the lead away, and does not get it back before this time. */
     uint64_t rests_until_ns;
-    uint32_t losses; /* how often it has lost the lead since it was last steady for long */
-    uint32_t offers; /* how often it was offered the lead since it last had it */
+    /* The peer has lost the lead this often since it was last stable for long. */
+    uint32_t losses;
+    uint32_t offers; /* how often the peer was offered the lead since it last had it */
 };
 
 struct preference {
@@ -37,12 +40,14 @@ struct preference {
     enum engine_rank rank;
     bool is_requested;     /* Somebody has requested the last hand-over that this node has begun. */
     decree_node_id leader; /* the last known leader */
-    struct candidate candidates[DECREE_MEMBERS_MAX]; /* by seat */
+    struct candidate candidates[DECREE_MEMBERS_MAX]; /* indexed by seat */
 
-    /* Somebody has asked for this node to lead, when it had promised this ballot. A later leader ends that. */
+    /* Somebody has asked for this node to lead, at a time when its promise was chosen_at. A later
+     * leader resets this. */
     bool is_chosen;
     struct decree_ballot chosen_at;
-    uint64_t handing_until_ns; /* its own hand-over may take effect until then */
+    /* A hand-over that this node has begun may take effect until this time. */
+    uint64_t handing_until_ns;
 };
 
 /* Call this once in each heartbeat. */

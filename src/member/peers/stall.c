@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* stall.c -- see stall.h. */
+/* stall.c -- notices that commands cannot be decided; see stall.h. */
 #include "stall.h"
 
 #include "ballot.h"
@@ -27,7 +27,8 @@ static uint64_t stall_completed(const struct stall *stall)
     return stall->log->proposals_made - stall->log->proposals_open;
 }
 
-/* A vote in an earlier ballot may be for a slot that the present leader has not used yet. */
+/* Returns true if this node has voted for the next slot, and waits for its decision. A vote in an
+ * earlier ballot does not count, because the present leader may not have used that slot yet. */
 static bool stall_has_open_vote(const struct stall *stall, const struct decree_status *status)
 {
     const struct decree_pvalue *vote = paxos_vote(stall->log->paxos, status->decided + 1);
@@ -36,7 +37,8 @@ static bool stall_has_open_vote(const struct stall *stall, const struct decree_s
            (status->leader == 0 || ballot_equal(vote->ballot, status->leader_ballot));
 }
 
-/* An acceptor votes only within half of its log's capacity beyond the last slot that it has applied. */
+/* Returns true if too few voters could vote for the next slot. An acceptor votes only within half
+ * of its log's capacity beyond the last slot that it has applied. */
 static bool stall_lacks_voters(const struct stall *stall)
 {
     const struct membership *members = &stall->view->configured;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* abstention.c -- see abstention.h. */
+/* abstention.c -- a damaged member stops voting, so that its peers can go on; see abstention.h. */
 #include "abstention.h"
 
 /* Peers count as stuck after this many election timeouts. Until then, a state or a repair may still

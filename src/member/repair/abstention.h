@@ -15,7 +15,7 @@
 #include "peers.h"
 
 struct lacking {         /* a peer has asked for slots that were cut from the journal */
-    decree_node_id peer; /* 0: none has */
+    decree_node_id peer; /* 0: no peer has asked */
     decree_slot applied;
     uint64_t since_ns;
 };
@@ -23,14 +23,14 @@ struct lacking {         /* a peer has asked for slots that were cut from the jo
 struct abstention {
     const struct view *view;
     const struct peers *peers;
-    struct lacking lacking[DECREE_MEMBERS_MAX]; /* by seat */
+    struct lacking lacking[DECREE_MEMBERS_MAX]; /* indexed by seat */
     bool is_on;
 };
 
 void abstention_on_lack(struct abstention *abstention, decree_node_id peer);
 
-/* Call this once in each heartbeat. Returns one of the peers if the member begins to abstain; else
- * 0. */
+/* Decides whether this member must stop voting. Call it once in each heartbeat. When the member
+ * begins to abstain, it returns one of the stuck peers, and otherwise 0. */
 decree_node_id abstention_turn(struct abstention *abstention, bool is_damaged);
 
 #endif

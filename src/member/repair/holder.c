@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* holder.c -- see holder.h. */
+/* holder.c -- queues decided commands until a damaged machine is repaired; see holder.h. */
 #include "holder.h"
 
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 
 #define COMMAND_BYTES 128u             /* a command's memory besides its value */
 #define TURN_BYTES (UINT64_C(1) << 18) /* one turn applies about this much */
-/* A command that the machine still holds is offered again after this time. */
+/* A command that the machine cannot apply yet is tried again after this time. */
 #define AGAIN_NS UINT64_C(10000000)
 
 void holder_add(struct holder *holder, decree_slot slot, struct decree_value *value)

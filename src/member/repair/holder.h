@@ -33,7 +33,7 @@ struct holder {
 
 void holder_add(struct holder *holder, decree_slot slot, struct decree_value *value);
 
-/* Offers some commands to the machine, and drops those up to the view's machine_slot. Returns the
+/* Tries to apply some queued commands, and drops those up to the view's machine_slot. Returns the
  * slot of the first one that still waits, or 0. */
 decree_slot holder_turn(struct holder *holder);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* member_repair.c -- see member_repair.h. */
+/* member_repair.c -- repairs a node that has lost records; see member_repair.h. */
 #include "member_repair.h"
 
 #include <stdlib.h>
@@ -11,10 +11,10 @@
 #include "register_members.h"
 #include "repair.h"
 
-/* The time between two sendings of a question doubles at most this often. */
+/* The time until a question is repeated doubles at most this often. */
 #define DOUBLINGS_MAX 3u
-/* A renewal is requested only after this many election timeouts. A survey gets this head start
- * because it is cheaper for the other members. */
+/* The node asks the leader for a renewal (member_repair.h) only after this many election timeouts.
+ * A survey gets this head start because it is cheaper for the other members. */
 #define RENEWAL_ELECTIONS 2u
 /* An unfinished repair is reported at most once in this many election timeouts. */
 #define REPORT_ELECTIONS 5u
@@ -173,9 +173,9 @@ static void repair_next_configuration(struct repair *repair, decree_slot slot,
         next->ids[i] = latest->members[i].id;
 }
 
-/* Decides a slot that has no vote left. Returns false if there is no room now.
- * Without a configuration in the place of a lost one, all later ones would have no effect, and neither would
- * the commands of their members. */
+/* Decides a slot that has no vote left. Returns false if there is no room now. If a configuration
+ * was lost, a substitute takes its place. Otherwise all later ones would have no effect, and
+ * neither would the commands of their members. */
 static bool repair_fill_slot(struct repair *repair, decree_slot slot)
 {
     const struct membership *now = &repair->view->configured;
@@ -214,7 +214,8 @@ static void repair_draft_alone(struct repair *repair)
     self.folder = repair->view->folder;
     roster_copy(next, latest);
     next->next_version = 0;
-    if (repair->view->version > roster_version(next)) /* the standing was lost */
+    /* The roster lacks the version, because the stored standing was lost. */
+    if (repair->view->version > roster_version(next))
         next->machine_version = repair->view->version;
     next->epoch = repair->view->applied_epoch + 1;
     next->former = latest->identity != 0 ? latest->identity : ROSTER_FORMER_UNKNOWN;
@@ -228,7 +229,7 @@ static void repair_draft_alone(struct repair *repair)
     next->members[0] = self;
 }
 
-/* Returns true when the roster of the new cluster is applied. */
+/* Decides the first roster of the recovered cluster. Returns true when that roster is applied. */
 static bool repair_found_cluster(struct repair *repair)
 {
     struct decree_pvalue decision = {
@@ -299,7 +300,8 @@ struct survey_answer repair_answer(const struct repair *repair, struct survey_as
 
 /* ---- answers ---- */
 
-/* A node votes at most a window ahead of the decided slots. */
+/* Merges a member's answer about its bounds. A node votes at most a window ahead of the decided
+ * slots, so its last vote also proves decisions. */
 static void survey_merge_bounds(struct repair *repair, const struct survey_answer *answer,
                                 uint32_t member)
 {
@@ -402,7 +404,7 @@ static void survey_put_question(struct repair *repair, struct survey *survey, de
     survey_send(repair, survey);
 }
 
-/* ---- taking over ---- */
+/* ---- taking over the peers' votes ---- */
 
 /* Returns true if a slot without any vote may have been decided all the same. */
 static bool survey_may_be_lost(const struct repair *repair, const struct survey *survey,
@@ -431,7 +433,8 @@ static bool survey_force(struct repair *repair, const struct survey *survey,
     return true;
 }
 
-/* Takes over the next slot. Returns false if that is not possible now. */
+/* Takes over the decision or the vote that the survey has found for the next slot. Returns false if
+ * that is not possible now. */
 static bool survey_take_next(struct repair *repair, struct survey *survey)
 {
     const struct decree_pvalue *vote = &survey->votes[survey->next - survey->first];
@@ -468,7 +471,8 @@ static void survey_take_page(struct repair *repair, struct survey *survey)
     }
 }
 
-/* The votes are asked for only after the bounds, so they are no older than the decisions. */
+/* Advances the survey. The votes are asked for only after the bounds, so they are no older than the
+ * decisions. */
 static void survey_turn(struct repair *repair)
 {
     const struct standing *standing = &repair->view->standing;
@@ -526,7 +530,8 @@ static bool repair_registers(struct repair *repair)
     return registers->core == NULL || registers_are_repaired(registers->core);
 }
 
-/* Returns the event that will report the end, or 0 while the doubt continues. */
+/* Advances the repair. Returns the event that will report its end, or 0 while the doubt
+ * continues. */
 static enum engine_event_type repair_work(struct repair *repair)
 {
     const struct standing *standing = &repair->view->standing;

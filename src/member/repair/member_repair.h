@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* member_repair.h -- a node that has lost records is in doubt: it may have forgotten promises and votes, so it
- * gives no new ones. It learns decisions like a learner, under a new incarnation. Its doubt ends in one of two
- * ways, whichever comes first.
+/* member_repair.h -- repairs a node that has lost records.
+ *
+ * Such a node is in doubt: it may have forgotten promises and votes, so it gives no new ones. It
+ * learns decisions like a learner, under a new incarnation. Its doubt ends in one of two ways,
+ * whichever comes first.
  *
  * SURVEY needs all members, but no leader, so it also works when all are damaged. Every promise and vote that
  * has counted is at a second member, because quorums have at least two. The node asks all members for theirs,
@@ -37,12 +39,14 @@ struct salvaged_votes { /* what the intact records of a damaged journal show */
 };
 
 enum survey_state {
-    SURVEY_BOUNDS = 1, /* the first question: how far do promises, decisions and votes go? */
-    SURVEY_VOTES,      /* page by page */
+    /* The members are asked how far their promises, decisions and votes go. */
+    SURVEY_BOUNDS = 1,
+    /* The members are asked for their votes, page by page. */
+    SURVEY_VOTES,
     SURVEY_COMPLETE
 };
 
-struct survey { /* all zero: not begun */
+struct survey { /* all zero: the survey has not begun */
     enum survey_state state;
     uint64_t epoch; /* the epoch of the roster whose members are asked */
     struct decree_ballot promised;
@@ -73,8 +77,8 @@ struct repair {
     struct salvaged_votes salvaged;
     struct survey survey;
     bool repairs_registers;
-    /* The event that will report the end of the doubt, once that is durable. It is 0 while the
-     * doubt continues. */
+    /* This event will report the end of the doubt, once that is durable. It is 0 while the doubt
+     * continues. */
     enum engine_event_type end;
     uint64_t reported_ns;
     struct engine_recovery recovery;
@@ -100,7 +104,8 @@ void repair_release(struct repair *repair);
 void repair_begin(struct repair *repair);
 void repair_finish(struct repair *repair);
 
-/* These implement engine_salvage() and engine_salvage_end(). */
+/* These take in the intact records of a damaged journal, for engine_salvage() and
+ * engine_salvage_end(). */
 int repair_salvage(struct repair *repair, const struct decree_record *record);
 void repair_salvage_end(struct repair *repair, decree_slot last_slot);
 

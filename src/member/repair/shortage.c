@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* shortage.c -- see shortage.h. */
+/* shortage.c -- decides what a member does when its disk is too full for its peers' commands; see
+ * shortage.h. */
 #include "shortage.h"
 
 #include <assert.h>
@@ -89,7 +90,8 @@ bool shortage_is_on(const struct shortage *shortage, const struct shortage_peers
 
 /* ---- states ---- */
 
-/* Returns the set of the peers whose proof is still valid. */
+/* Returns the set of the peers that have lately shown a whole state which contains this
+ * member's. */
 static uint32_t shortage_proved(const struct shortage *shortage, uint64_t now_ns)
 {
     uint32_t proved = 0;
@@ -99,7 +101,8 @@ static uint32_t shortage_proved(const struct shortage *shortage, uint64_t now_ns
     return proved;
 }
 
-/* A stuck journal needs room even if the member lacks no slot, and only step 3 can make any. */
+/* A stuck journal needs room even if the member lacks no slot, and only deleting the member's own
+ * state can make any. So it then also asks peers that are not ahead. */
 bool shortage_asks(struct shortage *shortage, const struct shortage_peers *peers, uint64_t now_ns)
 {
     uint32_t givers = peers->ahead | (shortage->room.is_stuck ? peers->level : 0);

@@ -22,7 +22,7 @@
  * room. This is also the time between two requests for a state. */
 #define SHORTAGE_WAIT_NS UINT64_C(2000000000)
 
-/* A peer's state counts as proved for this long after the peer has shown it. */
+/* The member relies on a peer's state for this long after the peer has shown that it has one. */
 #define SHORTAGE_PROOF_NS UINT64_C(10000000000)
 
 /* Even without room, the member accepts commands of up to SHORTAGE_SMALL_BYTES, until they add up
@@ -30,9 +30,10 @@
 #define SHORTAGE_SMALL_BYTES (UINT64_C(16) << 10)
 #define SHORTAGE_GRACE_BYTES (UINT64_C(1) << 20)
 
-struct shortage_room {      /* the owner's measurement, in bytes */
-    uint64_t command_bytes; /* The peers' commands may take this much more. */
-    uint64_t beside_bytes;  /* A stream of this size fits beside the present state. */
+struct shortage_room { /* the free disk space, as the owner has measured it */
+    /* The peers' commands may take this many more bytes. */
+    uint64_t command_bytes;
+    uint64_t beside_bytes; /* A stream of this size fits beside the present state. */
     /* A whole state of this size fits if the present one is deleted first. */
     uint64_t instead_bytes;
     bool is_tight; /* Checkpoints come early, to free room. */
@@ -41,9 +42,11 @@ struct shortage_room {      /* the owner's measurement, in bytes */
 
 /* In these sets, the member in seat n has bit n - 1. */
 struct shortage_peers {
-    uint32_t able;   /* the other voters that are heard, and can vote */
-    uint32_t ahead;  /* the peers that can give a stream, and have applied more than this member */
-    uint32_t level;  /* the peers that can give a stream, and have applied exactly as much */
+    uint32_t able; /* the other voters that are heard, and can vote */
+    /* These peers can send their state as a stream, and have applied more than this member. */
+    uint32_t ahead;
+    /* These peers can send their state as a stream, and have applied exactly as much. */
+    uint32_t level;
     uint32_t quorum; /* this many voters can elect a leader and decide */
     bool is_needed;  /* This member is a voter, and the `able` ones are not a quorum without it. */
 };
@@ -61,13 +64,15 @@ struct shortage { /* begins as all zero, and then limits nothing */
     uint64_t paused_ns;
     uint64_t lacked_bytes; /* The pause ends when there is room for this many bytes. */
 
-    uint32_t asked_seat; /* the index of the peer that was asked last */
+    uint32_t asked_seat; /* the seat, minus 1, of the peer that was asked last */
     uint64_t ask_ns;     /* the earliest time of the next question */
     bool
         wants_whole; /* The changes alone do not fit, so the next question is for the whole state. */
-    bool asks_whole;                              /* The last question was for the whole state. */
-    uint64_t proved_until_ns[DECREE_MEMBERS_MAX]; /* by seat */
-    bool gives_up;                                /* step 3 is due */
+    bool asks_whole; /* The last question was for the whole state. */
+    /* The member may rely on each peer's state until this time. The index is the seat minus 1. */
+    uint64_t proved_until_ns[DECREE_MEMBERS_MAX];
+    /* The member must delete its own state, to make room for a peer's. */
+    bool gives_up;
 };
 
 /* Reports a measurement. It began when shortage->admitted_bytes had the value `admitted`. */

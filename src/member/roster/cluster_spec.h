@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cluster_spec.h -- who is in the cluster, from one string: "n1=127.0.0.1:7001,n2=[::1]:7002".
+/* cluster_spec.h -- parses the list of a cluster's members from one string:
+ * "n1=127.0.0.1:7001,n2=[::1]:7002".
  *
  * The members get the ids 1, 2, ... in the order of the string, which must be the same on all
  * nodes. A name is one word that needs no quotes, because log lines, the protocol of the ordered log and
@@ -51,11 +52,13 @@ bool cluster_name_is_valid(const char *name);
 /* Copies an entry of a list, without the blanks around it, into size + 1 bytes. */
 void cluster_entry_copy(const char *text, size_t size, char *ret_entry);
 
-/* Reads "host:port" or "[host]:port"; port 0 is allowed when port_zero is. Errors as above. */
+/* Reads "host:port" or "[host]:port"; port 0 is allowed when port_zero is. After INVALID, sentence
+ * has the reason. */
 int cluster_address_parse(char *ret_host, uint16_t *ret_port, const char *text, bool port_zero,
                           char *sentence);
 
-/* Reads an address, which may have a scheme, into a member. Errors as above. */
+/* Reads an address, which may have a scheme, into a member. After INVALID, sentence has the
+ * reason. */
 int cluster_member_parse_address(struct cluster_member *member, const char *text, char *sentence);
 
 void cluster_member_contact(const struct cluster_member *member,
@@ -76,16 +79,16 @@ const char *cluster_spec_name(const struct cluster_spec *spec, decree_node_id id
 uint64_t cluster_spec_id(const struct cluster_spec *spec, const char *token,
                          uint32_t prepare_quorum, uint32_t vote_quorum);
 
-/* Writes that id as text for data directories, and returns it as a number. A quorum of 0 means a
- * majority. ret_text has CLUSTER_IDENTITY_BYTES. */
+/* Writes the token and the result of cluster_spec_id() as the text that data directories store, and
+ * returns the id. A quorum of 0 means a majority. ret_text has CLUSTER_IDENTITY_BYTES. */
 uint64_t cluster_spec_identity(const struct cluster_spec *spec, const char *token,
                                uint32_t prepare_quorum, uint32_t vote_quorum, char *ret_text);
 
-/* That text contains at most this many bytes of the token. */
+/* The text of cluster_spec_identity() contains at most this many bytes of the token. */
 #define CLUSTER_IDENTITY_TOKEN_BYTES 64
 
-/* The first function writes that text from its parts, and the second parses it. For any other text,
- * the second returns 0. */
+/* The first function writes the text of cluster_spec_identity() from its parts, and the second
+ * parses it. For any other text, the second returns 0. */
 void cluster_identity_write(const char *token, uint64_t id, char *ret_text);
 uint64_t cluster_identity_read(const char *text, char *ret_token);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* roster.c -- see roster.h. */
+/* roster.c -- looks up members and quorums in a roster; see roster.h. */
 #include "roster.h"
 
 #include <assert.h>

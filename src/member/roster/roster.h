@@ -28,7 +28,8 @@
 
 #define ROSTER_SEATS 32u
 #define ROSTER_EPOCH_MAX (INT32_MAX / ROSTER_SEATS)
-/* This is the former identity if that cluster had no identity yet. Real identities are odd. */
+/* roster.former has this value if the cluster before a recovery had no identity yet. Real
+ * identities are odd. */
 #define ROSTER_FORMER_UNKNOWN 2u
 #define ROSTER_NAME_BYTES 254u /* with the zero at the end */
 #define ROSTER_HOST_BYTES 254u
@@ -37,12 +38,18 @@
 /* What the release of a member can do. Each level includes those before it. A feature that changes commands, records
  * or messages is used only when all members have its level; see engine_level(). */
 enum feature_level {
-    FEATURES_0_1 =
-        1,          /* it has no rosters and no greetings; a roster with an identity locks it out */
-    FEATURES_USERS, /* it applies the commands of users, which earlier ones skip */
-    FEATURES_0_2,   /* runs of a register's versions (register/run.h) */
-    FEATURES_0_3, /* marks, samples, the sum in a checkpoint; lists and deletes of registers; etcd's hash */
-    FEATURES_0_4, /* what has changed in commands since 0.3.0; first in commit ae88db50 */
+    /* The release has no rosters and no greetings. A roster with an identity locks it out. */
+    FEATURES_0_1 = 1,
+    /* The release applies the commands about users, which earlier ones skip. */
+    FEATURES_USERS,
+    /* The release knows runs of a register's versions (register/run.h). */
+    FEATURES_0_2,
+    /* The release has marks, samples, the sum in a checkpoint, lists and deletes of registers, and
+     * etcd's hash. */
+    FEATURES_0_3,
+    /* The release knows what has changed in commands since 0.3.0. Commit ae88db50 is the first with
+     * this level. */
+    FEATURES_0_4,
     FEATURES_OWN = FEATURES_0_4
 };
 
@@ -56,25 +63,29 @@ struct roster_contact {           /* texts have no control characters */
 };
 
 enum roster_member_flag {
-    ROSTER_VOTER = 1 << 0,   /* otherwise a learner */
+    ROSTER_VOTER = 1 << 0,   /* without this flag, the member is a learner */
     ROSTER_STARTED = 1 << 1, /* it has run, and its folder is known */
     /* A change has set the member's address, so settings do not override it. */
     ROSTER_PINNED = 1 << 2,
-    ROSTER_JOINING = 1 << 3,   /* a learner that is promoted when it has caught up */
-    ROSTER_LEAVING = 1 << 4,   /* This voter is removed when all joining members have caught up. */
-    ROSTER_REPLACED = 1 << 5,  /* another member has its address: it gets no messages */
-    ROSTER_WAS_VOTER = 1 << 6, /* It was a voter before the present move. */
-    /* Clients do not see the member, but it serves its peers until the move ends. */
+    ROSTER_JOINING = 1 << 3,  /* a learner that is promoted when it has caught up */
+    ROSTER_LEAVING = 1 << 4,  /* This voter is removed when all joining members have caught up. */
+    ROSTER_REPLACED = 1 << 5, /* another member has its address: it gets no messages */
+    /* The member was a voter before the change of voters that is under way. */
+    ROSTER_WAS_VOTER = 1 << 6,
+    /* The member is removed, and clients do not see it. But it serves its peers until they have
+     * copied its data. */
     ROSTER_REMOVED = 1 << 7
 };
 
 struct roster_member {
     decree_node_id id;
     uint32_t flags;
-    uint64_t public_id;   /* the id that clients of the server see */
-    uint64_t folder;      /* the random number of its data folder, or else of its run; 0: unknown */
-    uint64_t renewed;     /* the member's latest doubt (standing.h) that the others have answered */
-    uint64_t renewed_era; /* the era of the move with which they have answered it */
+    uint64_t public_id; /* the id that clients of the server see */
+    uint64_t folder;    /* the random number of its data folder, or else of its run; 0: unknown */
+    /* The number of the member's latest doubt (standing.h) for which the others have begun a new
+     * era. */
+    uint64_t renewed;
+    uint64_t renewed_era; /* the era that they have begun for it */
     struct roster_contact contact;
 };
 
@@ -83,7 +94,8 @@ struct roster_quorums {
 };
 
 enum roster_flag {
-    ROSTER_MOVING = 1 << 0,   /* the voters have changed, and still copy the registers */
+    /* A "move" is under way: the voters have changed, and still copy the registers. */
+    ROSTER_MOVING = 1 << 0,
     ROSTER_CHANGED = 1 << 1,  /* the settings of the founders are outdated */
     ROSTER_HAS_BASE = 1 << 2, /* the founders began with a state that is not in the log */
     ROSTER_FRESH = 1 << 3     /* no member has ever run a release without rosters */
@@ -96,13 +108,16 @@ struct roster {
     uint64_t wire_id;  /* the transports' cluster id; never changes */
     uint64_t public_id;
     uint32_t flags;
-    uint32_t machine_version; /* in force from this roster's slot on; 0: the first */
+    /* This version of the machine is in force from this roster's slot on. 0 stands for the first
+     * version. */
+    uint32_t machine_version;
     /* The members are asked to agree to this version (switcher.h). 0 means no version. */
     uint32_t next_version;
     uint32_t founders; /* the number of founders, whose ids are 1, 2, ... */
-    uint64_t era;      /* rises with each move */
+    uint64_t era;      /* rises with each change of voters, and with each renewal */
     struct roster_quorums first_quorums, quorums;
-    /* the quorums before a move; valid, and never 0, while moving */
+    /* While ROSTER_MOVING is set, these are the quorums of the former voters. They are never 0
+     * then. */
     struct roster_quorums quorums_before;
     /* These take effect when the joining members have caught up. */
     struct roster_quorums next_quorums;
@@ -148,7 +163,8 @@ uint32_t roster_set(const struct roster *roster, uint32_t flags);
 /* Returns true if the node was a member, and takes no part any more. */
 bool roster_has_dismissed(const struct roster *roster, decree_node_id id);
 
-/* Returns true if no move is under way, and no member or quorum waits for its turn. */
+/* Returns true if no change of voters is under way, and no change of a member or quorum is
+ * pending. */
 bool roster_is_at_rest(const struct roster *roster);
 
 /* For this number of voters, the first function returns the sizes of the quorums, with majorities
@@ -170,7 +186,8 @@ size_t roster_bytes_max(const struct roster *roster);
 void roster_write(const struct roster *roster, struct writer *writer);
 void roster_contact_write(const struct roster_contact *contact, struct writer *writer);
 
-/* Input is untrusted. They return false if it is invalid; the output is undefined then. */
+/* These decode untrusted input. They return false if it is invalid, and the output is undefined
+ * then. */
 bool roster_read(struct reader *reader, struct roster *roster);
 bool roster_contact_read(struct reader *reader, struct roster_contact *contact);
 bool roster_decode(const void *data, size_t size, struct roster *roster);

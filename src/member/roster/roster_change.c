@@ -90,8 +90,8 @@ static bool edit_check_running(const struct edit *edit, uint32_t set, uint32_t v
            roster_refuse(edit->outcome, ROSTER_REFUSED_UNHEALTHY);
 }
 
-/* Does the same for members that have ever run. A founder has its name from the beginning, so it
- * counts. */
+/* Works like edit_check_running(), for members that have ever run. A founder has its name from the
+ * beginning, so it counts. */
 static bool edit_check_started(const struct edit *edit, uint32_t set, uint32_t voters)
 {
     uint32_t started = roster_set(edit->next, ROSTER_STARTED);
@@ -127,7 +127,8 @@ static bool contact_shares_address(const struct roster_contact *a, const struct 
     return a->port != 0 && a->port == b->port && strcasecmp(a->host, b->host) == 0;
 }
 
-/* owner is the member that gets the contact, or NULL for a new member. */
+/* Refuses a contact that is invalid, or that conflicts with another member's. `owner` is the member
+ * that gets it, or NULL for a new member. */
 static bool edit_check_contact(const struct edit *edit, const struct roster_contact *contact,
                                const struct roster_member *owner)
 {
@@ -163,7 +164,8 @@ static bool edit_append(struct edit *edit, const struct roster_contact *contact,
     if (edit->seats == UINT32_MAX)
         return roster_refuse(edit->outcome, ROSTER_REFUSED_TOO_MANY);
     member.id = (uint32_t)next->epoch * ROSTER_SEATS + (uint32_t)__builtin_ctz(~edit->seats);
-    member.public_id = prng_next(edit->prng) | UINT64_C(1) << 60; /* always 16 digits */
+    /* The high bit gives each id 16 hexadecimal digits. */
+    member.public_id = prng_next(edit->prng) | UINT64_C(1) << 60;
     edit->seats |= 1u << roster_seat(member.id);
     assert(next->count < DECREE_MEMBERS_MAX);
     next->members[next->count++] = edit->outcome->added = member;
@@ -261,7 +263,8 @@ static bool edit_promote(const struct edit *edit, uint32_t index)
     return true;
 }
 
-/* A voter that gives up its address stops at once, so the others must be enough without it. */
+/* Replaces a member by a new one. A voter that gives up its address stops at once, so the others
+ * must be enough without it. */
 static bool edit_replace(struct edit *edit, uint32_t index)
 {
     struct roster_member *old = &edit->next->members[index];

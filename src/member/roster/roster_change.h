@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* roster_change.h -- from one roster to the next: the changes that operators ask for, and the steps that
- * follow from them.
+/* roster_change.h -- computes the next roster, for a change that an operator asks for or a step
+ * that follows from it. A "move" is the time in which new voters copy from the former ones.
  *
  *     REPLACE, SET          new members are joining learners, old voters are leaving
  *     roster_advance()      when all have caught up, the votes pass to them in one step: a move begins
@@ -24,14 +24,15 @@ enum roster_change_kind {
      * name and address. */
     ROSTER_REPLACE,
     ROSTER_SET, /* contacts become the voters; a name alone is enough for a present member */
-    /* Ends a move whose former voters are lost. Register versions that only they had are lost too. */
+    /* This ends a change of voters although the former voters are lost. Register versions that only
+     * they had are lost too. */
     ROSTER_SETTLE
 };
 
 struct roster_change {
     enum roster_change_kind kind;
     uint64_t target;            /* the public id of the member to change */
-    decree_node_id target_id;   /* if not 0: the target's id instead */
+    decree_node_id target_id;   /* if not 0, this names the target instead */
     bool learner, auto_promote; /* These apply to ADD. auto_promote implies learner. */
     bool strict;                /* refuse a change that leaves too few running voters */
     /* This limits an ADD. Joining learners do not count, and 0 means no limit. */
@@ -42,7 +43,7 @@ struct roster_change {
     struct roster_contact contacts[DECREE_MEMBERS_MAX];
 };
 
-/* X(name, text) */
+/* The reasons to refuse a change. Each row is X(name, text). */
 #define ROSTER_REFUSAL_TABLE(X)                                                            \
     X(INVALID, "a name or an address is missing or invalid")                               \
     X(NOT_FOUND, "there is no such member")                                                \
@@ -90,18 +91,20 @@ bool roster_change_apply(struct roster *next, const struct roster_change *change
 /* Fills in the outcome, and returns false. */
 bool roster_refuse(struct roster_outcome *outcome, enum roster_refusal refusal);
 
-/* ---- moves ---- */
+/* ---- moves, in which new voters copy from the former ones ---- */
 
-/* Notes the present voters and quorums; the caller changes them then. No move may be under way. */
+/* Begins a change of voters: notes the present voters and quorums, which the caller then changes.
+ * No other such change may be under way. */
 void roster_begin_move(struct roster *next);
 
-/* Returns false, and changes nothing, unless joining or leaving members or other quorums are due. */
+/* Passes the votes to the joining members once they have caught up, and sets the next quorums.
+ * Returns false, and changes nothing, if no such step is due. */
 bool roster_advance(struct roster *next, struct roster_health health);
 
-/* Returns true if too few of the former voters run for the move to end. */
+/* Returns true if a change of voters cannot end, because too few of the former voters run. */
 bool roster_is_stuck(const struct roster *roster, struct roster_health health);
 
-/* Returns the set of former voters that a stuck move waits for, or 0 if the move is not stuck. */
+/* Returns the set of former voters that a stuck change waits for, or 0 if it is not stuck. */
 uint32_t roster_awaited(const struct roster *roster, struct roster_health health);
 
 void roster_settle(struct roster *next);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* standing.c -- see standing.h. */
+/* standing.c -- encodes and updates what a node must know before it reads its journal; see
+ * standing.h. */
 #include "standing.h"
 
 #include <decree/machine.h>

@@ -19,7 +19,7 @@
 /* start_bound is set this far above the incarnation, so few starts have to raise it. */
 #define STANDING_STARTS 1024u
 
-/* The steps of a node that is in doubt because it has differed from a majority. */
+/* The steps in the repair of a node whose state has differed from a majority's. */
 enum standing_divergence {
     STANDING_FILES_WRONG = 1, /* a start must set journal and checkpoints aside */
     /* The files are set aside. Their votes count, but their decisions do
@@ -29,14 +29,16 @@ enum standing_divergence {
 
 struct standing {
     decree_node_id self;
-    bool fresh;           /* the folder has never met a release without rosters */
+    /* The data directory was never used by a release without rosters. */
+    bool fresh;
     bool recovering;      /* the node makes a new cluster of itself alone */
     uint64_t start_bound; /* all incarnations of the node are below it; 0: unknown */
     /* If this is not 0, the node has lost records, and must not vote. Its incarnations continue
      * from this number. */
     uint64_t doubt;
     enum standing_divergence diverged; /* 0 if the node has not diverged */
-    bool saves_sums; /* all members have been seen to know the sum in a checkpoint (loader.h) */
+    /* All members have been seen to understand the sum of commands in a checkpoint (loader.h). */
+    bool saves_sums;
     uint32_t agreed_version; /* the roster's next_version, if the node has agreed to it; else 0 */
     /* This is the latest roster that is known to be decided. The log may be behind it. */
     struct roster roster;
@@ -48,13 +50,14 @@ bool standing_can_repair(const struct standing *standing);
 /* Records that the node has lost records. This must be durable before its journal is set aside. */
 void standing_doubt(struct standing *standing);
 
-/* Returns true if the doubt leaves the registers too few incarnations. No engine may start then. */
+/* Returns true if `doubt` is so high that the registers have too few incarnations left. No engine
+ * may start then. */
 bool standing_is_spent(const struct standing *standing);
 
 /* Returns NULL without memory. */
 struct decree_value *standing_encode(const struct standing *standing);
 
-/* Errors, after which the standing is undefined: VERSION, CORRUPT. */
+/* Decodes a standing. Errors, after which it is undefined: VERSION, CORRUPT. */
 int standing_decode(const struct decree_value *bytes, struct standing *standing);
 
 #endif

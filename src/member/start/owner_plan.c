@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* owner_plan.c -- see owner_plan.h. */
+/* owner_plan.c -- decides which list of members a start uses; see owner_plan.h. */
 #include "owner_plan.h"
 
 #include <assert.h>
@@ -22,8 +22,8 @@ static enum owner_verdict take_alone(struct owner_plan *plan, const struct owner
     return exists(&flags->alone) ? OWNER_IS_KNOWN : OWNER_LACKS_ADDRESS;
 }
 
-/* As in etcd, a folder may start under a new name. But the name of another member more likely means
- * a start with the wrong folder. */
+/* Returns true if the flags give the folder's member a new name, which etcd allows. But the name of
+ * another member more likely means a start with the wrong folder. */
 static bool is_renamed(const struct owner_flags *flags, const struct folder_members *known)
 {
     decree_node_id namesake = flags->given_name != NULL
@@ -34,8 +34,8 @@ static bool is_renamed(const struct owner_flags *flags, const struct folder_memb
            (flags->forces_new_cluster || (namesake == 0 && !flags->has_own_founder_flags));
 }
 
-/* After a renaming, only clients see the new name. Any other given name is compared with the
- * folder's by the start. */
+/* Takes the members that the folder knows. After a renaming, only clients see the new name. Any
+ * other name from the flags is later compared with the folder's. */
 static void take_folder_members(struct owner_plan *plan, const struct owner_flags *flags,
                                 const struct folder_members *known)
 {
@@ -54,7 +54,8 @@ static void take_folder_members(struct owner_plan *plan, const struct owner_flag
 
 /* ---- a folder of etcd ---- */
 
-/* etcd ignores its flags for members once it has data, so they may have been wrong for years. */
+/* Plans the start on a folder that was etcd's. etcd ignores its flags for members once it has data,
+ * so they may have been wrong for years. */
 static enum owner_verdict plan_inherited(struct owner_plan *plan, const struct owner_flags *flags,
                                          const struct owner_folder *folder)
 {
@@ -75,8 +76,8 @@ static enum owner_verdict plan_inherited(struct owner_plan *plan, const struct o
 
 /* ---- a restored folder ---- */
 
-/* In etcd, a restore without a list of members makes a cluster of one. But a member that once
- * joined a cluster may still have the flags for joining. */
+/* Plans the start after a restore without a list of members. In etcd, that makes a cluster of one.
+ * But a member that once joined a cluster may still have the flags for joining. */
 static enum owner_verdict plan_restored_alone(struct owner_plan *plan,
                                               const struct owner_flags *flags,
                                               enum owner_verdict verdict)
@@ -96,7 +97,8 @@ static enum owner_verdict plan_restored_alone(struct owner_plan *plan,
     return OWNER_IS_KNOWN;
 }
 
-/* For etcd's flags, a restore counts as the first start. A list with the same names may have new addresses. */
+/* Plans the start on a folder that may have been restored. For etcd's flags, a restore counts as
+ * the first start. A list with the same names may have new addresses. */
 static enum owner_verdict plan_restored(struct owner_plan *plan, const struct owner_flags *flags,
                                         const struct owner_folder *folder,
                                         enum owner_verdict verdict)
@@ -117,8 +119,9 @@ static enum owner_verdict plan_restored(struct owner_plan *plan, const struct ow
 
 /* ---- a folder that knows its members ---- */
 
-/* etcd's flags count only at the first start. decree's own options must fit the folder until the members
- * change, which exposes a start with the wrong folder. */
+/* Returns true if the folder's members count instead of the flags. etcd's flags count only at the
+ * first start. decree's own options must fit the folder until the members change, which exposes a
+ * start with the wrong folder. */
 static bool is_trusted(const struct owner_flags *flags, const struct owner_folder *folder)
 {
     const struct folder_members *known = &folder->known;
@@ -131,8 +134,9 @@ static bool is_trusted(const struct owner_flags *flags, const struct owner_folde
            (known->cluster.count == 1 && folder->is_nested);
 }
 
-/* The start does not compare the settings of a member that joins with its folder. A usable list still
- * counts: it may have new addresses of founders. */
+/* Plans a start with the members that the folder knows. The member starts as one that joins, so its
+ * settings are not compared with its folder. A usable list still counts, because it may have new
+ * addresses of founders. */
 static enum owner_verdict plan_known(struct owner_plan *plan, const struct owner_flags *flags,
                                      const struct folder_members *known)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* owner_plan.h -- decides who a data folder belongs to: which members the start goes by, and which of them this one is.
+/* owner_plan.h -- decides which list of members a start uses, and which of them owns the data
+ * directory.
  *
  * The flags and the folder may both name the members, and they often disagree, because flags stay in a script for years. The
  * first of these cases that fits decides:
@@ -20,14 +21,14 @@
 
 struct folder_members {
     struct cluster_spec cluster;
-    decree_node_id self; /* the place of the folder's own member in `cluster` */
+    decree_node_id self; /* the position of the directory's own member in `cluster`, from 1 */
     /* The cluster has an identity, so the other members recognise the folder. */
     bool have_identity;
     /* The members have changed, so the settings of the founders are outdated. */
     bool have_changed;
 };
 
-/* Each list has self 0 if it cannot be used. */
+/* What the flags say about the members. A list whose `self` is 0 cannot be used. */
 struct owner_flags {
     const char *given_name;       /* NULL if no flag gives a name */
     const char *name;             /* given_name or the default; may be NULL */
@@ -35,27 +36,31 @@ struct owner_flags {
     struct folder_members listed; /* the members of the list; without a list, this member alone */
     struct folder_members alone;  /* this member alone */
     bool has_list;
-    bool list_is_exact;     /* the list was printed by `member add` */
-    bool list_excludes_dns; /* the list is more than etcd's default */
-    bool joins;             /* decree's or etcd's flag asks to join */
+    bool list_is_exact; /* the list was printed by `member add` */
+    /* The list differs from etcd's default, so it contradicts a DNS lookup. */
+    bool list_excludes_dns;
+    bool joins; /* decree's or etcd's flag asks to join */
     bool asks_dns, is_replica, forces_new_cluster;
     bool is_offline; /* the caller restores into the folder, and does not start from it */
     /* These are given with decree's own options, and not with etcd's. */
     bool has_own_join, has_own_list, has_own_token, has_own_founder_flags;
 };
 
-/* Each list has self 0 if the folder lacks it. */
+/* What the data directory says about the members. A list whose `self` is 0 does not exist. */
 struct owner_folder {
     struct folder_members known;    /* the members that the journal names */
     struct folder_members founders; /* the members that a restore has named */
     /* The members that take over an etcd cluster, as they agreed before their first start. */
     struct folder_members heirs;
     bool has_data;
-    bool awaits_members;     /* it was restored without a list, and has not started yet */
-    bool is_nested;          /* it was made with etcd's flags */
-    bool is_inherited;       /* the folder was etcd's */
-    bool awaits_inheritance; /* it was etcd's, and the heirs have not agreed yet */
-    bool heirs_are_running;  /* the other heirs run, so this member joins them */
+    /* The directory was restored without a list of members, and has not started yet. */
+    bool awaits_members;
+    bool is_nested;    /* the directory was made with etcd's flags */
+    bool is_inherited; /* the folder was etcd's */
+    /* The directory was etcd's, and the members that take over have not agreed yet. */
+    bool awaits_inheritance;
+    /* The other members that take over are running, so this one joins them. */
+    bool heirs_are_running;
 };
 
 enum owner_verdict {
@@ -72,10 +77,14 @@ struct owner_plan {
     decree_node_id self;
     /* The name that clients see, borrowed from the flags. NULL means the name in `cluster`. */
     const char *public_name;
-    bool join, join_exactly; /* see host_members.h */
-    bool prefers_advertised; /* the cluster may have an earlier address of this member */
+    /* These fields are explained in host_members.h. */
+    bool join, join_exactly;
+    /* The advertised address counts, because the cluster may have an earlier address of this
+     * member. */
+    bool prefers_advertised;
     bool has_founders_token; /* the token of the restore counts, and not that of the flags */
-    bool serves_alone;       /* although its flags list other members */
+    /* The member serves alone, although its flags list other members. */
+    bool serves_alone;
 };
 
 enum owner_verdict owner_plan_make(struct owner_plan *plan, const struct owner_flags *flags,

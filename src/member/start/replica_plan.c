@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_plan.c -- see replica_plan.h. */
+/* replica_plan.c -- the decisions of --auto-join; see replica_plan.h. */
 #include "replica_plan.h"
 
 #include <assert.h>
@@ -202,7 +202,7 @@ uint32_t replica_round_begin(struct replica_round *round)
     return round_needed(round) | (round->is_last ? beyond & ~1u : 0);
 }
 
-/* The text goes into a log line, between quotes. */
+/* Double quotes are replaced, because a log line shows the text between quotes. */
 void replica_round_miss(struct replica_round *round, uint32_t number, const char *failure)
 {
     char *text = round->failures[number];
@@ -296,8 +296,9 @@ static enum replica_step round_without_cluster(const struct replica_round *round
     return REPLICA_WAIT;
 }
 
-/* A minority may have an outdated roster, with a place that this replica has used before it lost
- * its data. Voters that are not replicas cannot be asked. */
+/* Returns true if a quorum of the voters has answered. A minority may have an outdated roster, with
+ * a place that this replica has used before it lost its data. Voters that are not replicas cannot
+ * be asked. */
 static bool round_hears_quorum(const struct replica_round *round, char *reason)
 {
     const struct roster *roster = &round->peers.latest;

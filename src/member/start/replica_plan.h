@@ -45,15 +45,17 @@
 #define REPLICA_FOUND_QUERY "found"
 #define REPLICA_NOTICE_BYTES (CLUSTER_ENTRY_BYTES + 16u)
 #define REPLICA_FAILURE_BYTES 200u
-/* Just before a founding, this many replicas beyond the count are asked too, because the count may be outdated.
- * Their names need not exist, so it does not wait for them. */
+/* Just before a founding, this many replicas beyond the count are asked too, because the count may
+ * be outdated. Their host names need not exist, so the founding does not wait for their answers. */
 #define REPLICAS_BEYOND 4u
 /* A replica with data waits this long for silent ones, which may be starting at the same moment. */
 #define REPLICA_PATIENCE_MS 5000u
 
-struct replicas {            /* all zero: the member is no replica */
-    uint32_t count;          /* the replicas 0 to count - 1 should exist */
-    struct cluster_spec all; /* what the pattern yields for 0, 1, ...; at least count */
+struct replicas {   /* all zero: the member is no replica */
+    uint32_t count; /* the replicas 0 to count - 1 should exist */
+    /* The names and addresses that the pattern yields for 0, 1, and so on. There are at least
+     * `count`. */
+    struct cluster_spec all;
 };
 
 /* Parses a pattern NAME=HOST:PORT, in which REPLICA_MARK stands for the number. After the error
@@ -64,7 +66,8 @@ int replicas_parse(struct replicas *ret_replicas, const char *pattern, uint32_t 
 /* Writes what this replica answers while it has no data into REPLICA_NOTICE_BYTES, and returns the size. */
 size_t replica_notice_write(const struct replicas *replicas, uint32_t number, char *ret_text);
 
-/* The input of these two functions is untrusted. */
+/* These parse untrusted input. The first returns true if it is that replica's answer "no data". The
+ * second reads the replica's number from a query. */
 bool replica_notice_is(const struct replicas *replicas, uint32_t number, const uint8_t *data,
                        size_t size);
 bool replica_query_parse(const struct replicas *replicas, const char *query, size_t size,
@@ -117,8 +120,9 @@ enum replica_step replica_round_decide(const struct replica_round *round, char *
 
 /* ---- the leader ---- */
 
-/* Returns false if the replica needs no change, or its member runs. Otherwise the change is due if the replica answers
- * afterwards that it has no data. It names its target by id, so it cannot hit a successor that has started since. */
+/* Drafts the change of members that admits a replica. Returns false if the replica needs none, or
+ * its member runs. Otherwise the change is due if the replica answers afterwards that it has no
+ * data. It names its target by id, so it cannot hit a successor that has started since. */
 bool replica_plan_change(const struct replicas *replicas, uint32_t number,
                          const struct roster *roster, uint32_t heard_seats,
                          struct roster_change *ret_change);

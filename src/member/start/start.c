@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* start.c -- see start.h. The power may fail between any two steps. */
+/* start.c -- starts a member; see start.h. The power may fail between any two steps. */
 #include "start.h"
 
 #include <stdlib.h>
@@ -9,7 +9,8 @@
 #include "members_file.h"
 #include "salvage.h"
 
-/* `error` is 0, or comes from a call that has described it in start->failure. */
+/* Turns the error of a file operation into a refusal. `error` is 0, or comes from a call that has
+ * described it in start->failure. */
 static int check_file(struct start *start, int error)
 {
     start->failure.code = error;
@@ -40,7 +41,8 @@ static void close_disk(struct start *start)
     *start->disk = NULL;
 }
 
-/* The journal compares the plan's token, name and id with the folder's identity, under the lock. */
+/* Opens and locks the data directory. The journal then compares the plan's token, name and id with
+ * the directory's identity. */
 static int lock_disk(struct start *start)
 {
     struct start_plan *plan = &start->plan;
@@ -239,7 +241,8 @@ static int load_checkpoint(struct start *start)
     return 0;
 }
 
-/* The failure of a machine on disk is the cause of whatever error has followed it. */
+/* Returns the error of a machine on disk if it has failed, because that is the cause of whatever
+ * has followed. Otherwise returns `error`. */
 static int check_machine(struct start *start, int error)
 {
     int own = start_refuse_machine(&start->plan.refusal, engine_machine_trouble(*start->engine));
@@ -271,7 +274,7 @@ static int replay(struct start *start)
 
 /* ---- writing ---- */
 
-/* Drops the reference to the contents. */
+/* Writes the file "members", and drops the reference to its contents. */
 static int keep_members(struct start *start, const struct journal_members *members)
 {
     int error = *start->disk == NULL ? 0
@@ -283,8 +286,8 @@ static int keep_members(struct start *start, const struct journal_members *membe
     return check_file(start, error);
 }
 
-/* A recovery is stored in the standing only when it is known to be possible. Until then the peers
- * can still repair the member. */
+/* Stores the plan's standing. A recovery is noted in it only when it is known to be possible. Until
+ * then the peers can still repair the member. */
 static int keep_standing(struct start *start)
 {
     struct standing *standing = &start->plan.standing;
@@ -313,8 +316,8 @@ static int set_all_aside(struct start *start)
     return error != 0 ? error : lock_disk(start);
 }
 
-/* The doubt is made durable first, because the folder looks intact afterwards. A lost standing
- * stays lost: an ordinary start must not find a guess. */
+/* Sets the damaged files aside. The doubt is made durable first, because the folder looks intact
+ * afterwards. A lost standing is not written again: an ordinary start must not find a guess. */
 static int set_damage_aside(struct start *start)
 {
     int error = start_decide_repair(&start->plan, engine_roster(*start->engine),

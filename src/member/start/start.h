@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
-/* start.h -- the start of a member, for server, library and simulator: it follows the plan of start_plan.h, and reaches
- * files only through fs.h. Its owner supplies the network, the engine and the log lines.
+/* start.h -- starts a member, for the server, the library and the simulator. It follows the plan of
+ * start_plan.h, and reaches files only through fs.h. Its owner supplies the network, the engine and
+ * the log lines.
  *
  *     start_find()   read identity and standing -> decide -> erase, ask the peers, or lock -> decide again
  *                    (the owner opens its transport, so that a port in use is noticed before a long replay)
@@ -17,9 +18,9 @@
 enum start_event {
     /* This event and the next one are reported before the folder changes. */
     START_SETS_ALL_ASIDE = 1,
-    START_SETS_DAMAGE_ASIDE, /* start.failure describes it */
-    START_SALVAGED,          /* count: whole records */
-    START_LOADED,            /* count: bytes of the checkpoint */
+    START_SETS_DAMAGE_ASIDE, /* start.failure describes the damage */
+    START_SALVAGED,          /* count is the number of intact records */
+    START_LOADED,            /* count is the size of the checkpoint */
     START_REPLAYED
 };
 
@@ -37,7 +38,7 @@ struct start_port {
     void (*on_kept)(void *context, const struct decree_value *standing); /* may be NULL */
 };
 
-/* The owner sets the first half of the fields, and zeroes the rest. */
+/* The owner sets the fields up to `engine`, and zeroes the rest. */
 struct start {
     struct start_settings settings;
     /* The owner sets only fs, which is required, and the sizes. */
@@ -50,17 +51,21 @@ struct start {
 
     struct start_facts facts;
     struct start_plan plan;
-    decree_slot machine_slot; /* see engine_members_config */
+    /* The machine has applied the slots up to this one, in an earlier attempt that damage has
+     * ended. */
+    decree_slot machine_slot;
     struct store_error failure;
     /* Loading has failed on bytes with the right checksum, which a repair would not change. */
     int load_error;
 };
 
-/* Both return 0, or the error of start->plan.refusal. */
+/* start_find() decides how to start, and locks the data directory. start_read() loads its contents
+ * into the engine. Both return 0, or the error of start->plan.refusal. */
 int start_find(struct start *start);
 int start_read(struct start *start);
 
-/* Needs no lock. Errors: NOT_FOUND: the folder has no standing; as members_file_read(). */
+/* Reads the standing of a data directory, without locking it. Errors: NOT_FOUND if it has none;
+ * those of members_file_read(). */
 int start_read_standing(struct fs *fs, const char *folder, struct standing *standing,
                         struct store_error *ret_error);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* start_plan.c -- see start_plan.h. */
+/* start_plan.c -- decides how a member starts, or why it must not; see start_plan.h. */
 #include "start_plan.h"
 
 #include <assert.h>
@@ -103,7 +103,8 @@ int start_refuse_machine(struct start_refusal *refusal, const struct machine_tro
                                                                     : REFUSAL_MACHINE_FORKED);
 }
 
-/* Without identity or standing, a member cannot ask for its own repair. */
+/* Refuses a start whose identity or standing cannot be read. Without them, a member cannot ask for
+ * its own repair. */
 static int refuse_unreadable(struct start_refusal *refusal, const struct store_error *error)
 {
     int code = start_refuse_file(refusal, error);
@@ -226,7 +227,7 @@ static uint64_t public_id_at(const struct start_settings *settings, decree_node_
     return is_given ? settings->public_ids[place - 1] : id;
 }
 
-/* Takes id, roster and token from the settings alone. */
+/* Plans the start of a founder, with id, roster and token from the settings alone. */
 static int plan_founder(const struct start_settings *settings, struct start_plan *plan)
 {
     const struct cluster_spec *cluster = settings->cluster;
@@ -261,7 +262,8 @@ static bool roster_concerns(const struct start_settings *settings, const struct 
             find_listed(cluster, &cluster->members[settings->self - 1], roster) != NULL);
 }
 
-/* The epoch of a recovered cluster may be below that of its former members. */
+/* Returns true if `roster` is later than `other`. The epochs alone cannot tell, because that of a
+ * recovered cluster may be below that of the former one. */
 static bool roster_is_later(const struct roster *roster, const struct roster *other)
 {
     if (other->former != 0 && other->former == roster->identity)
@@ -299,7 +301,8 @@ static int refuse_unmatched(struct start_refusal *refusal, const struct cluster_
     return refuse_counts(refusal, REFUSAL_UNMATCHED, entry->port, 0, 0);
 }
 
-/* Members that join or leave may be listed or not. */
+/* Checks that the list in the settings matches the running cluster. Members that join or leave may
+ * be listed or not. */
 static int check_list(const struct cluster_spec *cluster, const struct roster *roster,
                       struct start_refusal *refusal)
 {
@@ -329,7 +332,8 @@ static int check_list(const struct cluster_spec *cluster, const struct roster *r
     return refuse_counts(refusal, REFUSAL_UNEQUAL_COUNT, membership_size(present), listed, 0);
 }
 
-/* The wire id depends on the base, and is the only proof that a founder has the right one. */
+/* Checks that a member without data may take this place in the roster. The wire id depends on the
+ * restored state, and is the only proof that a founder has the right one. */
 static int check_vacancy(const struct start_settings *settings, const struct roster *roster,
                          const struct roster_member *member, struct start_refusal *refusal)
 {
@@ -420,9 +424,9 @@ static int plan_newcomer(const struct start_settings *settings, const struct sta
 
 /* ---- a folder without a standing ---- */
 
-/* A recovery does not know the founders, so it treats every id that a founder may have had as a
- * founder. The first roster in the checkpoint or the log replaces this guess. A member that was
- * added later is not in it. */
+/* Guesses a roster for a recovery without a standing. The founders are unknown, so it treats every
+ * id that a founder may have had as a founder. The first roster in the checkpoint or the log
+ * replaces this guess. A member that was added later is not in it. */
 static int plan_survivor(const struct start_settings *settings, const struct start_facts *facts,
                          struct start_plan *plan)
 {
@@ -439,7 +443,8 @@ static int plan_survivor(const struct start_settings *settings, const struct sta
     roster->count = 1;
     memcpy(plan->token, identity->cluster_token, sizeof(plan->token));
     plan->standing.self = plan->id = identity->member_id;
-    if (plan->is_lost && facts->has_aside) /* only these files still show the doubt */
+    /* Only the files that were set aside still show that records were lost. */
+    if (plan->is_lost && facts->has_aside)
         standing_doubt(&plan->standing);
     if (roster_added_in(plan->id) != 0)
         return 0;
@@ -454,7 +459,8 @@ bool start_roster_is_guess(const struct roster *roster)
     return roster->epoch == 0 && roster->count < roster->founders;
 }
 
-/* A restore writes a founder's identity, which shows whether the base is complete. */
+/* Plans the start on a folder that has an identity, but no standing and no records. A restore
+ * writes a founder's identity, which shows whether the base is complete. */
 static int plan_unused(const struct start_settings *settings, const struct identity *identity,
                        struct start_plan *plan)
 {
@@ -467,7 +473,8 @@ static int plan_unused(const struct start_settings *settings, const struct ident
 
 /* ---- a folder with a standing ---- */
 
-/* A member that joins has never needed the settings of the founders. */
+/* Returns true if the settings need not match those with which the cluster was founded. A member
+ * that joins has never needed these. */
 static bool settings_are_outdated(const struct start_settings *settings,
                                   const struct standing *standing)
 {
@@ -475,7 +482,8 @@ static bool settings_are_outdated(const struct start_settings *settings,
            standing->recovering || settings->force_new_cluster || settings->join;
 }
 
-/* Until the settings are outdated, they yield the token and the id that the folder must have. */
+/* Plans a start from the stored standing. Until the settings are outdated, they yield the token and
+ * the id that the folder must have. */
 static int plan_stored(const struct start_settings *settings, const struct start_facts *facts,
                        struct start_plan *plan)
 {
@@ -533,8 +541,8 @@ static int check_base(const struct start_settings *settings, struct start_plan *
     return 0;
 }
 
-/* Only a command or a state can show that the member needs a version that its program has dropped, because a new cluster
- * is at version 1 until its first switch. */
+/* Refuses a start if the program is too old for the machine's version. Only a command or a state
+ * can show that it is too new, because a new cluster is at version 1 until its first switch. */
 static int check_versions(const struct start_settings *settings, struct start_plan *plan)
 {
     struct version_range range = settings->versions.newest == 0 ? (struct version_range){1, 1}

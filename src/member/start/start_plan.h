@@ -17,12 +17,12 @@
 #include "identity.h"
 #include "start_refusal.h"
 
-struct start_settings { /* all borrowed; host_members.h explains the second half */
+struct start_settings { /* all borrowed; host_members.h explains the fields from can_change on */
     const struct cluster_spec *cluster;
     decree_node_id self; /* the member's place in cluster; 0: none */
     const char *name, *token;
     const char *folder;            /* NULL: nothing is kept */
-    struct roster_quorums quorums; /* without zeros */
+    struct roster_quorums quorums; /* the real sizes; neither is 0 */
     bool can_ask;                  /* The member is able to ask its peers. */
     /* the versions that the machine can run; all zero means only the first */
     struct version_range versions;
@@ -37,9 +37,11 @@ struct start_peers {
     bool are_asked;
     int error;               /* not 0 if the questions could not be sent */
     decree_node_id tls_peer; /* a peer that the last attempt could not ask because of TLS, or 0 */
-    const char *tls_reason;  /* NULL: this member has no certificate */
-    decree_node_id etcd_peer, takeover_peer; /* see start_hear_refusal(); 0: none */
-    struct roster latest;                    /* see start_hear(); count 0: none */
+    const char *tls_reason;  /* why TLS has failed; NULL: this member has no certificate */
+    /* A peer that has answered as an etcd, and one that is taking over from etcd. 0 means none. */
+    decree_node_id etcd_peer, takeover_peer;
+    /* The latest roster that a peer has sent. Its count is 0 if none has. */
+    struct roster latest;
 };
 
 struct start_facts {
@@ -49,12 +51,14 @@ struct start_facts {
     bool is_unused; /* the folder has an identity, but neither a standing nor records */
     /* This start has locked the folder, and has read the standing again since then. */
     bool is_locked;
-    bool is_made;   /* the lock has given the folder its identity */
+    /* This start has written the directory's identity, when it locked it. */
+    bool is_made;
     bool has_aside; /* files were set aside; known only if the standing is damaged */
     struct start_peers peers;
 };
 
-/* Each step but the last brings new facts, and is followed by another decision. */
+/* The next step of a start. Each but the last brings new facts, and is followed by another
+ * decision. */
 enum start_step {
     START_ERASE = 1, /* erase the unused folder */
     START_ASK,       /* ask the peers */
@@ -118,14 +122,15 @@ struct start_place { /* facts that the server checks before it opens any file or
     unsigned user, owner, mode;
 };
 
-/* These complete a refusal that has its name and folder, and return its error. A place that can be used returns 0. A
- * fate needs the other data too, and must not be ENGINE_FATE_FAILED. */
+/* These choose the kind of a refusal whose name and folder are set, and return its error.
+ * start_check_place() returns 0 if the folder can be used. start_refuse_fate() needs the refusal's
+ * other fields too, and does not accept ENGINE_FATE_FAILED. */
 int start_check_place(struct start_refusal *refusal, const struct start_place *place);
 int start_refuse_file(struct start_refusal *refusal, const struct store_error *error);
 int start_refuse_fate(struct start_refusal *refusal, enum engine_fate fate, bool is_repaired_next);
 
-/* Does the same for the trouble of a machine on disk, which is borrowed. Returns 0 if it does not
- * end the node. */
+/* Chooses the refusal for the trouble of a machine on disk, which is borrowed, and returns its
+ * error. Returns 0 if the trouble does not end the node. */
 int start_refuse_machine(struct start_refusal *refusal, const struct machine_trouble *trouble);
 
 #endif

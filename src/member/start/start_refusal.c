@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* start_refusal.c -- fills the marks of a sentence. */
+/* start_refusal.c -- writes the sentence of a refusal, and fills in its placeholders. */
 #include "start_refusal.h"
 
 #include <assert.h>
@@ -35,7 +35,8 @@ static const struct words {
                           "decree_group_recover()", "open this one with members.join"},
 };
 
-/* The data directory of a group is that of all others in its process, so nobody must be told to delete or move it. */
+/* These sentences replace the usual ones for a group. It shares its data directory with all others
+ * in its process, so nobody must be told to delete or move it. */
 static const char *const GROUP_SENTENCES[REFUSAL_KINDS] = {
     /* NOLINTBEGIN(bugprone-suspicious-missing-comma): each sentence takes several lines */
     [REFUSAL_CANNOT_REPAIR] = "{detail}; the member cannot repair itself, because it is the only "
@@ -76,7 +77,7 @@ const char *start_replace_command(enum refusal_wording wording)
     return WORDS[wording].replace;
 }
 
-/* Writes the text for the mark at the beginning of `mark`, and returns as snprintf(). */
+/* Writes the text for the placeholder at the beginning of `mark`, and returns as snprintf(). */
 static int write_mark(const struct start_refusal *refusal, const struct words *words,
                       const char *mark, char *ret_text, size_t size)
 {

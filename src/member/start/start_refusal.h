@@ -49,7 +49,7 @@
     X(ETCD_RAN_AGAIN, DECREE_IDENTITY, "etcd has run on {folder} since decree took it over, so the folder has two " \
       "states. To take over etcd's again, remove {detail}/decree on all members; to go on with decree's, move " \
       "{detail}/snap and etcd's .wal files away") \
-    /* Its files; the journal's text is the detail */ \
+    /* The folder's files. The detail is the journal's error text. */ \
     X(LOCKED, DECREE_LOCKED, "{detail}") \
     X(NEWER_FORMAT, DECREE_VERSION, "{detail}") \
     X(STRAY_FILE, DECREE_IDENTITY, "{detail}") \
@@ -57,7 +57,7 @@
     X(NO_SPACE, DECREE_IO, "{detail}") \
     X(FILE_FORBIDDEN, DECREE_IO, "{detail}") \
     X(FAILED, CAUSE, "{detail}") \
-    /* Its owner */ \
+    /* The folder's owner */ \
     X(CHANGED_MEANWHILE, DECREE_LOCKED, "another process has just changed {folder}; try again") \
     X(OTHER_SETTINGS, DECREE_IDENTITY, "{detail}; its token, members, quorums and base.snapshot must be the same " \
       "as when the data directory was created; a new cluster needs another directory") \
@@ -69,7 +69,7 @@
     X(OWNER_UNKNOWN, DECREE_CORRUPT, "{detail}; keep the directory, because it may have the only copy of the data. " \
       "If a majority of the members runs, move it away, run `{replace} NAME` against them, and start this member " \
       "again; otherwise run `{recover}` on a member whose file \"identity\" is whole") \
-    /* Its state */ \
+    /* The member's saved state */ \
     X(NO_ENGINE, CAUSE, "cannot set up the core: {detail}") \
     X(CANNOT_LOAD, CAUSE, "the data directory has a saved state, which this machine cannot load; give the " \
       "machine its functions to save and load") \
@@ -128,7 +128,7 @@
       "one was emptied, or the running cluster is another one of the same names. Without its data the member " \
       "must not vote. Run `{replace} {name}` against the running members, and {again}; if no majority is left, " \
       "run `{recover}` on a member that has its data") \
-    /* The fates of a running member; EMPTIED is one too */ \
+    /* The reasons why a running member stops. EMPTIED, above, is one too. */ \
     X(REMOVED, DECREE_OK, "the member has been permanently removed from the cluster; the data directory of " \
       "{name} can be deleted") \
     X(FORGOTTEN, DECREE_IDENTITY, "member {name} has run in this cluster before. Without a data_dir it has " \
@@ -167,10 +167,10 @@ struct start_refusal { /* the texts are borrowed */
 /* The program whose commands a remedy names: decree serve, the library, decree log, or the library for a group. */
 enum refusal_wording { REFUSAL_IN_SERVER, REFUSAL_IN_LIBRARY, REFUSAL_IN_LOG, REFUSAL_IN_GROUP };
 
-/* Sets the kind, and returns the error. */
+/* Sets the kind of the refusal, and returns the error code for that kind. */
 int start_refuse(struct start_refusal *refusal, enum refusal_kind kind);
 
-/* Writes SENTENCE_BYTES at most, and returns the error. */
+/* Writes the refusal's sentence, of at most SENTENCE_BYTES, and returns its error code. */
 int start_refusal_write(const struct start_refusal *refusal, enum refusal_wording wording,
                         char *ret_sentence);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* follow.c -- see follow.h. */
+/* follow.c -- fetches decided slots from peers that the core cannot ask; see follow.h. */
 #include "follow.h"
 
 /* The time between two requests for the same slot doubles at most this often. */

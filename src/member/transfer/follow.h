@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* follow.h -- fetches decided slots where the core cannot.
+/* follow.h -- fetches decided slots from peers that the Paxos core cannot ask itself.
  *
  * The core talks only to the members of the last slot that it has applied. A newcomer is not among these, a
  * member that was away for long may know none of the present ones, and the core of a node in doubt is silent.
@@ -25,7 +25,8 @@ struct follow {
 
 void follow_on_decision(struct follow *follow, const struct decree_message *message);
 
-/* Do not call this while a checkpoint is arriving. */
+/* Asks a peer for the missing slots, if that is due. Do not call this while a checkpoint is
+ * arriving. */
 void follow_turn(struct follow *follow);
 
 #endif

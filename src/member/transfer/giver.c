@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* giver.c -- see giver.h. */
+/* giver.c -- the sender of a state transfer; see giver.h. */
 #include "giver.h"
 
 #include <string.h>
@@ -113,7 +113,8 @@ static void giver_on_request(struct giver *giver, decree_node_id from,
     giving->request.body = NULL;
     giving->hint.size = request->size;
     memcpy(giving->hint.bytes, request->body, request->size);
-    giving->making = giver->view->run + 2 * ++giver->makings; /* odd, so never 0 */
+    /* The number is odd, and so never 0. */
+    giving->making = giver->view->run + 2 * ++giver->makings;
     giving->limit = STREAM_PIECES_FIRST;
     giving->heard_ns = giving->next_ns = giver->view->now_ns;
     giver->streams[index] = giving;
@@ -180,8 +181,8 @@ static void giver_keep(struct giver *giver, struct giving *giving, struct decree
     giving->pieces[giving->made++ % STREAM_PIECES_MAX] = piece;
 }
 
-/* Machine and core are saved in the same moment. A peer whose machine has reached the same slot
- * needs only the core's part. */
+/* Begins a stream. The machine and the core are saved in the same moment. A peer whose machine has
+ * reached the same slot needs only the core's part. */
 static void giver_begin(struct giver *giver, struct giving *giving, const struct giver_state *state)
 {
     const struct stream_message *request = &giving->request;
@@ -209,8 +210,8 @@ static void giver_begin(struct giver *giver, struct giving *giving, const struct
     giver_keep(giver, giving, piece, size);
 }
 
-/* Returns true if the machine may be asked again in this turn. A machine that returns few bytes has
- * used up its time. */
+/* Has the machine make the next piece. Returns true if the machine may be asked again in this turn.
+ * A machine that returns few bytes has used up its time. */
 static bool giver_make(struct giver *giver, struct giving *giving)
 {
     struct decree_value *piece = value_new(PIECE_BYTES);

@@ -23,7 +23,7 @@ struct giver {
     const struct peers *peers;
     const struct machine_exchange *exchange;
 
-    struct giving *streams[DECREE_MEMBERS_MAX]; /* by seat; NULL: none */
+    struct giving *streams[DECREE_MEMBERS_MAX]; /* indexed by seat; NULL: no stream */
     uint32_t count;
     uint64_t makings; /* the number of streams begun so far */
 };

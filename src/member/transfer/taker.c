@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* taker.c -- see taker.h. */
+/* taker.c -- the receiver of a state transfer; see taker.h. */
 #include "taker.h"
 
 #include "arithmetic.h"
@@ -58,7 +58,8 @@ static void taker_wait_again(struct taker *taker)
                                                                    DOUBLINGS_MAX);
 }
 
-/* A repeated question also shows the sender that this node is still there. */
+/* Asks the sender for more pieces, if that is due. A repeated request also shows the sender that
+ * this node is still there. */
 static void taker_ask(struct taker *taker)
 {
     struct taking *taking = &taker->taking;
@@ -82,7 +83,7 @@ static void taker_ask(struct taker *taker)
 
 /* ---- ends ---- */
 
-/* The machine gets nothing more. */
+/* Stops the sender, and drops the pieces that the machine has not taken. */
 static void taker_end_stream(struct taker *taker)
 {
     struct taking *taking = &taker->taking;
@@ -108,7 +109,8 @@ void taker_abandon(struct taker *taker)
     taker->taking = (struct taking){.state = TAKER_NONE};
 }
 
-/* The end of a stream for a part is not reported here, because the machine reports that itself. */
+/* Ends the stream, and reports its outcome. A stream that only mends a part of the state is not
+ * reported here, because the machine does that itself. */
 static void taker_end(struct taker *taker, int error)
 {
     const struct taking *taking = &taker->taking;
@@ -155,8 +157,9 @@ bool taker_yields(struct taker *taker, decree_node_id from)
     return true;
 }
 
-/* is_proof says that the member may delete its own state because of the answer (shortage.h). The
- * machine's hint might accept a state with damage, so the request has none. */
+/* Begins a stream from a peer. is_proof says that the member may delete its own state because of
+ * the answer (shortage.h). The machine's hint might accept a state with damage, so the request has
+ * none. */
 static void taker_begin_from(struct taker *taker, decree_node_id from, enum taker_need need,
                              decree_slot least, bool is_proof)
 {
@@ -286,7 +289,8 @@ void taker_on_message(struct taker *taker, decree_node_id from,
         taker_on_piece(taker, message, bytes);
 }
 
-/* Returns false if the stream has ended, or the machine needs none of it. */
+/* Reads the first piece, which has the core's part. Returns false if the stream has ended, or the
+ * machine needs none of it. */
 static bool taker_take_head(struct taker *taker, const uint8_t *data, size_t size)
 {
     struct taking *taking = &taker->taking;
@@ -313,7 +317,8 @@ static bool taker_take_head(struct taker *taker, const uint8_t *data, size_t siz
     return false;
 }
 
-/* Returns true if the whole piece is taken, and the next may follow. */
+/* Passes the next piece to the machine. Returns true if the whole piece is taken, and the next may
+ * follow. */
 static bool taker_take_piece(struct taker *taker)
 {
     struct taking *taking = &taker->taking;
@@ -389,8 +394,8 @@ static bool taker_switch(struct taker *taker)
     return true;
 }
 
-/* A hint describes the machine's state, so a command that changes the state makes the stream
- * useless. */
+/* The request has described the machine's state to the sender. So a command that changes this state
+ * makes the stream useless. */
 bool taker_make_way(struct taker *taker)
 {
     struct taking *taking = &taker->taking;
@@ -458,7 +463,8 @@ uint64_t taker_wake_at(const struct taker *taker)
     case TAKER_READY:
     case TAKER_DURABLE:
         return taker->view->now_ns;
-    case TAKER_SAVING: /* the saver wakes; a new attempt waits for a heartbeat */
+    /* The saver has its own timer. A new attempt to save waits for a heartbeat. */
+    case TAKER_SAVING:
     case TAKER_WAITING:
     case TAKER_NONE:
         break;

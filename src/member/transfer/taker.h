@@ -34,7 +34,8 @@ enum taker_state {
     TAKER_ASKING, /* piece 0 has not come */
     TAKER_TAKING,
     TAKER_FINISHING,
-    TAKER_READY, /* the engine calls taker_accept() or taker_abandon() */
+    /* The state is complete. The engine calls taker_accept() or taker_abandon(). */
+    TAKER_READY,
     TAKER_SWITCHING,
     /* The engine has the saver write the checkpoint, and calls taker_on_saved(). */
     TAKER_SAVING,
@@ -61,7 +62,8 @@ struct taking { /* one stream */
     size_t offset; /* the bytes of the next piece that are taken already */
     struct decree_value *pieces[STREAM_PIECES_MAX];
     uint32_t window, doublings;
-    uint64_t round_end, round_ns, quickest_ns; /* a round is the arrival of one window */
+    /* These time the rounds. A round lasts until one window of pieces has arrived. */
+    uint64_t round_end, round_ns, quickest_ns;
     uint64_t heard_ns, again_ns, next_ns;
     /* The time of the first offer since the sender fell silent, or 0. */
     uint64_t rival_ns;
@@ -80,19 +82,20 @@ struct taker {
     uint64_t requests;
     /* The index of the peer that was last asked for lost data. */
     uint32_t turn;
-    bool wants_all; /* the last stream was refused */
+    /* The last stream has failed, so the next request asks for the whole state. */
+    bool wants_all;
     struct taking taking;
 };
 
 /* Returns true while a state is on its way, so that this node need not ask for slots. */
 bool taker_is_moving(const struct taker *taker);
 
-/* Call this when a peer offers its state, in any form. Returns true if there is no stream, or a
- * stalled one was given up for it. */
+/* Call this when a peer offers its state, in any form. Returns true if the offer may be accepted:
+ * there is no stream, or a stalled one was given up for it. */
 bool taker_yields(struct taker *taker, decree_node_id from);
 
-/* Call these two only while there is no stream. The second is called once in each heartbeat, and
- * asks a peer for data that the machine has lost. */
+/* Call these two only while there is no stream. The first asks a peer for its state. The second is
+ * called once in each heartbeat, and asks a peer for data that the machine has lost. */
 void taker_begin(struct taker *taker, decree_node_id from, enum taker_need need);
 void taker_look_for_losses(struct taker *taker, bool may_replace);
 
@@ -112,7 +115,9 @@ void taker_accept(struct taker *taker);
 void taker_on_saved(struct taker *taker);
 void taker_on_followed(struct taker *taker, int error);
 
-/* Call this before decisions are applied. The result is like that of taker_turn(). */
+/* Completes a switch of the state that is under way, or abandons a stream that new commands would
+ * make useless. Call this before decisions are applied. Returns true if the machine has just
+ * switched. */
 bool taker_make_way(struct taker *taker);
 
 /* Abandons the stream, if there is one. While the machine is switching, this is allowed only when

@@ -24,7 +24,7 @@ void transfer_abandon(struct transfer *transfer)
     memset(&transfer->from, 0, sizeof(*transfer) - offsetof(struct transfer, from));
 }
 
-/* `slot` is that of the loaded state, or 0 after an error. */
+/* Ends the transfer, and reports it. `slot` is that of the loaded state, or 0 after an error. */
 static void transfer_end(struct transfer *transfer, decree_slot slot, int error)
 {
     effects_add(transfer->out,
@@ -126,7 +126,7 @@ void transfer_on_piece(struct transfer *transfer, decree_node_id from,
         transfer_ask(transfer);
     }
     if (piece->offset != transfer->received || transfer->queue_count == TRANSFER_PIECES_MAX)
-        return;            /* out of order, a copy, or no room: it is asked for again */
+        return;            /* out of order, a duplicate, or no room: it is requested again */
     transfer->from = from; /* equal checkpoints may come from anyone */
     transfer_take(transfer, piece->value);
 }
@@ -168,7 +168,7 @@ void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error)
 {
     transfer->moved_ns = transfer->view->now_ns;
     if (error != 0)
-        transfer_abandon(transfer); /* for example a full disk; a peer will offer it again */
+        transfer_abandon(transfer); /* the disk may be full; a peer will offer it again */
     else if (transfer->accepted && bytes > 0)
         transfer->durable = true;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* transfer.h -- a member that was away for long gets a peer's checkpoint, because the journals
+/* transfer.h -- fetches a peer's checkpoint, for a member that was away so long that the journals
  * no longer have the slots that it lacks.
  *
  *     this member                              a peer, not only the leader
@@ -48,8 +48,10 @@ struct transfer {
     uint32_t queue_first, queue_count;
     bool begun;    /* the journal has the first piece */
     bool accepted; /* the machine has the new state */
-    bool durable;  /* the checkpoint has its name; the core must follow */
-    bool waits;    /* the core must follow, but is full until the journal has written more */
+    /* The checkpoint has its final name. The core must now continue after its slot. */
+    bool durable;
+    /* The core must load the checkpoint, but is full until the journal has written more. */
+    bool waits;
 };
 
 /* Returns true if the piece begins a checkpoint that is of use; a stalled transfer is given up for it. The engine
@@ -62,7 +64,7 @@ void transfer_begin(struct transfer *transfer, decree_node_id from,
 void transfer_on_piece(struct transfer *transfer, decree_node_id from,
                        const struct journal_piece *piece);
 
-/* The journal has carried out an order of the transfer. */
+/* Call this when the journal has written a piece of the transfer, or finished its checkpoint. */
 void transfer_on_written(struct transfer *transfer, uint64_t bytes, int error);
 
 /* Call these four only during a transfer. When transfer_turn() returns true, all pieces are
