@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc.c -- see grpc.h. */
+/* grpc.c -- dispatches gRPC calls, and handles their deadlines and answers; see grpc.h. */
 #include "grpc_wire.h"
 
 #include <stdio.h>
@@ -16,7 +16,7 @@
 #define CLOCK_STEPS_MS 2u
 #define DRIFT_PARTS 1024u /* The clocks of two machines may drift apart by one part in this many. */
 
-/* Another thread may raise the number. */
+/* Reads the counter grpc_options.spoils, which another thread may raise. */
 static uint64_t server_spoils(const struct grpc_server *server)
 {
     const uint64_t *spoils = server->options.spoils;
@@ -144,7 +144,8 @@ void grpc_deadline_arm_own(struct grpc_call *call)
     grpc_deadline_arm(call, tasks_now_ms(server->tasks) + server->options.request_timeout_ms, true);
 }
 
-/* etcd's Go client repeats even a put if DEADLINE_EXCEEDED comes before its own timer has run out. */
+/* The deadline gets a margin, because etcd's Go client repeats even a put if DEADLINE_EXCEEDED
+ * comes before its own timer has run out. */
 void grpc_deadline_arm_for_client(struct grpc_call *call)
 {
     call->ends_ms = call->started_ms + call->timeout_ms + call->timeout_ms / DRIFT_PARTS +
@@ -271,7 +272,8 @@ void grpc_log_refused(const struct grpc_call *call, const char *reason)
 
 /* ---- replies ---- */
 
-/* Before a message leaves. Returns false if the call is over. */
+/* Call this before a message leaves. It lets spoil() fail a call whose answer may be invalid, and
+ * returns false if the call is over. */
 static inline bool grpc_may_send(struct grpc_call *call)
 {
     const struct grpc_options *options = &call->server->options;
@@ -432,7 +434,7 @@ void grpc_stream_resume(struct grpc_call *call)
         call->wire->offer(call);
 }
 
-/* Room for a message, its prefix written. */
+/* Reserves room for a message of a stream, and writes its prefix. */
 static int begin_message(struct grpc_call *call, size_t size, uint8_t **ret_room)
 {
     int error;

@@ -42,60 +42,71 @@ struct grpc_token;
 struct grpc_wire;
 
 struct grpc_call {
-    const struct grpc_wire *wire; /* the wire that carries the call */
+    const struct grpc_wire *wire; /* carries the call: HTTP/2, or a call inside the process */
     struct grpc_server *server;
     void *context;                    /* the context of the services */
     struct byte_buffer *in, *out;     /* the wire's buffers for the request and the answer */
     const struct grpc_method *method; /* NULL if no method has this path */
     size_t method_index;              /* set when the call is counted as started */
     struct deadline deadline;
-    /* This function waits until the client reads. It is NULL if nothing waits. */
+    /* This function is called once the client has read enough. It is NULL if no answer waits for
+     * that. */
     void (*answer)(struct grpc_call *call);
     void (*then)(void); /* The services may store any function here while the call is kept. */
-    bool is_local;      /* it comes from inside the process */
+    bool is_local;      /* the call comes from inside the process */
     bool own_deadline;  /* the deadline is the server's own, not the client's */
     bool has_token;
     bool counted; /* The call is counted as started, but not yet as handled. */
-    bool is_over; /* it is answered, or its client has gone */
+    bool is_over; /* the call is answered, or its client has gone */
     bool has_timeout;
     bool is_taken;     /* Its handler has taken the request, and has not returned FULL. */
     bool was_full;     /* Its handler has returned FULL before. */
     bool has_proposed; /* set by a handler: the call may change the store */
-    bool is_once_only; /* set by a handler: see grpc_fail_unknown() */
-    bool was_detoured; /* It has come back from a detour. */
+    /* A handler sets this if the client must not repeat the call; see grpc_fail_unknown(). */
+    bool is_once_only;
+    /* The call has come back from other handlers; see grpc_end_detour(). */
+    bool was_detoured;
     bool requires_leader;
-    bool is_of_decree;  /* its user-agent is that of the program decree */
+    bool is_of_decree;  /* the client's user-agent is that of the program decree */
     bool has_admission; /* set by admit() when it first writes to admission */
     uint8_t waits;    /* The services use this when they offer the call again. It is 0 at first. */
-    bool is_own;      /* the server makes it for itself, not for a client */
+    bool is_own;      /* the server makes the call for itself, not for a client */
     bool bad_version; /* The API version that the client names is not valid text. */
     uint8_t version;  /* the API version that the client names; see grpc_counters.h */
     bool opened;      /* The handler of this stream knows of it. */
-    bool has_message; /* That handler has taken a message. */
-    bool half_closed; /* That handler knows that the client has sent everything. */
-    bool wants_writable;          /* That handler waits for room to send. */
-    struct list_link stream_link; /* the server's open streams */
-    uint64_t spoils;              /* the value of grpc_options.spoils when the call began */
+    /* The stream's handler has taken a message. */
+    bool has_message;
+    /* The stream's handler knows that the client has sent everything. */
+    bool half_closed;
+    /* The stream's handler waits for room to send. */
+    bool wants_writable;
+    struct list_link stream_link; /* in the server's list of open streams */
+    /* The value of the counter grpc_options.spoils when the call began. */
+    uint64_t spoils;
     uint64_t timeout_ms;
     uint64_t started_ms;
     /* If has_timeout is set, the call ends at this time, which is not before the client's own timer
      * runs out. */
     uint64_t ends_ms;
     struct grpc_token *token;
-    uint64_t received_bytes, sent_bytes; /* see grpc_meter.h */
-    struct grpc_head *head; /* the beginning of a request that the wire has dropped; may be NULL */
+    /* The bytes since the meter last counted this call; see grpc_meter.h. */
+    uint64_t received_bytes, sent_bytes;
+    /* A copy of the request's beginning, kept after the wire has dropped the request. It may be
+     * NULL. */
+    struct grpc_head *head;
     _Alignas(16) uint8_t state[GRPC_STATE_BYTES];
     union {
-        char path[GRPC_PATH_BYTES_MAX + 1]; /* only if method is NULL; shortened */
+        /* The path of an unknown method, shortened. It is valid only if `method` is NULL. */
+        char path[GRPC_PATH_BYTES_MAX + 1];
         _Alignas(8) uint8_t admission[GRPC_ADMISSION_BYTES];
     };
 };
 
-/* One message of a request. It is borrowed until the call is answered or lost.
- * FULL: nothing was done, offer the call again after a turn; otherwise 0. */
+/* Handles the one message of a request, which is borrowed until the call is answered or lost.
+ * Returns 0, or FULL if it has done nothing, and the call must be offered again after a turn. */
 typedef int grpc_handle(struct grpc_call *call, const uint8_t *message, size_t size);
 
-/* How a stream is served. The call lives until gone. */
+/* The callbacks that serve a stream. The call is valid until gone() is called. */
 struct grpc_stream_handler {
     /* The method is no real stream: it takes one message and answers with one. It has a stream
      * handler because it waits for as long as the client likes, and must learn when the client has
@@ -137,8 +148,9 @@ struct grpc_options {
     bool (*admit)(struct grpc_call *call);
     /* Called once for a call with has_admission, when the call is over for its client. */
     void (*dismiss)(struct grpc_call *call);
-    /* If this number has risen since a call began, spoil() comes before its next message leaves, and may fail the call. Both
-     * may be NULL. */
+    /* The owner raises this counter when answers under way may have become invalid, as after a read
+     * of damaged data. If it has risen since a call began, spoil() is called before the call's next
+     * message leaves, and may fail the call. Both may be NULL. */
     const uint64_t *spoils;
     void (*spoil)(struct grpc_call *call);
     uint32_t message_bytes_max;  /* the largest request; default 2 MiB */
@@ -148,37 +160,39 @@ struct grpc_options {
     size_t stream_unsent_bytes_max;
 };
 
-/* tasks is borrowed. Errors: NOMEM, INVALID (a route that no service has). */
+/* Makes a server, which borrows `tasks`. Errors: NOMEM; INVALID for a route that no service has. */
 int grpc_server_new(struct grpc_server **ret_server, struct tasks *tasks,
                     const struct grpc_options *options);
 
-/* No call may be left, not even a kept one. Does nothing with NULL. */
+/* Frees the server. No call may be left, not even one that a handler keeps. NULL is allowed. */
 void grpc_server_free(struct grpc_server *server);
 
 /* Ends all open streams, because the server stops. */
 void grpc_end_streams(struct grpc_server *server);
 
-/* The place of the call's method among all methods of the port, from 0. */
+/* Returns the index of the call's method among all methods of the port, from 0. */
 static inline size_t grpc_method_index(const struct grpc_call *call)
 {
     return call->method_index;
 }
 
-/* Whether the call has a stream handler, which has not got it yet. */
+/* Returns true if the call is a stream whose handler has not got it yet. */
 bool grpc_is_unopened_stream(const struct grpc_call *call);
 
-/* The time since the call's headers came. */
+/* Returns the time since the call's headers came. */
 uint64_t grpc_age_ms(const struct grpc_call *call);
 
-/* The value of the metadata "token", or else of "authorization", without "Bearer ". Returns its size, or 0
- * if there is none or the client has gone. A token that could not be kept reads as "?". */
+/* Finds the value of the metadata "token", or else of "authorization", without "Bearer ". Returns
+ * its size, or 0 if there is none or the client has gone. A token that could not be kept reads as
+ * "?". */
 size_t grpc_call_token(const struct grpc_call *call, const uint8_t **ret_token);
 
-/* Never NULL; all is empty if the client has gone. A local call has no common name. */
+/* Returns the call's client, never NULL. Its fields are empty if the client has gone. A local call
+ * has no common name. */
 const struct channel_peer *grpc_call_peer(const struct grpc_call *call);
 
-/* After grpc_resume() has returned true, for a call that is no open stream: the call passes admit() and
- * reaches its handler again, in a later turn. */
+/* Makes a call pass admit() and reach its handler again, in a later turn. Call it after
+ * grpc_resume() has returned true, and not for an open stream. */
 void grpc_offer_again(struct grpc_call *call);
 
 /* Returns true if the call's method is a stream, and not one that answers once. */
@@ -189,18 +203,19 @@ void grpc_each_stream(struct grpc_server *server, void (*visit)(struct grpc_call
 
 /* ---- detours: other handlers serve a call for a while ---- */
 
-/* The handlers for all methods. stream is copied. Errors: NOMEM. */
+/* Sets the handlers that serve diverted calls of any method. `stream` is copied. Errors: NOMEM. */
 int grpc_set_detour(struct grpc_server *server, grpc_handle *handle,
                     const struct grpc_stream_handler *stream);
 
-/* For admit(): the call goes to these handlers. */
+/* admit() calls this to send the call to the handlers of grpc_set_detour() instead of its own. */
 void grpc_detour(struct grpc_call *call);
 
-/* The call passes admit() again, on its way to its own handler. It is not kept, and if it is a stream, no message was taken; its
- * gone() does not come. */
+/* Gives a diverted call back to its own handler, after it has passed admit() again. The call must
+ * not be kept, and a stream must not have taken a message. The detour's gone() is not called. */
 void grpc_end_detour(struct grpc_call *call);
 
-/* As grpc_each_stream(), with those that answer once, and without those on a detour. */
+/* Works like grpc_each_stream(), but includes methods with answers_once, and leaves out calls on a
+ * detour. */
 void grpc_each_undiverted(struct grpc_server *server, void (*visit)(struct grpc_call *call));
 
 /* Returns the descriptor of a method's request and response, or NULL if no service has the
@@ -226,10 +241,10 @@ const ProtobufCServiceDescriptor *const *grpc_services(const struct grpc_call *c
 struct byte_buffer *grpc_reply_begin(struct grpc_call *call);
 void grpc_reply_end(struct grpc_call *call);
 
-/* A whole reply. */
+/* Replies with this message. */
 void grpc_reply(struct grpc_call *call, const ProtobufCMessage *message);
 
-/* Answers with an error; what was begun of a reply is dropped. text may have any bytes but zero; a
+/* Answers with an error, and drops a reply that was begun. `text` may have any bytes but zero; a
  * long one is shortened. A stream that was ended before stays as it is. */
 void grpc_fail(struct grpc_call *call, enum grpc_status status, const char *text);
 
@@ -249,30 +264,30 @@ void *grpc_decode(struct grpc_call *call, const ProtobufCMessageDescriptor *desc
 /* Overwrites the request of a call that is no stream, because it holds a password. */
 void grpc_wipe_request(struct grpc_call *call);
 
-/* Answers a message that is not what its method takes. */
+/* Fails a call whose message is not of the type that its method takes. */
 void grpc_fail_malformed(struct grpc_call *call);
 
-/* The call will be answered later: it lives until grpc_resume(). */
+/* Keeps the call for a later answer. It stays valid until grpc_resume(). */
 void grpc_keep(struct grpc_call *call);
 
-/* Whether somebody still waits for the answer of a kept call. */
+/* Returns true if somebody still waits for the answer of a kept call. */
 static inline bool grpc_is_awaited(const struct grpc_call *call)
 {
     return !call->is_over;
 }
 
-/* Only the client's own deadline ends the call from now on: it is for work that takes as long as the
- * client wants. */
+/* Removes the server's own deadline, so that only the client's ends the call. This suits work that
+ * takes as long as the client wants. */
 void grpc_lift_own_deadline(struct grpc_call *call);
 
 /* Starts the server's deadline again if it was lifted. */
 void grpc_restore_own_deadline(struct grpc_call *call);
 
-/* Whether the client has read enough of the answers before this one. */
+/* Returns true if the client has read enough of the earlier answers for this one to be sent. */
 bool grpc_may_answer(const struct grpc_call *call);
 
-/* Replies with a buffer of the caller's, which is taken over. It begins as the one of
- * grpc_reply_begin(). */
+/* Replies with the caller's buffer, and takes it over. Like the buffer of grpc_reply_begin(), it
+ * must begin with room for the message's prefix. */
 void grpc_reply_whole(struct grpc_call *call, struct byte_buffer *reply);
 
 /* Ends a grpc_keep(). Returns true if the client still waits, and the caller must answer now. After
@@ -286,7 +301,7 @@ void grpc_answer_in_turn(struct grpc_call *call, void (*answer)(struct grpc_call
 
 /* ---- messages in pieces, for streams and for kept calls ---- */
 
-struct grpc_piece { /* of a message */
+struct grpc_piece { /* a piece of a message */
     const uint8_t *data;
     size_t size, at, message_bytes;
 };
@@ -313,15 +328,15 @@ void grpc_reply_pieces_end(struct grpc_call *call);
 int grpc_stream_send(struct grpc_call *call, const uint8_t *message, size_t size);
 int grpc_stream_send_message(struct grpc_call *call, const ProtobufCMessage *message);
 
-/* The same for a large message, which is taken over if that saves a copy. It begins after GRPC_ROOM_BYTES
- * bytes of the buffer. */
+/* Works like grpc_stream_send() for a large message, and takes over its buffer if that saves a
+ * copy. The message begins after GRPC_ROOM_BYTES bytes of the buffer. */
 int grpc_stream_send_whole(struct grpc_call *call, struct byte_buffer *buffer);
 
-/* Ends the stream when all that was sent before is out; text belongs to an error. Once is enough:
- * later calls do nothing. */
+/* Ends the stream when all that was sent before is out. `text` explains an error. Later calls do
+ * nothing. */
 void grpc_stream_end(struct grpc_call *call, enum grpc_status status, const char *text);
 
-/* After message() was FULL: offers the message again, in a later turn. */
+/* Offers a message again, in a later turn, for which the handler's message() has returned FULL. */
 void grpc_stream_resume(struct grpc_call *call);
 
 #endif

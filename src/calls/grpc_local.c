@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* grpc_local.c -- see grpc_local.h.
+/* grpc_local.c -- makes gRPC calls from inside the process; see grpc_local.h.
  *
  *     a call     admit -> handler -> grpc_reply_end(), grpc_fail() -> its task -> done()
  *                          \-- FULL -> its task, some milliseconds later --> handler
@@ -22,19 +22,20 @@
 struct grpc_local {
     struct grpc_call call;
     struct task task;
-    struct list_link link; /* in the server's locals */
-    uint32_t refs;         /* one until the end is reported, and one for each keep */
+    struct list_link link; /* in the server's list of local calls */
+    /* One reference lasts until the end is reported, and each grpc_keep() adds one. */
+    uint32_t refs;
     struct byte_buffer in, out;
     size_t out_taken;                       /* the bytes of `out` that the caller has taken */
-    grpc_local_done *done;                  /* of a call that is no stream */
-    const struct grpc_local_events *events; /* of a stream */
+    grpc_local_done *done;                  /* set for a call that is no stream */
+    const struct grpc_local_events *events; /* set for a stream */
     grpc_local_piece *piece;
     /* the bytes that a stream has sent since it last waited for the next turn */
     size_t piece_bytes;
     void *context;
     struct byte_buffer *answer; /* This field and the next are those of grpc_local_request. */
     char *hint;
-    enum grpc_status status; /* of the answer */
+    enum grpc_status status; /* the status of the answer */
     char text[GRPC_ERROR_TEXT_BYTES_MAX];
     struct channel_peer peer;
     bool has_said_all; /* The caller of a stream sends nothing more. */
@@ -131,7 +132,8 @@ static bool local_takes_pieces(const struct grpc_call *call)
     return local_of(call)->piece != NULL;
 }
 
-/* The messages before it come first. A caller may always have room, so a stream also rests in each turn. */
+/* Passes a piece to the caller, once it has taken all earlier messages. A caller may always have
+ * room, so a stream also pauses after PIECE_BYTES_PER_TURN. */
 static int local_piece(struct grpc_call *call, const struct grpc_piece *piece)
 {
     struct grpc_local *local = local_of(call);
@@ -171,7 +173,7 @@ static void local_close(struct grpc_local *local)
     task_cancel(&local->task);
 }
 
-/* An answer that came in pieces leaves nothing in out. */
+/* Calls done() with the answer. Its message is empty if the answer came in pieces. */
 static void local_report_answer(struct grpc_local *local)
 {
     bool has_message = local->status == GRPC_OK && local->out.size > 0;
@@ -259,7 +261,7 @@ static void local_start(struct grpc_call *call)
 
 /* ---- calls ---- */
 
-/* The handler may answer, keep the call, or have no room for it. */
+/* Runs a call that is no stream. Its handler may answer, keep the call, or have no room for it. */
 static void local_call_run(struct task *task)
 {
     struct grpc_local *local = list_owner(task, struct grpc_local, task);
@@ -362,8 +364,8 @@ static void local_report_messages(struct grpc_local *local)
     }
 }
 
-/* A caller that is not blocked has taken all messages. A blocked one makes no room, so the handler would only be refused
- * again. */
+/* Notifies a handler that waits for room, unless the caller is blocked. A caller that is not has
+ * taken all messages. A blocked one makes no room, so the handler would only be refused again. */
 static void local_report_room(struct grpc_local *local)
 {
     struct grpc_call *call = &local->call;

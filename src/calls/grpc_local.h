@@ -12,13 +12,14 @@
 
 struct grpc_local;
 
-/* message is the answer, borrowed for the call, if status is OK; otherwise text says why not. */
+/* Receives the end of a call. If status is OK, `message` is the answer, borrowed for the call.
+ * Otherwise `text` has the reason. */
 typedef void grpc_local_done(void *context, enum grpc_status status, const char *text,
                              const uint8_t *message, size_t size);
 
-/* Takes a piece, which is borrowed for the call. FULL: the same piece comes again after
- * grpc_local_writable(), or, if the call is no stream, after grpc_local_piece_writable(). Other errors end
- * the call. After the pieces of its answer, done() gets an empty message. */
+/* Takes a piece of an answer, which is borrowed for the call. After FULL the same piece comes again
+ * after grpc_local_writable(), or, if the call is no stream, after grpc_local_piece_writable().
+ * Other errors end the call. After the pieces of its answer, done() gets an empty message. */
 typedef int grpc_local_piece(void *context, struct grpc_call *call, const struct grpc_piece *piece);
 void grpc_local_piece_writable(struct grpc_call *call);
 
@@ -26,9 +27,10 @@ struct grpc_local_request {
     const char *path;    /* "/etcdserverpb.KV/Put"; borrowed for the call */
     const void *message; /* also borrowed for the call */
     size_t size;
-    const char *token;               /* as the metadata; copied. NULL: none */
-    const struct channel_peer *peer; /* copied without its common name. NULL: none */
-    uint64_t timeout_ms;             /* the client's deadline; 0: it has none */
+    const char *token; /* the login token, which is copied; NULL: none */
+    /* The client, which is copied without its common name. It may be NULL. */
+    const struct channel_peer *peer;
+    uint64_t timeout_ms; /* the client's deadline; 0: it has none */
     bool requires_leader, is_own;
     bool stays_open;       /* The stream begins without a message; see grpc_local_send(). */
     grpc_local_done *done; /* for a call that is no stream */
@@ -46,12 +48,12 @@ struct grpc_local_request {
 int grpc_local_begin(struct grpc_local **ret_local, struct grpc_server *server,
                      const struct grpc_local_request *request);
 
-/* The same for a caller that never cancels. */
+/* Works like grpc_local_begin(), for a caller that never cancels. */
 int grpc_local_call(struct grpc_server *server, const struct grpc_local_request *request);
 
-struct grpc_local_events { /* these may send, but not cancel their stream */
-    /* A message of the stream. FULL: it was not taken, and comes again after grpc_local_writable();
-     * otherwise 0. */
+struct grpc_local_events { /* these callbacks may send, but not cancel their stream */
+    /* Takes a message of the stream. Returns 0, or FULL if it has not taken it. The message then
+     * comes again after grpc_local_writable(). */
     int (*message)(void *context, const uint8_t *message, size_t size);
     /* The stream is over. This is the last event. */
     void (*ended)(void *context, enum grpc_status status, const char *text);
@@ -64,8 +66,8 @@ int grpc_local_stream(struct grpc_local **ret_local, struct grpc_server *server,
                       const struct grpc_local_request *request,
                       const struct grpc_local_events *events);
 
-/* The next message of a stream that stays open. It is copied, and waits until the handler takes it.
- * Errors: NOMEM, TOO_LARGE. */
+/* Sends the next message of a stream that stays open. It is copied, and waits until the handler
+ * takes it. Errors: NOMEM, TOO_LARGE. */
 int grpc_local_send(struct grpc_local *local, const void *message, size_t size);
 void grpc_local_half_close(struct grpc_local *local);
 

@@ -9,18 +9,21 @@
 
 struct grpc_meter {
     void *context;
-    /* Called when a call is over, with its time; for a call with a stream handler, after each message instead,
-     * with the time 0. received_bytes and sent_bytes of the call are those since the last time. */
+    /* Called when a call is over, with its duration. For a call with a stream handler it is called
+     * after each message instead, with the duration 0. The call's received_bytes and sent_bytes
+     * count since the previous time. */
     void (*count)(void *context, const struct grpc_call *call, enum grpc_status status,
                   uint64_t ms);
-    /* Writes a text that travels beside the error's, which clients may compare. Returns false if there is none. */
+    /* Writes advice that is sent beside an error's text, which stays unchanged because clients may
+     * compare it. Returns false if there is no advice. */
     bool (*hint)(const struct grpc_call *call, const char *text, char ret_hint[GRPC_HINT_BYTES]);
 };
 
-/* meter is copied. */
+/* Sets the server's meter, which is copied. */
 void grpc_set_meter(struct grpc_server *server, const struct grpc_meter *meter);
 
-/* For count(): the request's message, or its beginning. It is not checked. Returns 0 if it is not at hand. */
+/* count() may call this for the request's message, or its beginning, which is not checked. Returns
+ * its size, or 0 if it is not available. */
 size_t grpc_request_head(const struct grpc_call *call, const uint8_t **ret_data);
 
 #endif

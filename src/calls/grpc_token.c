@@ -8,7 +8,7 @@
 #define TOKEN_ROOM_BYTES_MIN 104u
 #define SPARE_TOKENS_MAX 4096u
 
-/* Reused, so that a call with a token needs no allocation. */
+/* A buffer for a token. It is reused, so that a call with a token needs no allocation. */
 struct grpc_token {
     struct grpc_token *next_spare;
     size_t size, room;

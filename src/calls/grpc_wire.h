@@ -13,10 +13,10 @@
 
 #define GRPC_ERROR_TEXT_BYTES_MAX 1024u /* after escaping */
 
-/* The first two may be called at any time, the next two until the call is closed, the rest until it is
- * over. */
+/* The functions of a wire. let_go() and peer() may be called at any time, keep() and may_answer()
+ * until the call is closed, and the rest until it is over. */
 struct grpc_wire {
-    void (*let_go)(struct grpc_call *call); /* ends a keep; may free the call */
+    void (*let_go)(struct grpc_call *call); /* undoes keep(); may free the call */
     const struct channel_peer *(*peer)(const struct grpc_call *call);
     void (*keep)(struct grpc_call *call);
     bool (*may_answer)(const struct grpc_call *call);
@@ -26,7 +26,7 @@ struct grpc_wire {
     void (*end)(struct grpc_call *call, enum grpc_status status, const char *text);
     /* Gives the call another turn, in which it is admitted, handled or answered. */
     void (*offer)(struct grpc_call *call);
-    /* Room for size bytes of a stream, which more() then sends. Errors: FULL, NOMEM. */
+    /* Reserves room for size bytes of a stream, which more() then sends. Errors: FULL, NOMEM. */
     int (*room)(struct grpc_call *call, size_t size, uint8_t **ret_room);
     void (*more)(struct grpc_call *call, size_t size);
     /* Sends a message with its prefix, if it can take the buffer over. May be NULL. */
@@ -47,15 +47,17 @@ struct grpc_counters {
 struct grpc_server {
     struct grpc_options options;
     struct grpc_methods methods;
-    struct grpc_method *detours;                  /* a twin for each method; NULL: there are none */
-    struct grpc_stream_handler detour_streams[2]; /* by answers_once */
+    /* A copy of each method, with the handlers of grpc_set_detour(). It is NULL before that
+     * call. */
+    struct grpc_method *detours;
+    struct grpc_stream_handler detour_streams[2]; /* indexed by answers_once */
     struct grpc_counters counters;
     struct grpc_meter meter; /* all zero: there is none */
     struct tasks *tasks;
     struct task tick; /* queued while the wheel has deadlines */
     struct deadline_wheel wheel;
     struct list_link streams; /* calls that are streams, from open to gone */
-    struct list_link locals;  /* until their ends are reported */
+    struct list_link locals;  /* local calls whose ends are not reported yet */
     uint64_t moved_ms;        /* when a handler last took a call that had to wait */
     struct arena arena;
     struct grpc_token *spare_tokens;
@@ -66,7 +68,8 @@ struct grpc_server {
     void (*log_refused)(void *port, const struct channel_peer *peer, const char *reason);
 };
 
-/* For memory that is all zero. It may then carry one call after the other. */
+/* Initialises a call in memory that is all zero. That memory may then carry one call after the
+ * other. */
 void grpc_call_init(struct grpc_call *call, struct grpc_server *server,
                     const struct grpc_wire *wire, struct byte_buffer *in, struct byte_buffer *out);
 
@@ -89,22 +92,24 @@ static inline void grpc_call_begin(struct grpc_call *call)
 /* Counts the call with this status, and ends its deadline. */
 void grpc_call_finish(struct grpc_call *call, enum grpc_status status);
 
-/* The wire is done with the call, answered or not. The call lives on while it is kept. */
+/* The wire calls this when it is done with the call, answered or not. The call lives on while a
+ * handler keeps it. */
 void grpc_call_close(struct grpc_call *call);
 
-/* As grpc_meter.hint. */
+/* Asks the server's meter for advice on an error. Returns false if there is none. */
 bool grpc_hint(const struct grpc_call *call, const char *text, char ret_hint[GRPC_HINT_BYTES]);
 
 void grpc_fail_not_implemented(struct grpc_call *call);
 void grpc_fail_too_large(struct grpc_call *call, size_t size);
 
 void grpc_deadline_arm_own(struct grpc_call *call);
-void grpc_deadline_arm_for_client(struct grpc_call *call); /* right after grpc_count_started() */
+/* Call this right after grpc_count_started(). */
+void grpc_deadline_arm_for_client(struct grpc_call *call);
 
 /* Gives a message to the handler of an admitted call. Returns 0 or FULL. */
 int grpc_handle_message(struct grpc_call *call, const uint8_t *message, size_t size);
 
-/* Returns true if the stream has opened. */
+/* Passes a stream through admit(). Returns true if it has opened. */
 bool grpc_stream_admit(struct grpc_call *call);
 void grpc_stream_half_close(struct grpc_call *call);
 
