@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* broadcast.c -- the public face of total order broadcast: a node with machines/broadcast/ as its machine.
+/* broadcast.c -- the public API of total order broadcast. It is a node with machines/broadcast/ as
+ * its machine.
  *
  *     any thread                                 loop thread
  *     decree_broadcast_send: name it, propose -> ... decided ... -> apply: hold back, deliver,
@@ -248,7 +249,8 @@ static void add_machines(struct decree_broadcast *broadcast,
     machines_add(&broadcast->machines, ENVELOPE_MACHINE, &messages);
 }
 
-/* A decision completes no message, because the message may still be held back. */
+/* A decision completes no message, because the message may still wait for earlier ones of its
+ * sender. */
 static void decided(void *argument, int error, decree_slot slot, void *result)
 {
     assert(error != 0 || slot > 0);
@@ -269,7 +271,7 @@ static void broadcast_on_read(void *argument, int error, decree_slot slot, void 
 
 /* ---- any thread ---- */
 
-/* The caller holds the lock. */
+/* Names a message, and proposes it. The caller holds the lock. */
 static int propose(struct decree_broadcast *broadcast, const void *message, uint32_t size)
 {
     struct envelope envelope = {0};
@@ -350,7 +352,8 @@ void decree_broadcast_status(struct decree_broadcast *broadcast, struct decree_s
 
 /* ---- open and close ---- */
 
-/* The sender can name the messages of this run only now, when the node knows its incarnation. */
+/* Sets up the naming of this run's messages. That is possible only now, when the node knows its
+ * incarnation. */
 static void start_sender(struct decree_broadcast *broadcast)
 {
     struct decree_status status;

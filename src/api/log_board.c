@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_board.c -- the lock around the items, their readers, and waits for new ones. */
+/* log_board.c -- shares the items of the ordered log between threads; see log_board.h. */
 #include "log_board.h"
 
 #include <assert.h>

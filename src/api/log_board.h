@@ -17,7 +17,7 @@ struct log_retired;
 
 struct log_reader {
     struct log_reader *next;
-    const struct ordered_log *items; /* NULL while it does not read */
+    const struct ordered_log *items; /* NULL while the reader is not reading */
     uint64_t index;                  /* the lowest index that it reads */
 };
 

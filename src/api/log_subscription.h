@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* log_subscription.h -- subscriptions to the ordered log: each is a thread that waits on the board
- * for new items, and delivers them. */
+/* log_subscription.h -- subscriptions to the ordered log: each is a thread that waits for new items
+ * (log_board.h), and delivers them. */
 #ifndef DECREE_NODE_LOG_SUBSCRIPTION_H
 #define DECREE_NODE_LOG_SUBSCRIPTION_H
 

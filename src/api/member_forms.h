@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_forms.h -- converts between the members and changes of <decree/node.h> and those of a host. */
+/* member_forms.h -- converts between the members and changes of <decree/node.h> and their internal
+ * forms. */
 #ifndef DECREE_NODE_MEMBER_FORMS_H
 #define DECREE_NODE_MEMBER_FORMS_H
 
@@ -20,12 +21,13 @@ int member_spec_parse(struct cluster_spec *ret_spec, const char *text, bool addr
 void member_list_init(struct decree_member_list *list, const struct roster *roster);
 void member_list_note_progress(struct decree_member_list *list, const struct host *host);
 
-/* Errors: INVALID, with a text of SENTENCE_BYTES. */
+/* Converts a program's change to the internal form. Errors: INVALID, with a text of
+ * SENTENCE_BYTES. */
 int member_change_parse(struct roster_change *change, const struct decree_change *given,
                         char *error_text);
 uint64_t member_change_timeout_ns(const struct decree_change *given);
 
-/* Passes the arguments of engine_changed on to done. */
+/* Calls the program's `done` with the outcome of engine_change(). */
 void member_change_report(int error, const struct roster_outcome *outcome, decree_change_done *done,
                           void *argument);
 

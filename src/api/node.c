@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* node.c -- the public face of a node: a host on a thread with a loop of its own.
+/* node.c -- the public API of a node. It runs a host on a thread with a loop of its own.
  *
  *     caller's thread                 loop thread
  *     decree_node_open:  start  --->  host_open
@@ -44,7 +44,7 @@
 
 #define CLUSTER_OF_ONE "n1"
 #define JOURNAL_BYTES_MIN (1u << 20)
-/* The owner of a driven node is asked to run it again after at most this time. */
+/* decree_member_run() asks to be called again after at most this time. */
 #define RUN_AGAIN_MS_MAX 1000
 
 struct decree_node {
@@ -71,7 +71,8 @@ struct decree_node {
     struct decree_node_extras extras;
     struct decree_disk_machine disk_machine;
     char listen_host[CLUSTER_HOST_BYTES];
-    pthread_mutex_t driving; /* This is held while a thread runs the driven node, or measures it. */
+    /* This is held while a thread runs a node of decree/member.h, or measures it. */
+    pthread_mutex_t driving;
     struct peer_certificates certificates;
     bool lacks_memory; /* The node's machine has run out of memory. */
     int error;
@@ -237,10 +238,8 @@ static void run_once(struct decree_node *node)
     loop_part_turn_all(&node->loop);
 }
 
-/*
- * libuv's descriptor reflects the loop's events only after an iteration, so one runs here. The wake
- * then asks the owner for its first run.
- */
+/* Opens a node that its owner's thread runs. libuv's descriptor reflects the loop's events only
+ * after an iteration, so one runs here. The wake then asks the owner for its first run. */
 static void open_driven(struct decree_node *node)
 {
     open_on_loop(node);
@@ -300,7 +299,8 @@ static int read_join(struct decree_node *node, const struct decree_node_options 
     return member_name_check(options->name, node->sentence);
 }
 
-/* A network that the build lacks is refused here, before the node makes its folder or calls its peers. */
+/* Reads the option `network`. One that the build lacks is refused here, before the node makes its
+ * folder or calls its peers. */
 static int read_network(struct decree_node *node, const struct decree_node_options *options)
 {
     struct host_options *host = &node->options;
@@ -396,7 +396,8 @@ static int read_extras(struct decree_node *node, const struct decree_node_extras
     return 0;
 }
 
-/* This comes after the options and the extras have been read. */
+/* Checks and applies the extras for the disk and the network. Call it after the options and the
+ * extras have been read. */
 static int choose_disk_and_network(struct decree_node *node)
 {
     const struct decree_node_extras *extras = &node->extras;
@@ -418,7 +419,8 @@ static int choose_disk_and_network(struct decree_node *node)
     return node_files_open(&node->files, extras->storage, node->sentence);
 }
 
-/* The machine gets a thread if the journal has some. Groups share theirs. */
+/* Sets up a machine on disk, if there is one. It gets a thread if the journal has threads. Groups
+ * share theirs. */
 static int choose_disk_machine(struct decree_node *node)
 {
     struct host_options *host = &node->options;
@@ -504,10 +506,8 @@ static void node_free(struct decree_node *node)
     pages_give(node->pages, node, sizeof(*node));
 }
 
-/*
- * A lock does not say who holds it, and a program may open one folder twice. So the error text
- * names that possibility.
- */
+/* Adds to an error about a locked folder that this process may have it open already. A lock does
+ * not say who holds it. */
 static void add_own_process(char sentence[SENTENCE_BYTES])
 {
     size_t used = strlen(sentence);
@@ -627,7 +627,7 @@ static void group_close(void *context)
     decree_node_close(context);
 }
 
-/* The caller may be in a callback of another node. */
+/* Opens the node of a group on the caller's thread, which may be in a callback of another node. */
 static int open_in_group(struct decree_node *node)
 {
     static const struct host_owner_calls calls = {group_on_thread, group_on_call, group_on_stop,
@@ -742,7 +742,8 @@ void decree_node_status(struct decree_node *node, struct decree_status *ret_stat
     host_status(node->host, ret_status);
 }
 
-/* The thread of a driven node's last run may not be that of the next, which can begin at any moment. */
+/* A node of decree/member.h may be run by any thread at any moment. So it is measured directly only
+ * under its lock, or from its own callback. */
 int decree_node_metrics(struct decree_node *node, struct decree_metrics *ret_metrics)
 {
     bool rests = node->is_driven && pthread_mutex_trylock(&node->driving) == 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* node_failure.h -- how the machines of the log and of broadcast end their node. */
+/* node_failure.h -- lets the machines of the ordered log and of broadcast end their node when
+ * memory runs out. */
 #ifndef DECREE_NODE_NODE_FAILURE_H
 #define DECREE_NODE_NODE_FAILURE_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* node_files.h -- the files of a public node: the system's, or the program's storage. */
+/* node_files.h -- gives a public node its files: those of the operating system, or the program's
+ * own storage. */
 #ifndef DECREE_NODE_NODE_FILES_H
 #define DECREE_NODE_NODE_FILES_H
 
@@ -7,7 +8,7 @@
 
 #include "fs.h"
 
-/* Messages show this in place of the directory. */
+/* Messages show this in place of the data directory if a node uses the program's own storage. */
 #define NODE_FILES_STORAGE_NAME "(storage)"
 
 /*

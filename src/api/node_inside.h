@@ -17,7 +17,8 @@ struct host;
 struct host_options;
 struct host_owner_calls;
 
-/* The hooks of a node without a loop: something else opens its host, and runs its turns (host_carrier.h). */
+/* These hooks serve the node of a group, which has no loop. The groups' threads open its host, and
+ * run its turns (host_carrier.h). */
 struct node_carrier {
     /* Completes the options, and opens the host on the caller's thread. Errors: as host_open(). */
     int (*open)(void *group, struct host_options *options, struct host **ret_host, char *sentence);

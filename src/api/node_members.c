@@ -116,7 +116,8 @@ void node_members_turn(struct node_members *members)
     uv_mutex_unlock(&members->lock);
 }
 
-/* The kinds of decree's own machines are below 2^32. */
+/* The kind of the program's digest has bit 32 set, because those of decree's own machines are below
+ * 2^32. */
 void node_members_compare(struct node_members *members, void *context,
                           uint64_t (*digest)(void *context), uint32_t version)
 {
@@ -185,7 +186,8 @@ static struct node_change *node_members_unasked(struct node_members *members)
     return change;
 }
 
-/* A change that a completion adds wakes the loop again, so the bound of this loop loses none. */
+/* One call passes on at most CHANGES_MAX changes. None is lost by that, because a change that a
+ * completion adds wakes the loop again. */
 void node_members_on_call(struct node_members *members)
 {
     struct node_change *change;
@@ -223,7 +225,8 @@ static int node_members_enqueue(struct node_members *members, struct node_change
     return error;
 }
 
-/* A change of a group may name a process without its address. In SET, the name of a present member keeps that member. */
+/* Fills in missing addresses for the change of a group, which may name a process without its
+ * address. In a SET, the name of a present member keeps that member. */
 static int node_members_add_addresses(struct node_members *members, struct roster_change *change,
                                       char *sentence)
 {
@@ -280,7 +283,8 @@ int node_members_change(struct node_members *members, const struct decree_change
 
 /* ---- the end ---- */
 
-/* The engine completes the changes that it has. */
+/* Completes the queued changes with LOST, and wakes all blocked threads. The engine completes the
+ * changes that it has already. */
 static void node_members_end(struct node_members *members)
 {
     struct node_change *change;

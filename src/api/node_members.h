@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* node_members.h -- the members of a public node, between its loop and the program's threads.
+/* node_members.h -- passes the list of members, and requests to change it, between a node's loop
+ * and the program's threads.
  *
  *     any thread                                        loop thread
  *     node_members_change:  parse, queue, wake  ------>  engine_change ... the completion
@@ -19,7 +20,8 @@ struct node_sleeper {
     uv_cond_t woken;
 };
 
-/* No other lock is taken, and no callback runs, while this one is held. */
+/* The threads that block in node_wait.c. No other lock is taken, and no callback runs, while this
+ * lock is held. */
 struct node_waits {
     uv_mutex_t lock;
     struct list_link sleepers;
@@ -34,7 +36,8 @@ struct node_members {
     const struct cluster_spec *known;
     struct host *host; /* NULL while it opens or closes */
     uv_async_t wake;
-    struct host_carrier *carrier; /* A group uses this instead of `wake`. */
+    /* A group has no loop, and is woken through this instead of `wake`. */
+    struct host_carrier *carrier;
     /* This is the decided slot at which a group last noted the members' progress. */
     decree_slot decided;
     /* After that slot has grown, the group notes no further progress before this time. */
@@ -48,16 +51,17 @@ struct node_members {
     uv_mutex_t lock;
     /* The lock guards the following fields. The loop thread reads the list without it. */
     struct decree_member_list list;
+    /* The newest machine version that each listed member can run, as of the last turn. */
     struct {
         decree_node_id id;
         uint32_t newest;
-    } versions[DECREE_MEMBERS_MAX]; /* of the members in the list, as of the last turn */
-    struct node_change *changes;    /* not completed yet, oldest first */
+    } versions[DECREE_MEMBERS_MAX];
+    struct node_change *changes; /* not completed yet, oldest first */
     struct engine_checks checks;
     atomic_bool has_new_checks; /* may be read without the lock */
 };
 
-/* Also sets the callbacks for members in host_options. Errors: NOMEM. */
+/* Initialises the struct, and sets the callbacks for members in host_options. Errors: NOMEM. */
 int node_members_init(struct node_members *members, const struct decree_node_options *options,
                       struct host_options *host_options);
 void node_members_release(struct node_members *members);
@@ -73,16 +77,17 @@ void node_members_stop(struct node_members *members);
 /* Brings the list up to date at once, instead of after the turn. Call it on the loop thread. */
 void node_members_publish(void *context);
 
-/* Makes all sleepers look at their conditions again. */
+/* Makes all blocked threads check their conditions again. */
 void node_waits_wake(struct node_waits *waits);
 
-/* A group has no loop to wake. It calls this instead, after its carrier was woken for a request. */
+/* Passes the queued changes to the engine. A group has no loop to wake, and calls this after it was
+ * woken for a request. */
 void node_members_on_call(struct node_members *members);
 
-/* As decree_node_member_version(). */
+/* Implements decree_node_member_version(). */
 uint32_t node_members_version(struct node_members *members, decree_node_id id);
 
-/* As decree_node_compare_states(), decree_node_members() and decree_node_change(). */
+/* These implement decree_node_compare_states(), decree_node_members() and decree_node_change(). */
 void node_members_compare(struct node_members *members, void *context,
                           uint64_t (*digest)(void *context), uint32_t version);
 void node_members_copy(struct node_members *members, struct decree_member_list *ret_list);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* node_orders.c -- see node_orders.h. */
+/* node_orders.c -- requests to switch or save a node's machine; see node_orders.h. */
 #include "node_orders.h"
 
 #include <assert.h>
@@ -18,7 +18,8 @@ struct node_order {
     uint64_t ends_ms;
     decree_machine_done *done;
     void *argument;
-    bool is_asked; /* the engine has given a save its ticket */
+    /* The engine has been asked to save, and has returned `ticket`. */
+    bool is_asked;
     uint64_t ticket;
 };
 
@@ -114,7 +115,8 @@ static int order_check_switch(const struct node_order *order, struct host *host,
         order->version, progress.range.oldest, progress.range.newest);
 }
 
-/* The queue has the newest order first, and the taken list has the oldest. */
+/* Moves the queued orders to the end of the loop's own list. The queue has the newest order first,
+ * and that list the oldest. */
 static void orders_take(struct node_orders *orders)
 {
     struct node_order **end = &orders->taken;
@@ -132,7 +134,7 @@ static void orders_take(struct node_orders *orders)
     uv_mutex_unlock(&orders->lock);
 }
 
-/* link points to the order. */
+/* Removes the order that `link` points to, completes it, and frees it. */
 static void orders_complete(struct node_orders *orders, struct node_order **link, int error,
                             const char *text)
 {
@@ -144,7 +146,8 @@ static void orders_complete(struct node_orders *orders, struct node_order **link
     free(order);
 }
 
-/* Of several switches the lowest goes first, because it has the fewest obstacles. */
+/* Of several requested switches, the one to the lowest version goes first, because it has the
+ * fewest obstacles. */
 void node_orders_turn(struct node_orders *orders, struct host *host)
 {
     struct node_order **link = &orders->taken;

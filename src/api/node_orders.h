@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* node_orders.h -- the requests of decree/machine.h, between the program's threads and the loop.
+/* node_orders.h -- passes requests to switch or save a machine (decree/machine.h) from the
+ * program's threads to the loop. They are called orders here.
  *
  * Any thread queues an order. After each turn the loop tells the engine what is wanted, and completes the orders that are
  * done or late. A node has a turn at each heartbeat, so this needs no timer.

@@ -18,7 +18,7 @@
 #include "node_members.h"
 
 #define MS_NS UINT64_C(1000000)
-/* One wait is limited, because libuv adds the clock's time to it. */
+/* One wait on a condition lasts at most this long, because libuv adds the clock's time to it. */
 #define WAIT_NS_MAX (3600000 * MS_NS)
 
 struct waiter {
@@ -30,7 +30,7 @@ struct waiter {
     void *argument;
     void *state; /* the machine's state, for a read */
     bool is_read, is_abandoned;
-    bool is_done; /* it is set under both locks */
+    bool is_done; /* set under both the waiter's lock and that of the node's waits */
     int error;
 };
 
@@ -68,7 +68,8 @@ static void waiter_free(struct waiter *waiter)
     free(waiter);
 }
 
-/* `takes` says that the caller wants the result, even if the request has failed. */
+/* Completes a waiter, and wakes its thread. `takes` says that the caller wants the result, even if
+ * the request has failed. */
 static void waiter_finish(struct waiter *waiter, int error, bool takes, void *result)
 {
     struct node_waits *waits = &waiter->members->waits;
@@ -120,7 +121,8 @@ static bool waiter_sleep(struct waiter *waiter, bool (*condition)(const struct w
     return holds;
 }
 
-/* `error` is the result of the call that has sent the request. */
+/* Waits for the completion, and returns its error. `error` is the result of the call that has sent
+ * the request. */
 static int waiter_wait(struct waiter *waiter, int error)
 {
     bool is_abandoned = false;
@@ -287,7 +289,8 @@ int decree_node_change_wait(struct decree_node *node, const struct decree_change
 
 /* ---- the end of a change ---- */
 
-/* The list must have all changes that the read has brought, before the caller looks at it. */
+/* Completes a read, but first updates the list of members, so that the caller sees all changes that
+ * the read has brought. */
 static void waiter_on_read_members(void *argument, int error, decree_slot slot, void *result)
 {
     struct waiter *waiter = argument;
@@ -315,7 +318,8 @@ static bool waiter_sees_end(const struct waiter *waiter)
     return waiter->members->has_ended;
 }
 
-/* A member that is gone from its own list is about to end. */
+/* Returns true if the node has ended, or no change of members is under way. A node that is gone
+ * from its own list counts as changing, because it is about to end. */
 static bool waiter_sees_rest(const struct waiter *waiter)
 {
     return waiter_sees_end(waiter) || !waiter->members->waits.is_changing;

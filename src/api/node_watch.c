@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* node_watch.c -- see node_watch.h. A node has a turn at each heartbeat, so this file needs no timer. */
+/* node_watch.c -- watches a public node after each turn; see node_watch.h. A node has a turn at
+ * each heartbeat, so this file needs no timer. */
 #include "node_watch.h"
 
 #include <assert.h>
@@ -42,7 +43,8 @@ static decree_node_id watch_leader(const struct node_watch *watch)
     return status->leader == host_self(watch->host) && !status->leading ? 0 : status->leader;
 }
 
-/* Writes "n2 at 10.0.0.2:7101, n3 at ...", since a wrong address looks like a member that is down. */
+/* Lists the silent voters as "n2 at 10.0.0.2:7101, n3 at ...". The addresses are shown because a
+ * wrong one looks like a member that is down. */
 static void watch_name_silent(const struct node_watch *watch, char *ret_names)
 {
     const struct roster *roster = host_roster(watch->host);
@@ -327,7 +329,8 @@ void node_watch_release(struct node_watch *watch)
     uv_mutex_destroy(&watch->lock);
 }
 
-/* The wake reports a leader that the node has found while it opened. */
+/* The start also wakes the loop, so that a leader that the node has found while it opened is
+ * reported. */
 void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *host,
                       const struct host_options *options, const struct decree_node_extras *extras)
 {

@@ -22,7 +22,8 @@ struct node_watch {
     const struct logger *logger;
     struct host *host; /* NULL while it opens or closes */
     uv_async_t wake;
-    struct host_carrier *carrier; /* A group uses this instead of `wake`. */
+    /* A group has no loop, and is woken through this instead of `wake`. */
+    struct host_carrier *carrier;
     decree_node_id leader;
     /* These say how long the node may lack a leader before it warns, and when it warns next. */
     uint64_t patience_ms, warn_at_ms;
@@ -48,10 +49,8 @@ void node_watch_start(struct node_watch *watch, uv_loop_t *loop, struct host *ho
 void node_watch_turn(struct node_watch *watch);
 void node_watch_stop(struct node_watch *watch);
 
-/*
- * A group has no loop to wake. It calls this instead, after its carrier was woken for a request. A
- * request for metrics lets it sleep on.
- */
+/* Handles the requests of other threads. A group has no loop to wake, and calls this after it was
+ * woken for a request. A sleeping group stays asleep for a request for metrics. */
 void node_watch_on_call(struct node_watch *watch, bool is_awake);
 
 /* These implement decree_node_hand_over() and decree_node_metrics(). */

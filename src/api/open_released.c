@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* open_released.c -- the open functions as programs call them that were compiled for release 0.1.0.
+/* open_released.c -- the open functions for programs that were compiled for release 0.1.0.
  *
  *     compiled with the headers of      calls the symbol       which takes
  *     release 0.1.0                     decree_node_open       the structs of this file

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* open_shorter.c -- the open functions for programs whose options of a node are only the beginning of the present
- * ones; see open_released.c. The structs here never change.
+/* open_shorter.c -- the open functions for programs that were compiled with a shorter struct of
+ * node options; see open_released.c. The structs here never change.
  *
  *     given      | node      | rest, of a log or a broadcast |
  *     present    | node      | zeros | rest                          |

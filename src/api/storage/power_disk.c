@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* power_disk.c -- see power_disk.h. The numbers in texts are those of the rules in decree/storage.h. */
+/* power_disk.c -- a storage in memory that simulates power cuts; see power_disk.h. The numbers in
+ * texts are those of the rules in decree/storage.h. */
 #include "power_disk.h"
 
 #include <errno.h>
@@ -40,7 +41,8 @@ static size_t smaller(size_t a, size_t b)
 
 /* ---- bytes ---- */
 
-/* A gap gets zeros. After a failure the buffer is marked as failed. */
+/* Writes data at this offset of the buffer, and fills a gap with zeros. After a failure the buffer
+ * is marked as failed. */
 static void bytes_put(struct byte_buffer *bytes, size_t offset, const void *data, size_t size)
 {
     size_t more = offset + size > bytes->size ? offset + size - bytes->size : 0;
@@ -300,7 +302,8 @@ static void file_forget_writes(struct disk_file *file)
     bytes_put(&file->now, 0, file->durable.data, file->durable.size);
 }
 
-/* Plays the writes again. After each, some of its sectors reach the medium, and those of one write only in part. */
+/* Simulates a power cut for one file. It replays the writes since the last sync. After each, some
+ * of its sectors reach the medium, and those of one write only in part. */
 static void file_cut(struct disk_file *file, struct prng *prng)
 {
     uint64_t kept_of_four = prng_below(prng, 5), torn = prng_below(prng, 4), number = 0;
@@ -350,7 +353,8 @@ void power_disk_cut(struct power_disk *disk, struct prng *prng)
 
 /* ---- judging an outcome ---- */
 
-/* The sector must begin like one of its versions, and end like the same or an earlier one. */
+/* Returns true if a power cut may leave this sector. It must begin like one of its versions, and
+ * end like the same or an earlier one. */
 static bool file_allows_sector(const struct disk_file *file, size_t sector, const uint8_t *found,
                                size_t size)
 {
@@ -378,7 +382,8 @@ static bool file_allows_sector(const struct disk_file *file, size_t sector, cons
     return false;
 }
 
-/* text may be NULL. */
+/* Returns true if a power cut of `file` may leave the contents of `found`. Otherwise the reason
+ * goes to `text`, unless that is NULL. */
 static bool file_allows(const struct disk_file *file, const struct disk_entry *found, char *text)
 {
     const struct byte_buffer *bytes = &found->file->now;
@@ -433,7 +438,8 @@ static bool disk_had(const struct power_disk *disk, const char *name, const stru
     return in_all;
 }
 
-/* A file whose name was durable must have one name, unless it was removed since. */
+/* Checks that a file whose name was durable has exactly one name after the power cut, unless it was
+ * removed since. */
 static bool entry_survives(const struct power_disk *disk, const struct disk_entry *entry,
                            const struct disk_names *found, char *text)
 {

@@ -19,9 +19,8 @@ struct power_disk { /* all zero: empty */
      * one.
      */
     struct disk_names *durable, *names;
-    /*
-     * If this is not 0, it counts down with each call that changes something. The power fails at 0.
-     */
+    /* If this is not 0, each call that changes something counts it down. The power fails when it
+     * reaches 0. */
     uint32_t fuse;
     bool is_off;       /* all calls fail until power_disk_cut() */
     bool lacks_memory; /* A call has failed for lack of memory, so the contents are wrong. */

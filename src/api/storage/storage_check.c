@@ -90,7 +90,8 @@ static bool check_result(struct check *check, int result, const char *function, 
     return result == 0;
 }
 
-/* ---- calls of both; a change that the power has interrupted may have happened ---- */
+/* ---- calls that go to both the storage and the model; a change that the power has interrupted may
+ * have happened ---- */
 
 static void both_create(struct check *check, const char *name)
 {
@@ -166,7 +167,8 @@ static void compare_bytes(struct check *check, const char *name, uint64_t offset
                    offset, size);
 }
 
-/* Compares the size and a random part, or that both lack the file. */
+/* Checks that the storage and the model agree on a file's size and a random part of it, or that
+ * both lack it. */
 static void compare_file(struct check *check, const char *name)
 {
     uint64_t wanted = 0, bytes = 0, offset;
@@ -203,7 +205,8 @@ static int compare_names(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-/* The names are sorted, and have STORAGE_NAME_BYTES each. The caller releases them. */
+/* Returns the names of the storage's files, sorted, with STORAGE_NAME_BYTES for each. The caller
+ * releases them. */
 static struct byte_buffer list_names(struct check *check, const struct decree_storage *storage)
 {
     struct byte_buffer names = {0};
@@ -372,7 +375,7 @@ static void run_round(struct check *check)
         judge_files(check);
 }
 
-/* ---- the whole ---- */
+/* ---- the whole check ---- */
 
 static void remove_all(struct check *check)
 {
@@ -425,7 +428,8 @@ static void run_large_round(struct check *check)
     remove_all(check);
 }
 
-/* The storage must be empty, because the test would destroy the files of a member. */
+/* Opens the storage, and refuses one that is not empty, because the test would destroy the files of
+ * a member. */
 static void begin(struct check *check)
 {
     struct byte_buffer names = {0};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* storage_fs.c -- see storage_fs.h.
+/* storage_fs.c -- the journal's file operations on a program's own storage; see storage_fs.h.
  *
  * The journal deletes a checkpoint while a slow peer still reads it. So a file that is open gets the hidden name
  * "gone.N" instead, until it is closed. The next start removes those that a crash has left.
@@ -40,7 +40,7 @@ static struct storage_fs *enter(struct fs *fs)
     return (struct storage_fs *)fs;
 }
 
-/* An errno without its sign is an error too. */
+/* Makes an errno negative, because a storage may return it without its sign. */
 static int signed_errno(int result)
 {
     return result > 0 ? -result : result;
@@ -132,7 +132,8 @@ static void note_name(void *argument, const char *name)
     byte_buffer_append(argument, name, strlen(name) + 1);
 }
 
-/* The names are collected first, so that entry may use the storage. */
+/* Calls `entry` for the hidden names if of_gone is set, and otherwise for all others. The names are
+ * collected first, so that `entry` may use the storage. */
 static int visit_names(struct fs *fs, bool of_gone, int (*entry)(void *context, const char *name),
                        void *context)
 {
@@ -251,7 +252,8 @@ static ssize_t storage_read(struct fs *fs, int number, void *data, size_t size, 
     return result != 0 ? result : (ssize_t)size;
 }
 
-/* A write that fails may have made the file longer. */
+/* Writes the joined pieces, and updates the file's size. Even a write that fails may have made the
+ * file longer. */
 static int write_joined(struct storage_fs *self, struct open_file *file, uint64_t offset,
                         size_t size)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* storage_fs.h -- the journal's table of file operations, on a storage of decree/storage.h.
+/* storage_fs.h -- implements the journal's file operations (fs.h) on a storage of decree/storage.h.
  *
  * It supplies all that the public interface leaves out: open files, which survive their names; directories, which it
  * ignores; gaps in files; the checks for missing files; and a lock around each call.
@@ -18,7 +18,7 @@
 int storage_copy_in(struct decree_storage *ret_own, const struct decree_storage *given,
                     char *sentence);
 
-/* Errors: those of storage_copy_in(), and NOMEM. */
+/* Makes a file system on a copy of `storage`. Errors: those of storage_copy_in(), and NOMEM. */
 int storage_fs_new(struct fs **ret_fs, const struct decree_storage *storage, char *sentence);
 void storage_fs_free(struct fs *fs);
 
