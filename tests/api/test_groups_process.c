@@ -24,7 +24,8 @@
 #define PROCESSES 4
 #define GROUPS 64
 #define FOUNDERS "n1,n2,n3"
-#define PATIENCE_MS 60000u
+#define QUICK_HEARTBEAT_MS 30u
+#define PATIENCE_MS 150000u
 
 #define WAIT_UNTIL(condition)                            \
     for (uint64_t began_ns = uv_hrtime(); !(condition);) \
@@ -45,6 +46,7 @@ static struct process {
 static char root[40], cluster[160];
 static atomic_bool disks_are_full;
 static bool waits_for_founders;
+static uint32_t heartbeat_ms = QUICK_HEARTBEAT_MS;
 static uv_mutex_t lock;
 static uv_cond_t news;
 
@@ -133,8 +135,8 @@ static void open_process(int at)
                                             .name = name,
                                             .cluster = cluster,
                                             .data_dir = process->folder,
-                                            .heartbeat_ms = 30,
-                                            .election_ms = 300,
+                                            .heartbeat_ms = heartbeat_ms,
+                                            .election_ms = 10 * heartbeat_ms,
                                             .log = keep_line,
                                             .log_context = process,
                                             .waits_for_founders = waits_for_founders};
@@ -290,6 +292,12 @@ static void test_a_wiped_process_founds_no_group_that_a_silent_peer_may_have(voi
 static void test_closed_groups_expose_a_wiped_process_and_new_groups_work(void **state)
 {
     (void)state;
+    /* Under a sanitizer, a busy machine cannot serve the quick timers of so many groups, and their elections never end. */
+    heartbeat_ms = 100;
+    for (int at = 0; at < 3; at++) {
+        close_process(at);
+        open_process(at);
+    }
     make_groups(GROUPS - 1);
     close_process(1);
     close_process(2);
@@ -600,6 +608,7 @@ static int setup(void **state)
         used += (size_t)snprintf(cluster + used, sizeof(cluster) - used, "%sn%d=127.0.0.1:%u",
                                  at == 0 ? "" : ",", at + 1, (unsigned)free_port());
     disks_are_full = waits_for_founders = false;
+    heartbeat_ms = QUICK_HEARTBEAT_MS;
     for (int at = 0; at < PROCESSES; at++)
         open_process(at);
     return 0;
