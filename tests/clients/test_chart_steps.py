@@ -23,7 +23,7 @@ import pytest
 from controllers import CLAIMS, ApiServer, Town, fetch
 from pods import CHART
 
-SEEDS = [int(seed) for seed in os.environ.get("DECREE_TEST_SEEDS", "1,2").split(",")]
+SEEDS = [int(seed) for seed in os.environ.get("DECREE_TEST_SEEDS", "3,6").split(",")]
 STEPS = int(os.environ.get("DECREE_TEST_STEPS", "10"))
 VALUES = "backup.enabled=true,backup.keep=1,extraArgs={--heartbeat-ms=50,--election-ms=500,--spin-us=0}"
 WEIGHTS = {"resize": 3, "upgrade": 1, "rollback": 4, "uninstall": 2, "scale": 2, "lose": 4, "recover": 3, "restore": 2,
@@ -83,6 +83,7 @@ class Operator:
 
     def check_job(self, task, pod):
         if task == "found":
+            self.check_foundings()
             self.may_found = False
         if "is now the only member" in pod.log() or "Restored '" in pod.log():
             assert self.permitted == task, f"the job {task} has acted, although nobody has asked for it"
