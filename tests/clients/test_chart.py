@@ -235,7 +235,7 @@ def test_a_lost_majority_without_tls(network):
     ("tls.certManager=true", "needs tls.enabled"), ("recoverPod=2x", "one of db-0, db-1, db-2."),
     ("recoverPod=db-3", "Keep the number"), ("recoverPod=db-02", "must be one of"), ("backup.keep=0", "keep"),
     ("recoverPod=db-1,restoreFile=x", "not both"), ("auth.enabled=true", "needs rootPasswordSecret"),
-    ("image.digest=1", "digest"),
+    ("image.digest=1", "digest"), ("newStoreRevision=2", "left over"),
     ("extraArgs={--force-new-cluster}", "Use recoverPod"), ("extraEnv[0].name=ETCD_FORCE_NEW_CLUSTER", "Use recoverPod")])
 def test_wrong_values(values, complaint):
     done = helm_template(values)
@@ -294,6 +294,10 @@ def test_the_values_of_other_charts():
     assert [it[-1]["name"] for it in (pod["volumes"], container["volumeMounts"], container["env"])] == ["jwt", "jwt", "A"]
     assert (service["spec"]["type"], service["spec"]["ports"][0]["nodePort"]) == ("NodePort", 32379)
     assert service["metadata"]["labels"]["a"] == "b" and service["metadata"]["annotations"] == {"c": "d"}
+
+
+def test_members_may_have_no_resources():
+    assert objects_of(helm_template("resources=null"))["StatefulSet", "db"]
 
 
 def test_lint_passes_and_the_schema_describes_each_value():

@@ -15,13 +15,14 @@ import json
 import os
 import random
 import shlex
+import shutil
 import subprocess
 import time
 
 import pytest
 
-from controllers import CLAIMS, ApiServer, Town, fetch
-from pods import CHART
+from controllers import CLAIMS, JOBS, MAPS, ApiServer, Town, fetch
+from pods import CHART, kubernetes_program
 
 SEEDS = [int(seed) for seed in os.environ.get("DECREE_TEST_SEEDS", "3,6").split(",")]
 STEPS = int(os.environ.get("DECREE_TEST_STEPS", "10"))
@@ -290,7 +291,9 @@ def test_story_of_a_recovery_and_rollbacks(operator):
     assert operator.repair("recover", "db-0") and "delete pvc --ignore-not-found data-db-1 data-db-2" in operator.output
     assert operator.upgrade()
     operator.wait_until_whole()
-    assert operator.rollback(3) and operator.rollback(4)
+    assert operator.rollback(3)
+    assert not operator.repair("recover", "db-0") and "is from a rollback" in operator.output
+    assert operator.rollback(4)
     operator.wait_until_whole()
     assert len(operator.identities) == 2
 
@@ -329,6 +332,35 @@ def test_story_of_lost_volumes(operator):
     assert operator.repair("restore", file) and operator.upgrade()
     operator.wait_until_whole()
     assert operator.name == "store1"
+
+
+def test_story_of_a_parent_chart_and_of_jobs_that_do_not_succeed(operator, api, tmp_path):
+    """No controller runs here, so the test reports for jobs and pods. The operator only clears the namespace at the end."""
+    def helm(*words):
+        done = subprocess.run([kubernetes_program("helm"), "upgrade", "--install", "db", tmp_path, *words], text=True,
+                              capture_output=True, env={"HOME": api.folder, "KUBECONFIG": api.folder / "config"})
+        return done.stderr if done.returncode != 0 else api.names(JOBS)
+
+    (tmp_path / "Chart.yaml").write_text("{apiVersion: v2, name: parent, version: 1.0.0}")
+    assert helm() == []
+    shutil.copytree(CHART, tmp_path / "charts/decree")
+    api.call("POST", MAPS, {"metadata": {"name": "db-store"}})
+    assert "which is not its own" in helm()
+    api.call("DELETE", MAPS + "/db-store")
+    first, = helm()
+    second, = helm()
+    assert first != second
+    conditions = [{"type": kind, "status": "True"} for kind in ("FailureTarget", "Failed")]
+    api.call("PATCH", f"{JOBS}/{second}/status", {"status": {"startTime": "2026-01-01T00:00:00Z", "conditions": conditions}})
+    assert helm() == []
+
+    job, = helm("--set=decree.newStoreRevision=5")
+    pods, container = "/api/v1/namespaces/town/pods", {"name": "found", "image": "decree"}
+    api.call("POST", "/api/v1/namespaces/town/serviceaccounts", {"metadata": {"name": "default"}})
+    api.call("POST", pods, {"metadata": {"name": "it", "labels": {"job-name": job}}, "spec": {"containers": [container]}})
+    api.call("PATCH", pods + "/it/status",
+             {"status": {"containerStatuses": [{**container, "state": {"terminated": {"exitCode": 0}}}]}})
+    assert helm() == []
 
 
 def test_story_of_a_release_of_0_3_and_kubectl_scale(operator, tmp_path):

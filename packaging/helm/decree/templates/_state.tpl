@@ -23,19 +23,29 @@ What an installation or upgrade finds in the cluster, and what follows from it, 
 
 {{- /* The claim of the backups shows that a store has existed, unless the user has made it before the first installation. */}}
 {{- $hasBackups := lookup "v1" "PersistentVolumeClaim" $space (include "decree.backupClaim" .) }}
-{{- $isNew := and .Release.IsInstall (not (and $hasBackups (or $store (not .Values.backup.claim)))) }}
+{{- /* An upgrade of a parent chart may bring this one in. */}}
+{{- $arrives := or .Release.IsInstall (not (or $set $store)) }}
+{{- $isNew := and $arrives (not (and $hasBackups (or $store (not .Values.backup.claim)))) }}
 {{- $isAsked := eq (int .Values.newStoreRevision) .Release.Revision }}
 {{- /* An upgrade may mend what has kept the first pods from starting. It replaces the job that still waits for them. */}}
 {{- $waits := false }}
 {{- if and $permit.founder (eq $ready 0) }}
 {{- $job := lookup "batch/v1" "Job" $space $permit.founder }}
-{{- $waits = and $job (not ($job.status).succeeded) }}
+{{- $waits = and $job (not (dig "status" "conditions" list $job)) }}
+{{- /* A sidecar keeps a job from ending, although its request is over. */}}
+{{- range (lookup "v1" "Pod" $space "").items }}
+{{- if eq (dig "metadata" "labels" "job-name" "" .) $permit.founder }}
+{{- range dig "status" "containerStatuses" list . }}
+{{- $waits = and $waits (not (and (eq .name "found") (eq (dig "state" "terminated" "exitCode" 1 . | int) 0))) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- $founds := and (not $repairs) (or $isNew $isAsked $waits) }}
 
 {{- /* An empty store begins a series of its own, so that it never rotates the backups of another store. */}}
 {{- $series := $store.series | default "" }}
-{{- if and $founds (not $waits) (or $store $hasBackups) }}
+{{- if and $founds (or $store $hasBackups) }}
 {{- $series = print (dateInZone "20060102-150405" now "UTC") "-" }}
 {{- end }}
 

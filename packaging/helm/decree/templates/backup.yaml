@@ -34,8 +34,9 @@ spec:
                 {{- include "decree.clientEnv" (list . (include "decree.service" .)) | nindent 16 }}
                 # The Service has no pods while there is no quorum.
                 - {name: DECREE_SNAPSHOT_FALLBACK, value: {{ join "," $pods | quote }}}
+                # Without hooks the ConfigMap is missing. The backups then still run, under names that begin with $(SERIES).
                 - name: SERIES
-                  valueFrom: {configMapKeyRef: {name: {{ $name }}-store, key: series}}
+                  valueFrom: {configMapKeyRef: {name: {{ $name }}-store, key: series, optional: true}}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 {{- include "decree.tlsMounts" (list . "root") | indent 16 }}

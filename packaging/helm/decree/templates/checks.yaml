@@ -30,6 +30,28 @@
 {{- fail "--force-new-cluster would make a cluster of each replica. Use recoverPod instead" }}
 {{- end }}
 
+{{- if and .Release.IsInstall (gt (int .Values.newStoreRevision) 1) }}
+{{- fail "newStoreRevision is left over from an earlier release, and would act again at a later upgrade. Remove it" }}
+{{- end }}
+
+{{- /* The hooks replace these without asking. */}}
+{{- range list (print $name "-store") (print $name "-permit") }}
+{{- $map := lookup "v1" "ConfigMap" $space . }}
+{{- $labels := dig "metadata" "labels" dict $map }}
+{{- if and $map (ne (print (get $labels "app.kubernetes.io/name") "/" (get $labels "app.kubernetes.io/component")) "decree/store") }}
+{{- fail (print "the chart needs the name of the ConfigMap " . ", which is not its own. Rename that one") }}
+{{- end }}
+{{- end }}
+
+{{- /* The job that a rollback has brought back has succeeded without doing anything, and would not run again. */}}
+{{- if $state.repairs }}
+{{- $task := ternary "recover" "restore" (empty .Values.restoreFile) }}
+{{- $act := lookup "v1" "ConfigMap" $space (print $name "-permit") | dig "data" $task "" }}
+{{- if and (eq $act "--version") (lookup "batch/v1" "Job" $space (print $name "-" $task)) }}
+{{- fail (print "the job " $name "-" $task " is from a rollback, and does nothing. Delete it to " $task " again, or set restoreFile=,recoverPod= to start the members") }}
+{{- end }}
+{{- end }}
+
 {{- /* Pods with another name would find neither their claims nor their cluster. */}}
 {{- if not $state.set }}
 {{- range (lookup "apps/v1" "StatefulSet" $space "").items }}

@@ -49,7 +49,7 @@ spec:
           # A member reads its limits when it starts.
           resizePolicy:
             - {resourceName: memory, restartPolicy: RestartContainer}
-            - {resourceName: cpu, restartPolicy: {{ if (.Values.resources.limits).cpu }}RestartContainer{{ else }}NotRequired{{ end }}}
+            - {resourceName: cpu, restartPolicy: {{ if ((.Values.resources).limits).cpu }}RestartContainer{{ else }}NotRequired{{ end }}}
           command:
             - decree
             - serve
