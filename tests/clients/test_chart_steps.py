@@ -99,6 +99,7 @@ class Operator:
                 if not (self.town.volume("data-db-0") / "data/base.snapshot").exists():
                     assert self.may_found, "an empty store has begun, although nobody has asked for it"
                     self.beginnings, self.was_restored = self.beginnings + 1, False
+                    self.may_found = any("-found-" in pod.name for pod in self.town.jobs.values())
 
     def check_new_store(self, identity, name):
         assert identity not in self.identities, "a store that was replaced serves again"
@@ -376,7 +377,6 @@ def test_story_of_a_release_of_0_3_and_kubectl_scale(operator, tmp_path):
     assert operator.back_up()
     operator.chart = CHART
     assert not operator.upgrade("fullnameOverride=other") and "fullnameOverride=db" in operator.output
-    operator.may_found = False
     for tag in ("0.3.0", ""):
         assert operator.upgrade(f"image.tag={tag}")
         operator.wait_until_whole()
