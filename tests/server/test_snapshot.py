@@ -360,5 +360,5 @@ def refusals_of_a_sweep(start):
 
 
 def test_each_allocation_fails_once(start):
-    """The connection allocates more or less as its bytes happen to arrive, so one sweep can miss an allocation of the snapshot."""
+    """What the connection allocates depends on how its bytes arrive, so one sweep can miss an allocation of the snapshot."""
     assert any(refusals_of_a_sweep(start) > 4 for _ in range(5))
