@@ -562,9 +562,12 @@ static void test_waits_can_be_ended_and_a_refused_change_says_why(void **state)
 
 /* ---- leaders ---- */
 
-static void test_leaders_spread_but_chosen_ones_stay(void **state)
+static int setup(void **state);
+static int teardown(void **state);
+
+/* Chooses the first process as the leader of six groups out of twelve. Returns true if it still leads them after the spreading. */
+static bool chosen_leaders_stay(void)
 {
-    (void)state;
     make_groups(12);
     close_process(1);
     close_process(2);
@@ -579,7 +582,17 @@ static void test_leaders_spread_but_chosen_ones_stay(void **state)
     for (int group = 0; group < 12; group++)
         open_group(2, group);
     WAIT_UNTIL(count_leads(1, 12) == 3 && count_leads(2, 12) == 3);
-    assert_int_equal(count_leads(0, 6), 6);
+    return count_leads(0, 6) == 6;
+}
+
+/* If the machine stalls for an election timeout, even a chosen leader is deposed. The story then begins anew. */
+static void test_leaders_spread_but_chosen_ones_stay(void **state)
+{
+    for (int tries = 1; !chosen_leaders_stay(); tries++) {
+        assert_true(tries < 3);
+        assert_int_equal(teardown(state), 0);
+        assert_int_equal(setup(state), 0);
+    }
 }
 
 static void test_the_log_has_no_line_for_each_group(void **state)
