@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* command_feature.h -- the hooks of the program: a feature's commands, and its part in the commands of the kernel.
+/* command_feature.h -- how a feature adds commands to the program, and hooks into the built-in
+ * ones.
  *
- * src/features/feature_list.h names the features.
- */
+ * src/features/feature_list.h names the features. */
 #ifndef DECREE_CMD_COMMAND_FEATURE_H
 #define DECREE_CMD_COMMAND_FEATURE_H
 
@@ -14,15 +14,16 @@ struct owner_folder;
 struct serve_options;
 struct subcommand;
 
-/* Each hook may be NULL, and belongs to one feature at most. An error comes with a sentence of SENTENCE_BYTES. */
+/* Each hook may be NULL, and at most one feature may set it. A hook that fails writes the error's
+ * text to `sentence`, which holds SENTENCE_BYTES. */
 struct command_hooks {
     /* Prints `decree status` for people, with the names of the members. Returns the exit status. */
     int (*show_status)(const struct each_endpoint_settings *settings);
     /* Prints the causes of the alarms that `decree alarm list` has found. */
     void (*explain_alarms)(struct client *client);
 
-    /* Sees the file that `decree snapshot restore` is about to read, and its --to, which may be NULL. It may set *file to a
-     * snapshot that it has written in the folder `scratch`. */
+    /* Gets the file that `decree snapshot restore` is about to read, and its --to, which may be
+     * NULL. It may set *file to a snapshot that it has written in the folder `scratch`. */
     int (*find_snapshot)(const char **file, const char *to, const char *scratch, char *sentence);
 
     /*
@@ -47,7 +48,8 @@ struct command_hooks {
 struct command_feature {
     /* The array ends with a NULL word. It is NULL if the feature has no commands. */
     const struct subcommand *commands;
-    const char *after; /* `decree help` lists them after this command of the kernel. */
+    /* `decree help` lists the feature's commands after the built-in command of this name. */
+    const char *after;
     struct command_hooks hooks;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* command_hints.c -- hints by meaning come first, then those by spelling. */
+/* command_hints.c -- see command_hints.h. Synonyms are tried first, and then similar spellings. */
 #include "command_hints.h"
 
 #include <assert.h>
@@ -87,9 +87,8 @@ static size_t count_mistakes(const char *a, const char *b)
     return count[a_size][b_size];
 }
 
-/*
- * A short word resembles many others, so it may have only one mistake. A longer one may have two.
- */
+/* Returns the command whose spelling is nearest to the word, or NULL. A short word resembles many
+ * others, so it may have only one mistake. A longer one may have two. */
 static const char *find_by_spelling(const char *word)
 {
     size_t fewest = strlen(word) < 5 ? 2 : 3;
@@ -121,8 +120,9 @@ void command_hint_print(const char *word)
     const char *command = command_hint_find(word);
     char quote = command != NULL && strchr(command, '\'') != NULL ? '"' : '\'';
 
+    /* The word is printed only up to "=", because a value may be a password. */
     command_error("decree: there is no %s '%.*s'", word[0] == '-' ? "option" : "command",
-                  (int)strcspn(word, "="), word); /* a value may be a password */
+                  (int)strcspn(word, "="), word);
     if (word[0] == '-')
         fprintf(stderr, " before the command; `decree help` lists the commands\n");
     else if (command != NULL)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* command_hints.h -- what a user meant by a word that is no command. */
+/* command_hints.h -- suggests a command when the user has typed an unknown one. */
 #ifndef DECREE_CMD_COMMAND_HINTS_H
 #define DECREE_CMD_COMMAND_HINTS_H
 

@@ -54,7 +54,7 @@ enum command_group {
     X(LEARNING, "sim", sim, "simulate whole clusters under faults")                              \
     X(OTHER, "completion", completion, "print the completion script for bash, zsh or fish")
 
-/* Each gets its own word as argv[0] and returns the exit status. */
+/* Each command's function gets the command's word as argv[0], and returns the exit status. */
 #define COMMAND_FUNCTION(group, word, name, help) int cmd_##name(int argc, char **argv);
 COMMAND_TABLE(COMMAND_FUNCTION)
 

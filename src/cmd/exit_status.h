@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* exit_status.h -- how a command ends. */
+/* exit_status.h -- the exit statuses of commands, and the printing of their errors. */
 #ifndef DECREE_CMD_EXIT_STATUS_H
 #define DECREE_CMD_EXIT_STATUS_H
 
@@ -20,7 +20,7 @@ int exit_status(int error);
  */
 void command_set_error_prefix(const char *prefix);
 
-/* Prints that prefix and the text of an error to stderr. */
+/* Prints the text of an error to stderr, after the prefix from command_set_error_prefix(). */
 __attribute__((format(printf, 1, 2))) void command_error(const char *format, ...);
 
 /* Works like command_error(), and returns `status`. */

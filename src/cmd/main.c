@@ -65,7 +65,7 @@ static int print_version(bool with_help)
     return output_finish();
 }
 
-/* Gets the words after `help`: a command, and perhaps its part. */
+/* Runs `decree help`. argv has the words after `help`: a command, and perhaps its subcommand. */
 static int run_help(int argc, char **argv)
 {
     const char *word = argc > 0 ? subcommand_expand(argv[0]) : "help";
@@ -96,10 +96,8 @@ static void fill_standard_descriptors(void)
             (void)!open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY);
 }
 
-/*
- * Help that cannot be written is a failure too. argp exits by itself after --help, so this runs at
- * the exit.
- */
+/* Fails the process if stdout could not be written, even if it only had the help. This runs at
+ * exit, because argp exits by itself after --help. */
 static void finish_output(void)
 {
     if (output_finish() != EXIT_OK)
@@ -127,7 +125,8 @@ static void exit_by_signal(int number)
     _exit(128 + number);
 }
 
-/* The first process of a container gets only those signals that it has a handler for. */
+/* Lets SIGINT and SIGTERM end the first process of a container, which gets only those signals that
+ * it has a handler for. */
 static void take_signals_as_init(void)
 {
     if (getpid() != 1)
@@ -136,8 +135,9 @@ static void take_signals_as_init(void)
     signal(SIGTERM, exit_by_signal);
 }
 
-/* etcd and etcdctl share flags, such as --debug. Only a client has a command after them. With one dash, etcd's
- * -data-dir looks like -d with a value. */
+/* Returns true if the command line is that of an etcd server. etcd and etcdctl share flags, such as
+ * --debug, but only a client has a command after them. With one dash, etcd's -data-dir looks like
+ * -d with a value. */
 static bool main_is_server(int argc, char **argv)
 {
     int next = 1 + client_options_count(argc - 1, argv + 1);
@@ -149,7 +149,8 @@ static bool main_is_server(int argc, char **argv)
     return serve_is_etcd(argc, argv);
 }
 
-/* A script for the v2 API is refused, because it would read other keys than it intends. */
+/* Returns false if ETCDCTL_API asks for another API than v3. A script for v2 would read other keys
+ * than it intends. */
 static bool main_check_api(void)
 {
     const char *version = etcdctl_is_name() ? environment_setting("ETCDCTL_API") : NULL;
@@ -180,7 +181,8 @@ static void skip_signal(int number)
     (void)number;
 }
 
-/* A write beyond `ulimit -f` then fails with EFBIG. Unlike SIG_IGN, a handler does not pass to users' programs. */
+/* Catches SIGXFSZ, so that a write beyond `ulimit -f` fails with EFBIG. Unlike SIG_IGN, a handler
+ * is not inherited by the users' programs. */
 static void survive_file_size_limit(void)
 {
     if (signal(SIGXFSZ, skip_signal) == SIG_IGN)

@@ -13,7 +13,8 @@
 #include "commands.h"
 #include "output_finish.h"
 
-/* A surplus word is not printed, since it may be a password. */
+/* Stores an argument of the command line. A surplus word is not printed, since it may be a
+ * password. */
 static error_t auth_part_take_word(struct auth_task *task, char *word, struct argp_state *state)
 {
     if (task->word_count < task->part->word_count)
@@ -53,7 +54,7 @@ static error_t auth_part_parse_option(int key, char *argument, struct argp_state
         if (task->word_count > 0 && task->words[0][0] == '\0')
             command_line_fail(state, EXIT_FAILED, "the name is empty");
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }

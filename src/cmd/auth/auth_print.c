@@ -11,7 +11,8 @@
 #include "message_json.h"
 #include "utf8.h"
 
-/* `character` points to valid UTF-8. The last byte of a control character is its code point. */
+/* Returns true for a control character. `character` points to valid UTF-8. The last byte of a
+ * control character is its code point. */
 static bool is_control_character(const uint8_t *character)
 {
     return character[0] < ' ' || character[0] == 0x7f ||
@@ -116,7 +117,8 @@ void auth_print_role(const char *name, const Etcdserverpb__AuthRoleGetResponse *
 
 /* ---- JSON and fields ---- */
 
-/* JSON permits DEL and the C1 controls in strings, but terminals obey them. */
+/* Prints the response as JSON, and escapes DEL and the C1 controls. JSON permits these in strings,
+ * but terminals obey them. */
 static void auth_print_json(const ProtobufCMessage *response)
 {
     char *json = NULL;
@@ -143,7 +145,8 @@ static void auth_print_json(const ProtobufCMessage *response)
     free(json);
 }
 
-/* etcdctl has two blanks before a permission's type, and all names of a list in one line. */
+/* Prints one field in the format "fields". etcdctl has two blanks before a permission's type, and
+ * all names of a list in one line. */
 static void auth_print_field(void *context, const char *name, const char *value)
 {
     bool *is_in_list = context;

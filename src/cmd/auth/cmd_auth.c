@@ -111,7 +111,7 @@ static void auth_token(struct auth_task *task)
     auth_print("%\n", response->token, NULL);
 }
 
-/* ---- the parts ---- */
+/* ---- the subcommands ---- */
 
 static const struct argp_option enable_options[] = {
     {"add-root", AUTH_OPTION_ADD_ROOT, NULL, 0,

@@ -103,7 +103,7 @@ static void role_revoke_permission(struct auth_task *task)
     free(memory);
 }
 
-/* ---- the parts ---- */
+/* ---- the subcommands ---- */
 
 static const struct auth_part parts[] = {
     {.command = "decree role add",

@@ -7,7 +7,9 @@
 #include "auth_print.h"
 #include "commands.h"
 
-/* etcd ignores the hash of a new user, and sets an empty password instead. Only decree has the Members service. */
+/* Returns true if the server is decree, and otherwise prints an error. etcd would ignore a new
+ * user's password hash, and set an empty password instead. The test uses the Members service, which
+ * only decree has. */
 static bool user_may_send_hash(struct auth_task *task)
 {
     Decree__V1__MembersReport *report = NULL;
@@ -66,7 +68,8 @@ static void user_delete(struct auth_task *task)
         auth_print("User % deleted\n", request.name, NULL);
 }
 
-/* A user may hold the role root although no such role was added. */
+/* Prints a role with its permissions. A user may hold the role root although no such role was
+ * added. */
 static void user_print_role(struct auth_task *task, char *role)
 {
     Etcdserverpb__AuthRoleGetRequest request = ETCDSERVERPB__AUTH_ROLE_GET_REQUEST__INIT;
@@ -148,7 +151,7 @@ static void user_revoke_role(struct auth_task *task)
         auth_print("Role % is revoked from user %\n", request.role, request.name);
 }
 
-/* ---- the parts ---- */
+/* ---- the subcommands ---- */
 
 static const struct argp_option user_get_options[] = {
     {"detail", AUTH_OPTION_DETAIL, "BOOL", OPTION_ARG_OPTIONAL,

@@ -12,18 +12,20 @@
 
 struct new_password { /* The struct begins zeroed, and the owner wipes it after use. */
     char text[PASSWORD_INPUT_BYTES];
-    char hash[BCRYPT_TEXT_SIZE / 3 * 4 + 1]; /* in base64, as the API takes it */
+    /* The hash is in base64, as the API takes it. */
+    char hash[BCRYPT_TEXT_SIZE / 3 * 4 + 1];
     bool has_text, is_none, from_input;
 };
 
 /* Both parsers take a struct new_password as their input. The second also has --no-password. */
 extern const struct argp new_password_argp, new_user_password_argp;
 
-/* Cuts the password off NAME:PASSWORD. If an option has decided on the password, the whole word is the name. */
+/* Cuts the password off NAME:PASSWORD. If an option has already set the password or ruled it out,
+ * the whole word is the name. */
 void new_password_split(struct new_password *password, char *word, struct argp_state *state);
 
-/* Reads the password from the terminal or from standard input, unless the command line has decided on it. Returns
- * NULL, or a static error text. */
+/* Reads the password from the terminal or from standard input, unless the command line has set it
+ * or ruled it out. Returns NULL, or a static error text. */
 const char *new_password_read(struct new_password *password, const char *user);
 
 #endif

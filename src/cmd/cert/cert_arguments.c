@@ -58,8 +58,9 @@ static bool arguments_is_host_name(const char *host)
     for (const char *at = host; *at != '\0'; at++)
         if (!isalnum((unsigned char)*at) && strchr("-_.", *at) == NULL)
             return false;
+    /* A host with only digits and dots is a mistyped address, not a name. */
     return host[0] != '.' && host[0] != '-' && strstr(host, "..") == NULL &&
-           host[strspn(host, "0123456789.")] != '\0'; /* or else it is a mistyped address */
+           host[strspn(host, "0123456789.")] != '\0';
 }
 
 static void arguments_check_host(const char *host, bool allows_wildcard, struct argp_state *state)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_arguments.h -- the options and arguments that the parts of `decree cert` share. The process ends
- * with a usage error if one is wrong. */
+/* cert_arguments.h -- the options and arguments that the subcommands of `decree cert` share. The
+ * process ends with a usage error if one is wrong. */
 #ifndef DECREE_CMD_CERT_ARGUMENTS_H
 #define DECREE_CMD_CERT_ARGUMENTS_H
 

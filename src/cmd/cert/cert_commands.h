@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_commands.h -- the parts of `decree cert`. Each gets its own word as argv[0], and returns the exit
- * status. */
+/* cert_commands.h -- the subcommands of `decree cert`. Each gets its own word as argv[0], and
+ * returns the exit status. */
 #ifndef DECREE_CMD_CERT_COMMANDS_H
 #define DECREE_CMD_CERT_COMMANDS_H
 

@@ -69,7 +69,8 @@ static bool holder_owns(const char *name, const X509 *certificate)
     return holder_name(certificate, found) && strcasecmp(found, name) == 0;
 }
 
-/* Returns false for a server.pem, which adds nothing to the peer.pem of its member. */
+/* Fills `holder` from a certificate. Returns false if the certificate describes no holder. That
+ * includes a server.pem, which adds nothing to the peer.pem of its member. */
 static bool holder_describe(X509 *certificate, struct cert_holder *holder)
 {
     uint32_t usage = X509_get_extended_key_usage(certificate);
@@ -148,7 +149,7 @@ int cert_holder_export_trust(struct cert_store *store, const struct cert_holder 
                             store, cert_store_path(store, holder->name, "crl.pem").text);
 }
 
-/* Removes the name's certificates that end by a time from the record of issued ones. */
+/* Removes this name's certificates from store->issued if they expire at end_max or earlier. */
 static void holder_forget(struct cert_store *store, const char *name, int64_t end_max)
 {
     for (int i = sk_X509_num(store->issued) - 1; i >= 0; i--) {

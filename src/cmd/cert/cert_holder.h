@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_holder.h -- the holder of certificates, which is a member or a client. It has entries in the
- * store's records, and a folder that tls_folder.h describes. The records name all holders, so a
- * folder may be moved to its machine.
- */
+/* cert_holder.h -- issues, finds and revokes the certificates of one member or client, their
+ * "holder".
+ *
+ * A holder has entries in the records of cert_store.h, and a folder that tls_folder.h describes.
+ * The records name all holders, so a folder may be moved to its holder's machine. */
 #ifndef DECREE_CMD_CERT_HOLDER_H
 #define DECREE_CMD_CERT_HOLDER_H
 
@@ -22,7 +23,7 @@ struct cert_holder {
     int64_t start, end;
 };
 
-/* Returns the rule that a name breaks, or NULL. */
+/* Returns a text that says why the name is invalid, or NULL if it is valid. */
 const char *cert_name_fault(const char *name, bool is_member);
 
 /* Appends a host unless the list has it. Returns false if the list is full. */

@@ -79,7 +79,8 @@ static error_t init_parse_option(int key, char *argument, struct argp_state *sta
     return 0;
 }
 
-/* Members of one host get 2379 and 2380, then 2381 and 2382, and so on. */
+/* Returns the first port that no member of this host uses yet, in steps of 2. So members of one
+ * host get 2379 and 2380, then 2381 and 2382, and so on. */
 static uint16_t init_free_port(const struct cluster_spec *peers, const struct cluster_spec *clients,
                                const char *host, uint16_t port)
 {
@@ -179,7 +180,7 @@ static int init_make_cas(struct cert_store *store, int64_t days)
     return error;
 }
 
-/* For a client, `host` is empty. */
+/* Issues the certificates of a member, or of a client if `host` is empty. */
 static int init_issue(struct cert_store *store, const char *name, const char *host, int64_t end)
 {
     struct cert_holder holder = {
@@ -194,7 +195,8 @@ static int init_issue(struct cert_store *store, const char *name, const char *ho
     return error;
 }
 
-/* init_open() has found neither CAs nor these folders, and holds the lock. So this run has made them. */
+/* Deletes the CAs and the folders after a failure. This run has made them all, because init_open()
+ * found none of them, and holds the lock. */
 static void init_undo(struct cert_store *store, const struct cluster_spec *cluster)
 {
     size_t used = strlen(store->error_text);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cert_issue.c -- decree cert member, client and revoke: the parts that work on one name. */
+/* cert_issue.c -- decree cert member, client and revoke: the subcommands that issue or revoke the
+ * certificates of one name. */
 #include <string.h>
 #include <time.h>
 
@@ -77,7 +78,7 @@ static void issue_parse_hosts(struct cert_holder *holder, char *list, struct arg
     }
 }
 
-/* The argument may also be NAME=HOST, as for `init`. */
+/* Parses the line of `decree cert member`. The argument may also be NAME=HOST, as for `init`. */
 static error_t issue_parse_member(int key, char *argument, struct argp_state *state)
 {
     struct cert_arguments *arguments = state->input;
@@ -101,7 +102,8 @@ static bool issue_find_exactly(const STACK_OF(X509) *record, const char *name,
     return cert_holder_find(record, name, found) && strcmp(found->name, name) == 0;
 }
 
-/* A revoked name is not renewed, so a periodic job cannot let it in again. */
+/* For --renew, takes the settings that were not given from the name's present certificate. A
+ * revoked name is not renewed, so a periodic job cannot let it in again. */
 static int issue_inherit(struct cert_store *store, struct cert_arguments *arguments)
 {
     struct cert_holder *holder = &arguments->holder, old;

@@ -3,8 +3,9 @@
  *
  *     ca-keys.pem:  old --trust--> old, new --reissue--> new, old --drop--> new
  *
- * Folders of neighbouring stages work together. The user names the stage, so a repeated command never
- * advances; it finishes an interrupted run. Each stage checks the folders for the one before it. */
+ * Members can connect to each other while their folders are one stage apart. The user names the
+ * stage, so a repeated command never advances; it finishes an interrupted run. Each stage first
+ * checks that the folders have passed the stage before. */
 #include <string.h>
 
 #include "cert_arguments.h"
@@ -122,7 +123,8 @@ static int rotate_reissue(struct cert_store *store)
     return error != 0 ? error : cert_holders_visit(store, cert_holder_issue);
 }
 
-/* The old keys are deleted last, so an interrupted run can be repeated. */
+/* Runs the last stage, which drops the old CAs. The old keys are deleted last, so an interrupted
+ * run can be repeated. */
 static int rotate_drop(struct cert_store *store)
 {
     int error;

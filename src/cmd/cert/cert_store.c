@@ -155,7 +155,8 @@ void cert_store_release(struct cert_store *store)
         (void)closedir(store->lock);
 }
 
-/* The random tag lets messages distinguish the CAs of two clusters, or of a rotation. */
+/* The name of each CA has a random tag, so that messages can distinguish the CAs of two clusters,
+ * or the old and new CAs of a rotation. */
 int cert_store_add_cas(struct cert_store *store, int64_t lifetime_seconds)
 {
     char name[TLS_NAME_BYTES];
@@ -192,7 +193,7 @@ int cert_store_save_cas(struct cert_store *store)
                                               cert_store_path(store, "ca.pem", NULL).text);
 }
 
-/* In this order, a crash cannot remove a revoked certificate from both records. */
+/* The revoked certificates are saved first, so that a crash cannot remove one from both files. */
 int cert_store_save_records(struct cert_store *store)
 {
     int error = tls_save_certificates(cert_store_path(store, REVOKED_FILE, NULL).text,

@@ -54,13 +54,15 @@ void cert_store_discard(const struct cert_store *store);
 /* Call this after a failed open too. */
 void cert_store_release(struct cert_store *store);
 
-/* Appends a new CA for each side, in memory. They start later than the present ones. */
+/* Appends a new client CA and a new peer CA, in memory only. Their validity starts later than that
+ * of the present ones. */
 int cert_store_add_cas(struct cert_store *store, int64_t lifetime_seconds);
 
 int cert_store_save_cas(struct cert_store *store);
 int cert_store_save_records(struct cert_store *store);
 
-/* These write the trusted CAs of one side, and the revocation lists of all CAs. */
+/* The first writes the trusted CAs for clients or for peers to `path`. The second writes the
+ * revocation lists of all CAs. */
 int cert_store_export_cas(struct cert_store *store, size_t side, const char *path);
 int cert_store_export_crls(struct cert_store *store, const char *path);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_cert.c -- decree cert: chooses the part. */
+/* cmd_cert.c -- decree cert: chooses the subcommand. */
 #include <stddef.h>
 
 #include "cert_commands.h"

@@ -10,7 +10,7 @@
 #define SLOWEST_S_MAX 0.5
 #define DEVIATION_S_MAX 0.1
 
-/* Welford's method needs no list of the times. */
+/* Updates the mean and the variance by Welford's method, which needs no list of the times. */
 void check_tally_add_write(struct check_tally *tally, double took_s)
 {
     double distance = took_s - tally->mean_s;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* check_tally.h -- the outcomes of a check's writes, and the verdict on them in etcdctl's words. */
+/* check_tally.h -- counts the writes of `decree check` with their times and errors, and prints the
+ * verdict in etcdctl's words. */
 #ifndef DECREE_CMD_CHECK_TALLY_H
 #define DECREE_CMD_CHECK_TALLY_H
 

@@ -23,18 +23,15 @@
 
 /* ---- the load ---- */
 
-/* The load writes new keys through many clients, each with its own thread and connection.
- *
- * Each writer takes the next free moment of the schedule, and sleeps until then. */
+/* The load writes new keys through many clients, each with its own thread and connection. All
+ * writers share one schedule: each takes the next time that is due, and sleeps until then. */
 
 struct check_load {
     const char *prefix;
     uint32_t clients;
     size_t key_bytes, value_bytes; /* key_bytes does not count the prefix, and is at least 8. */
-    /*
-     * The load writes at this rate for duration_ms. If it is 0, it makes `writes` writes without
-     * pauses.
-     */
+    /* The load writes at this rate for duration_ms. If the rate is 0, it makes `writes` writes
+     * without pauses. */
     uint32_t writes_per_s;
     uint64_t duration_ms, writes;
 };
@@ -42,7 +39,8 @@ struct check_load {
 #define MS_NS UINT64_C(1000000)
 #define SECOND_NS UINT64_C(1000000000)
 #define FAILURES_IN_A_ROW_MAX 3u
-/* The factor is odd, so different numbers give different keys. */
+/* A write's number is multiplied by this to make its key. The factor is odd, so different numbers
+ * give different keys. */
 #define KEY_SPREAD UINT64_C(0x9e3779b97f4a7c15)
 
 struct check_run {
@@ -68,7 +66,8 @@ static void check_on_signal(int number)
     check_is_stopped = true;
 }
 
-/* Missed moments are not made up for, so a stall lowers the throughput. Returns false at the end of the load. */
+/* Sleeps until the next write is due, and sets its number. Returns false at the end of the load.
+ * Missed writes are not made up for, so a stall lowers the throughput. */
 static bool check_await_turn(struct check_run *run, uint64_t *number)
 {
     uint64_t now_ns, due_ns;
@@ -111,10 +110,8 @@ static bool check_write_key(struct check_writer *writer, uint64_t number)
     return code == GRPC_OK;
 }
 
-/*
- * One error already fails the check. So a writer gives up after a few in a row, because a silent
- * server would cost a timeout for each key.
- */
+/* This is the thread of a writer. One error already fails the check. So a writer gives up after a
+ * few in a row, because a silent server would cost a timeout for each key. */
 static void *check_write(void *context)
 {
     struct check_writer *writer = context;
@@ -132,7 +129,8 @@ static int check_load_fail(const char *reason)
     return EXIT_FAILED;
 }
 
-/* A read opens the connection, so that the handshake does not count as the time of a write. */
+/* Connects a writer. It makes a read first, so that the handshake does not count as the time of a
+ * write. */
 static int check_connect(struct check_writer *writer, const struct client_settings *settings)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
@@ -152,7 +150,7 @@ static int check_connect(struct check_writer *writer, const struct client_settin
     return code == GRPC_OK ? EXIT_OK : client_failure(writer->client, code);
 }
 
-/* The writers are spread over the endpoints. */
+/* Connects all writers, and spreads them evenly over the endpoints. */
 static int check_connect_all(struct check_run *run, struct check_writer *writers,
                              struct client_settings settings)
 {
@@ -177,7 +175,8 @@ static int check_connect_all(struct check_run *run, struct check_writer *writers
     return status;
 }
 
-/* The mutex holds the writers back until all exist. */
+/* Starts a thread for each writer, and waits for their end. The mutex holds the writers back until
+ * all exist. */
 static int check_write_all(struct check_run *run, struct check_writer *writers)
 {
     void (*on_interrupt)(int) = signal(SIGINT, check_on_signal);
@@ -204,8 +203,9 @@ static int check_write_all(struct check_run *run, struct check_writer *writers)
     return check_is_stopped ? check_load_fail("interrupted") : EXIT_OK;
 }
 
-/* Returns 0, or an exit status after an error text on stderr. SIGINT and SIGTERM end the load as a failure, so that
- * the caller can delete the keys. Failed writes only count in the tally. */
+/* Runs the load. Returns 0, or an exit status after an error text on stderr. SIGINT and SIGTERM end
+ * the load as a failure, so that the caller can delete the keys. Failed writes only count in the
+ * tally. */
 static int check_load_run(const struct check_load *load, const struct client_settings *settings,
                           struct check_tally *tally)
 {
@@ -405,7 +405,8 @@ static int check_defragment(void *context, struct client *client, const char *en
     return EXIT_OK;
 }
 
-/* A load that has not run to its end only has its keys deleted. */
+/* Deletes the keys of the load, and then compacts and defragments if the user has asked for that.
+ * After a failed load it only deletes the keys. */
 static int check_clean_up(const struct check *check, int load_status)
 {
     const struct each_endpoint_settings each = {.client = check->settings};

@@ -360,7 +360,7 @@ static void demo_on_signal(int number)
     is_interrupted = 1;
 }
 
-/* ---- looking ---- */
+/* ---- polling the nodes ---- */
 
 static void demo_ask_node(struct demo *demo, size_t index)
 {
@@ -443,7 +443,7 @@ static int look_for(struct demo *demo, uint64_t time_ms)
     return status;
 }
 
-/* ---- questions ---- */
+/* ---- conditions to wait for ---- */
 
 /* Returns true if every running node answers, and all of them name the same running leader. */
 static bool is_led(struct demo *demo)
@@ -507,7 +507,7 @@ static bool is_level(struct demo *demo)
     return true;
 }
 
-/* ---- the acts ---- */
+/* ---- the steps ---- */
 
 static int start(struct demo *demo)
 {
@@ -671,7 +671,7 @@ static error_t demo_parse_option(int key, char *argument, struct argp_state *sta
     case ARGP_KEY_ARG:
         argp_error(state, "demo takes no arguments: '%s'", argument);
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }
@@ -739,7 +739,7 @@ int cmd_demo(int argc, char **argv)
         return EXIT_OK;
     demo_cluster_release(&demo.cluster, status != EXIT_FAILED);
     if (status == EXIT_INTERRUPTED && !is_interrupted)
-        return EXIT_OK; /* the reader has left */
+        return EXIT_OK; /* the reader of stdout has left */
     if (status == EXIT_INTERRUPTED)
         demo_screen_say(&demo.screen, "interrupted; the nodes are stopped and their data deleted");
     if (status == EXIT_FAILED && demo.cluster.directory[0] != '\0')

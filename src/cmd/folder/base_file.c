@@ -40,7 +40,8 @@ struct base_file {
     struct snapshot_loader *loader; /* NULL: no bytes have been added */
     /* The original callback of the store's disk. */
     void (*report)(void *context, const struct slab_event *event);
-    int disk_error; /* the errno of the last slab file, if that has failed */
+    /* This is the errno if writing the last slab file has failed. */
+    int disk_error;
     struct progress progress;
     bool has_thread, is_whole;
     pthread_t thread;
@@ -59,7 +60,8 @@ static struct base_file *volatile unfinished;
 
 /* ---- slab files ---- */
 
-/* A signal handler calls this, so it cannot use snprintf(). */
+/* Deletes the slab files that this base has written. A signal handler calls this, so it cannot use
+ * snprintf(). */
 static void remove_own_slab_files(const struct base_file *file)
 {
     const struct slab_folder *slabs = &file->store.store.folder;
@@ -106,7 +108,8 @@ static void remove_slab_files(struct removal removal)
     (void)fs_system()->ops->list(fs_system(), removal.folder, remove_unless_kept, &removal);
 }
 
-/* The rename keeps the slab files marked as unfinished until they are gone. */
+/* The base is renamed to base.snapshot.part first, which marks the slab files as unfinished until
+ * they are gone. */
 void base_file_empty(const char *folder)
 {
     char whole[FS_PATH_MAX], part[FS_PATH_MAX];
@@ -147,7 +150,8 @@ static void note_event(void *context, const struct slab_event *event)
     unfinished->report(context, event);
 }
 
-/* After a slab file has failed, the store grows in memory. So the disk is the likely cause. */
+/* Ends the process when the store is out of memory. After a slab file has failed, the store grows
+ * in memory, so that disk error is reported as the likely cause. */
 static void end_without_room(void *context, size_t size)
 {
     struct base_file *file = unfinished;
@@ -176,7 +180,9 @@ static void *sum_portions(void *argument)
     }
 }
 
-/* Slab files without a list are of no use, and their space may be needed. Those of a whole list stay until this base is whole. */
+/* Creates base.snapshot.part. If an earlier attempt has left it empty, that attempt's slab files
+ * are deleted: they are useless without a list, and their space may be needed. Those of a complete
+ * list stay until this base is complete. */
 static int mark_folder(const struct base_file *file)
 {
     struct fs *fs = fs_system();
@@ -262,10 +268,8 @@ static int check_load(const struct base_file *file, enum snapshot_error error)
                          snapshot_loader_reason(file->loader, &offset));
 }
 
-/*
- * Passes the portion to the thread that sums it. It is also loaded into the store, unless the file
- * has its store already.
- */
+/* Passes the current portion to the thread that computes the SHA-256. It also loads the portion
+ * into the store, unless the store is complete already. */
 static int hand_over(struct base_file *file)
 {
     const struct portion *portion = &file->portions[file->filling];
@@ -363,7 +367,8 @@ int base_file_sum(struct base_file *file, uint8_t ret_sum[static SHA256_BYTES], 
 
 /* ---- the list ---- */
 
-/* The member would otherwise finish the compaction, and keep its files until then. */
+/* Runs a pending compaction to its end. Otherwise the member would have to finish it, and keep the
+ * compacted files until then. */
 static void finish_compaction(struct kv *kv)
 {
     while (!kv_is_tidy(kv)) {
@@ -375,7 +380,8 @@ static void finish_compaction(struct kv *kv)
     }
 }
 
-/* The writer of a list returns nothing until the slab files are durable. */
+/* Writes the store's image to the buffer. If the image is a list of slab files, its writer returns
+ * nothing until these are durable. */
 static int make_image(struct base_file *file, struct byte_buffer *image)
 {
     struct image_writer *writer = image_should_be_list(file->kv) ? image_writer_new_list(file->kv)
@@ -434,7 +440,7 @@ int base_file_write(struct base_file *file, const uint8_t sum[static SHA256_BYTE
     byte_buffer_release(&bytes);
     if (error != 0)
         return error;
-    /* The list does not need any rewrite that is under way. */
+    /* Cancel any rewrite of slab files that is under way, because the list does not need it. */
     slab_files_cancel(file->store.store.files);
     file->store.store.folder.disk.report = file->report;
     file->is_whole = true;
@@ -473,7 +479,8 @@ int base_file_name(const char *folder, char *sentence)
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
-/* The first process of a container ignores the signal that it raises. */
+/* Deletes the unfinished slab files, and ends the process. _exit() is needed for the first process
+ * of a container, which ignores the signal that it raises. */
 static void end_by_signal(int number)
 {
     if (unfinished != NULL)

@@ -21,13 +21,14 @@ struct base_file;
 
 /*
  * Begins a base in a folder that has no base.snapshot. All pointers are borrowed until the file is
- * closed, which is needed after an error too. The logger is that of struct progress.
+ * closed, which is needed after an error too. If there is a logger, progress is logged there
+ * instead of printed.
  */
 int base_file_open(struct base_file **ret_file, const char *folder,
                    const struct memory_limit *limit, const struct logger *logger, char *sentence);
 
-/* A store that is made with these options writes its slab files to the folder. The caller frees it before the file is closed,
- * or passes its ownership on with base_file_take_store(). */
+/* Returns the options for a store that writes its slab files to the folder. The caller frees that
+ * store before the file is closed, or passes its ownership on with base_file_take_store(). */
 const struct kv_options *base_file_options(const struct base_file *file);
 void base_file_take_store(struct base_file *file, struct kv *kv);
 
@@ -56,13 +57,14 @@ void base_file_close(struct base_file *file); /* NULL is fine */
 int base_file_name(const char *folder, char *sentence);
 
 /*
- * Both delete a base with its slab files, in a folder where no member has started. The first leaves
- * an empty base.snapshot.part, for a new base. A file that cannot be removed stays.
+ * Both functions delete a base with its slab files, in a folder where no member has started. The
+ * first leaves an empty base.snapshot.part, for a new base. A file that cannot be removed stays.
  */
 void base_file_empty(const char *folder);
 void base_file_remove(const char *folder);
 
-/* While this is on, SIGINT and SIGTERM free the space of an unfinished base before they end the process. */
+/* While `minds` is true, SIGINT and SIGTERM delete the slab files of an unfinished base before they
+ * end the process. */
 void base_file_mind_signals(bool minds);
 
 #endif

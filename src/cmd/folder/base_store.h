@@ -23,7 +23,7 @@ int base_store_init(struct base_store *store, const struct memory_limit *limit, 
                     enum host_store_use use);
 void base_store_release(struct base_store *store);
 
-/* This is the out_of_memory callback of those options. */
+/* Ends the process. This is the out_of_memory callback in base_store.options. */
 _Noreturn void base_store_end_without_room(void *context, size_t size);
 
 #endif

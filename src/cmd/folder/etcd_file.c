@@ -19,9 +19,11 @@
 #define AHEAD_BYTES_MIN ((size_t)4 << 10)
 #define AHEAD_BYTES_MAX ((size_t)128 << 10)
 #define EXPECTED_BYTES ((off_t)32 << 10)
-/* Linux drops a large page of its cache only if the advice covers all of it. */
+/* Cached pages are dropped in units of this size, because Linux drops a large page only if
+ * posix_fadvise() covers all of it. */
 #define DROPPED_BYTES (UINT64_C(4) << 20)
-/* A run of leaves in order may have branch pages in between, or elsewhere. */
+/* Reads still count as in order if they skip this many bytes, because branch pages may lie between
+ * the leaves. */
 #define RUN_GAP_BYTES (UINT64_C(32) << 10)
 #define STRAYS_MAX 8u
 
@@ -101,8 +103,9 @@ int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size, const uint8_
     return error;
 }
 
-/* The new slab files are read again soon, so they should get these pages of the cache. Pages that were just in use are also
- * faster than new ones in a virtual machine. */
+/* Drops the pages that were read in order from the system's cache. The new slab files are read
+ * again soon, so they should get that memory. In a virtual machine, memory that was just in use is
+ * also faster than fresh memory. */
 static void drop_read_pages(struct etcd_file *file, uint64_t at, size_t size)
 {
     uint64_t end;

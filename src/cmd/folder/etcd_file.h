@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcd_file.h -- an open file of etcd, for the readers of src/etcd/files/. It reads ahead while they read in order. */
+/* etcd_file.h -- reads a file of etcd on behalf of the parsers in src/etcd/files/. It reads ahead
+ * while they read in order. */
 #ifndef DECREE_CMD_ETCD_FILE_H
 #define DECREE_CMD_ETCD_FILE_H
 
@@ -21,29 +22,34 @@ struct etcd_file { /* all zero while it is closed */
     uint8_t *window;
     uint64_t window_at;
     size_t window_size, window_room, ahead;
-    /* The owner sets this if the port reads each page once. Pages that it has read in order then leave the system's cache, as far as
-     * they lie below this offset, which another thread may raise. */
+    /* The owner sets this if each page is read only once. Pages that etcd_file_port() has read in
+     * order are then dropped from the system's cache, up to this offset. Another thread may raise
+     * the offset. */
     const atomic_uint_fast64_t *needless_end;
-    uint64_t run_begin, run_end; /* The port has read these bytes in order. */
-    unsigned strays;             /* It has made so many reads elsewhere since then. */
+    /* This range of the file has been read in order, and is still cached. */
+    uint64_t run_begin, run_end;
+    /* This counts the reads elsewhere since the range last grew. */
+    unsigned strays;
 };
 
-/* Errors: IO. */
+/* Opens the file for reading. Errors: IO. */
 int etcd_file_open(struct etcd_file *file, const char *path, char *sentence);
 void etcd_file_close(struct etcd_file *file);
 
-/* Returns false if etcd runs on this database. Otherwise none can start on it until the file is closed. */
+/* Locks the database, so that no etcd can start on it until the file is closed. Returns false if an
+ * etcd runs on it. */
 bool etcd_file_lock(const struct etcd_file *file);
 
 struct bolt_file etcd_file_port(struct etcd_file *file);
 
-/* This is the `expect` callback of struct bolt. Its context is the file. */
+/* Announces a coming read at this offset. This is the `expect` callback of struct bolt. Its context
+ * is the file. */
 void etcd_file_expect(void *context, uint64_t at);
 
 /* Reads `size` bytes at this offset. They are valid until the next read. Errors: IO, NOMEM. */
 int etcd_file_see(struct etcd_file *file, uint64_t at, size_t size, const uint8_t **ret_data);
 
-/* Errors: IO, if somebody has written to the file since it was opened. */
+/* Returns the error IO if somebody has written to the file since it was opened. */
 int etcd_file_check_unchanged(const struct etcd_file *file);
 
 #endif

@@ -141,7 +141,8 @@ static int open_log_file(struct etcd_folder *folder, size_t number)
                    folder->sentence);
 }
 
-/* etcd deletes old files, and needs none from before a gap. */
+/* Keeps only the log files after the last gap in their numbers. etcd deletes old files, and needs
+ * none from before a gap. */
 static void drop_names_before_gap(struct etcd_names *names)
 {
     size_t first = names->count - 1;
@@ -169,7 +170,8 @@ static int read_log(struct etcd_folder *folder)
     return etcd_folder_explain(folder, &folder->log_file, error, wal->reason, wal->at);
 }
 
-/* Without the entries behind the database, nobody can tell whether it has all writes. */
+/* Fails unless the log reaches the database's last entry and continues from there. Without those
+ * entries, nobody can tell whether the database has all writes. */
 static int check_log_meets_database(const struct etcd_folder *folder)
 {
     const struct etcd_wal *wal = &folder->wal;
@@ -276,7 +278,8 @@ static uint64_t stamp_of_log(const char *log, const char *name, uint64_t end)
 
         if (etcd_file_see(&file, first, size, &data) != 0)
             size = 0;
-        while (size > 0 && data[size - 1] == 0) /* copies may differ in their unused space */
+        /* Ignore zeros at the end, because copies of a file may differ in their unused space. */
+        while (size > 0 && data[size - 1] == 0)
             size--;
         sum = size > 0 ? checksum(data, size, sum) : sum;
     }

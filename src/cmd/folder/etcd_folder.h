@@ -24,8 +24,10 @@ struct etcd_names { /* The names are sorted. */
 
 struct etcd_folder {        /* The owner sets the fields up to `sentence`, and zeroes the rest. */
     const char *snap, *log; /* the paths of etcd's folders snap and wal */
-    const char *advice;     /* is added to the text of an error about damage */
-    bool drops_writes;      /* a log that ends before the database is no error */
+    /* This advice is appended to the text of an error about damage. */
+    const char *advice;
+    /* If this is set, a log that ends before the database is no error. */
+    bool drops_writes;
     char *sentence;
 
     struct etcd_file database; /* This is the file db, or the one that replaces it. It is locked. */
@@ -36,7 +38,8 @@ struct etcd_folder {        /* The owner sets the fields up to `sentence`, and z
     size_t log_file_number;
 };
 
-/* Errors: LOCKED (etcd runs), CORRUPT, VERSION, IDENTITY (log or database is missing), IO, NOMEM. Close it after an error too. */
+/* Opens etcd's database and log. Errors: LOCKED (etcd runs), CORRUPT, VERSION, IDENTITY (log or
+ * database is missing), IO, NOMEM. Close it after an error too. */
 int etcd_folder_open(struct etcd_folder *folder);
 void etcd_folder_close(struct etcd_folder *folder);
 
@@ -53,7 +56,8 @@ int etcd_folder_count_missing(struct etcd_folder *folder, const struct kv *kv,
 int etcd_folder_list(const char *path, const char *ending, struct etcd_names *names,
                      char *sentence);
 
-/* Explains the error of a reader, and returns it. */
+/* Writes the sentence for an error that a parser has found at offset `at` of the file, and returns
+ * that error. */
 int etcd_folder_explain(const struct etcd_folder *folder, const struct etcd_file *file, int error,
                         const char *reason, uint64_t at);
 
@@ -64,7 +68,7 @@ int etcd_folder_explain(const struct etcd_folder *folder, const struct etcd_file
 struct etcd_stamp {
     uint64_t log_end;  /* the offset of the log's end in its last file */
     uint64_t log;      /* a checksum of that file's name, and of the bytes around the end */
-    uint64_t database; /* the position of db, plus 1 */
+    uint64_t database; /* the index of db's last entry, plus 1 */
 };
 
 /* Fills the stamp. The caller has set stamp->log_end. */

@@ -73,7 +73,8 @@ out:
     return NULL;
 }
 
-/* Behind its last page, a bare database has zeros, or a page that begins with its own number. */
+/* Returns true if a SHA-256 seems to follow the database's last page. A bare database has zeros
+ * there, or a page that begins with its own number. */
 static bool sum_follows_pages(struct etcd_file *file, const struct bolt *bolt)
 {
     uint64_t end = bolt->page_count * bolt->page_bytes, first;
@@ -140,7 +141,7 @@ static int sum_await(struct sum_check *check, const struct etcd_snapshot *snapsh
         file->path);
 }
 
-/* ---- files that are something else ---- */
+/* ---- compressed files and archives ---- */
 
 static const struct packing {
     size_t at;
@@ -156,7 +157,7 @@ static const struct packing {
     {257, "ustar", "tar", "tar -xf FILE"},
 };
 
-/* Returns NULL if the file is not packed. */
+/* Recognizes a compressed file or an archive by its first bytes. Returns NULL for other files. */
 static const struct packing *packing_of(const struct etcd_file *file)
 {
     uint8_t head[SECTOR_BYTES] = {0};
@@ -207,7 +208,8 @@ static void *resize_in_heap(void *heap, void *block, size_t size)
     return spill_heap_resize(heap, block, size);
 }
 
-/* A check needs memory only to count the keys. Beyond a quarter of the limit, it continues in temporary files. */
+/* Reads the database into kv, or only checks it if kv is NULL. A check needs memory only to count
+ * the keys. Beyond a quarter of the memory limit, it continues in temporary files. */
 static int read_database(struct etcd_snapshot *snapshot, struct bolt_file port, struct kv *kv)
 {
     const char *temporary = getenv("TMPDIR");
@@ -259,7 +261,8 @@ static int read_open_file(struct etcd_snapshot *snapshot, struct kv *kv)
     file->needless_end = kv != NULL && !snapshot->leaves_values ? &check.done : NULL;
     error = read_database(snapshot, port, kv);
     file->needless_end = NULL;
-    /* The structure comes first, because only it can show the place of a damage. */
+    /* Errors in the database's structure are reported before a wrong SHA-256, because only they
+     * show where the damage is. */
     if (error == 0 && checks_sum)
         error = sum_await(&check, snapshot);
     check.is_called_off = true;

@@ -13,9 +13,10 @@
 struct etcd_snapshot {
     const char *path;
     bool skips_sum; /* a wrong SHA-256 is no error */
-    /* See etcd_database_options. */
+    /* This is passed on as the field of the same name in struct etcd_database_options. */
     bool leaves_values;
-    /* This is set by a member that takes over the database. It is NULL when a command reads it. */
+    /* A member that takes over the database sets this logger. It is NULL when a command reads the
+     * file. */
     const struct logger *logger;
     /* etcd_snapshot_read() fills the following fields. */
     bool has_sum;
@@ -24,8 +25,8 @@ struct etcd_snapshot {
     struct etcd_file file;
 };
 
-/* Fills a new store, or only checks the file if kv is NULL. Errors, with a sentence of SENTENCE_BYTES: IO, NOMEM, INVALID (it is
- * something else), VERSION, CORRUPT, TOO_LARGE. */
+/* Fills a new store, or only checks the file if kv is NULL. Errors, with a sentence of
+ * SENTENCE_BYTES: IO, NOMEM, INVALID (not a database of etcd), VERSION, CORRUPT, TOO_LARGE. */
 int etcd_snapshot_read(struct etcd_snapshot *snapshot, struct kv *kv, char *sentence);
 
 #endif

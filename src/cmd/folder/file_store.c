@@ -11,7 +11,8 @@
 #include "etcd_snapshot.h"
 #include "given_snapshot.h"
 
-/* The folder /dev, as for /dev/stdout, is avoided, because files there take memory. */
+/* Chooses the folder for the store's values: that of `near`, or else a temporary one. /dev, as for
+ * /dev/stdout, is avoided, because files there take memory. */
 static void file_store_choose_folder(struct file_store *store, const char *near)
 {
     const char *temporary = environment_setting("TMPDIR"), *folder;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* file_store.h -- the store of a snapshot of either format, or of a bare database of etcd, for a command without a server. It
- * keeps to the budget of memory as a member does. */
+/* file_store.h -- loads a snapshot of either format, or a bare database of etcd, into a store, for
+ * commands that work without a server. It keeps to the memory budget as a member does. */
 #ifndef DECREE_CMD_FILE_STORE_H
 #define DECREE_CMD_FILE_STORE_H
 

@@ -34,7 +34,7 @@ static struct path path_in(const char *folder, const char *name)
     return path;
 }
 
-/* ---- looking ---- */
+/* ---- inspecting a folder ---- */
 
 bool folder_has(const char *folder, const char *name)
 {
@@ -112,7 +112,8 @@ static bool has_only_remains(const char *folder, char ret_name[static FS_NAME_MA
            fs_system()->ops->list(fs_system(), folder, stop_at_remains, ret_name) > 0;
 }
 
-/* An etcd whose first start has failed leaves a blank database. One that cannot be read may have data. */
+/* Returns true if member/snap/db may have data of etcd. A blank database, as a failed first start
+ * of etcd leaves it, does not count. One that cannot be read counts. */
 static bool has_etcd_database(const char *member)
 {
     struct path path = path_in(member, "snap/db");
@@ -160,10 +161,8 @@ static void name_paths(struct folder_layout *layout)
     (void)snprintf(layout->journal, LAYOUT_PATH_BYTES, "%.*s/decree", most, layout->wal_dir);
 }
 
-/*
- * A folder without a state keeps the layout in which its leftovers lie, so that the start finds
- * them.
- */
+/* Chooses the layout of a folder without a state by where its leftover files lie, so that the start
+ * finds them. */
 static void follow_remains(struct folder_layout *layout)
 {
     char name[FS_NAME_MAX];
@@ -259,7 +258,7 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence)
     return error == 0 ? 0 : start_refusal_write(&refusal, REFUSAL_IN_SERVER, sentence);
 }
 
-/* ---- making ---- */
+/* ---- making folders ---- */
 
 int folder_make_below(const char *top, const char *path)
 {
@@ -299,7 +298,8 @@ static int make_file(const char *top, const char *folder, const char *name, cons
     return error == 0 ? 0 : sentence_fail(sentence, error, "%s", failure.text);
 }
 
-/* A folder that was taken over gets the placeholders only when the files of etcd are gone. */
+/* A folder that was taken over from etcd gets the placeholders only when the files of etcd are
+ * gone. */
 int folder_layout_mark(struct folder_layout *layout, char *sentence)
 {
     int error;
@@ -342,7 +342,8 @@ static int lock_journal(struct folder_layout *layout, char *sentence)
                                        strerror(-result));
 }
 
-/* The lock lasts as long as the process. A copy of the folder must not write to the same journal. */
+/* The journal's folder is locked as long as the process runs, because a copy of the data folder
+ * must not write to the same journal. */
 int folder_layout_open_journal(struct folder_layout *layout, struct fs **ret_fs, char *sentence)
 {
     struct start_refusal refusal = {.folder = layout->given, .detail = layout->journal};

@@ -20,7 +20,8 @@
 #include "fs_split.h"
 #include "start_plan.h"
 
-/* A path that is cut to this size is still so long that the journal refuses it. */
+/* This is the size of a buffer for a path. A longer path is cut, but is then still so long that the
+ * journal refuses it. */
 #define LAYOUT_PATH_BYTES (FS_PATH_MAX + 32u)
 #define JOURNAL_DIR_NAME "journal-dir"
 #define TAKEOVER_RECORD_NAME "takeover"
@@ -34,7 +35,7 @@ struct folder_layout {
     char member[LAYOUT_PATH_BYTES], etcd_log[LAYOUT_PATH_BYTES];
     bool has_etcd;           /* The folder has files of etcd. */
     bool awaits_inheritance; /* No member has started from etcd's files yet. */
-    /* If the folder has two states, these are their paths. */
+    /* These are the paths of the first two states that were found in the folder, or NULL. */
     const char *first, *second;
     char etcd_state[LAYOUT_PATH_BYTES], taken[LAYOUT_PATH_BYTES];
     /* folder_layout_mark() and folder_layout_open_journal() use the following fields. */
@@ -51,7 +52,8 @@ struct folder_layout {
 void folder_layout_find(struct folder_layout *layout, const char *given, const char *wal_dir,
                         bool nests);
 
-/* Errors, with a sentence of SENTENCE_BYTES: as start_check_place(). A folder that does not exist is fine. */
+/* Checks whether a member can start in the folder. A folder that does not exist is fine. Errors,
+ * with a sentence of SENTENCE_BYTES: as start_check_place(). */
 int folder_layout_check(const struct folder_layout *layout, char *sentence);
 
 /*
@@ -60,7 +62,7 @@ int folder_layout_check(const struct folder_layout *layout, char *sentence);
  */
 int folder_layout_mark(struct folder_layout *layout, char *sentence);
 
-/* Removes those again if the folder has no state, as after a start that has failed. */
+/* Undoes folder_layout_mark() if the folder has no state, as after a start that has failed. */
 void folder_layout_unmark(const struct folder_layout *layout);
 
 /*

@@ -27,7 +27,8 @@
 #define MARK_BYTES 16u
 #define CORE_HEAD_BYTES 24u
 #define CORE_SUM_BYTES 8u
-/* The machines begin with these bytes if the store is the first one. */
+/* The checkpoint's part for the state machines begins with these bytes if the store is the first
+ * machine. */
 #define MACHINES_HEAD "DMCH\1K"
 #define PORTION_HEAD_BYTES 4u
 #define PORTION_BYTES_MAX (256u << 10)
@@ -57,7 +58,8 @@ static int find_journal(struct folder_remains *remains, const struct folder_layo
     return 0;
 }
 
-/* The checksums of the journal depend on the folder's incarnation, which each segment repeats. Without a segment,
+/* Makes up an identity for a folder whose own is missing or damaged. The journal's checksums depend
+ * on the folder's incarnation, so that is taken from the first segment's header. Without a segment,
  * any number will do. */
 static int make_up_identity(const struct directory *directory, struct identity *ret_identity)
 {
@@ -166,7 +168,8 @@ static int compare_commands(const void *left, const void *right)
                                       : compare_slots(left, right);
 }
 
-/* The core performs a command once, and not after one from a later start of its origin (paxos/requests.h). */
+/* Empties the commands that the core would skip. It performs a command once, and not after one from
+ * a later start of its origin (paxos/requests.h). */
 static void drop_skipped_commands(struct decree_pvalue *votes, size_t count)
 {
     decree_slot first_of_later = UINT64_MAX, first = UINT64_MAX;
@@ -238,7 +241,8 @@ static int read_journal(struct folder_remains *remains, struct fs *fs, const cha
 
 /* ---- the checkpoint ---- */
 
-/* Moves the contents to the beginning of the file's bytes, and returns their size. */
+/* Removes the head and the checksums of a checkpoint file in place, and returns the size of the
+ * remaining contents. */
 static size_t join_pieces(uint8_t *file, size_t file_size)
 {
     size_t size = 0;
@@ -254,8 +258,9 @@ static size_t join_pieces(uint8_t *file, size_t file_size)
     return size;
 }
 
-/* The core's part has the slot under a checksum of its own, and the mark before it has the slot again. Either is proof enough. The
- * names of the parts before it may be damaged, so each place is tried. */
+/* Finds the slot of a checkpoint that may be damaged. The core's part has the slot under a checksum
+ * of its own, and the part "DLOC" before it has the slot again. Either is proof enough. The names
+ * of the earlier parts may be damaged, so each possible offset is tried. */
 static void find_slot(struct folder_remains *remains, const uint8_t *contents, size_t size)
 {
     static const size_t places[] = {SUM_BYTES + MARK_BYTES, MARK_BYTES, SUM_BYTES, 0};
@@ -278,7 +283,9 @@ static void find_slot(struct folder_remains *remains, const uint8_t *contents, s
     }
 }
 
-/* A damaged size shifts all later portions. Their bytes are then taken as they are, and the chunks between two sizes stay whole. */
+/* Appends the store's bytes to `saved`, without the size that precedes each portion. After a
+ * damaged size the later ones cannot be found. The rest is then copied as it is, and the chunks
+ * between two sizes stay whole. */
 static void join_portions(struct byte_buffer *saved, const uint8_t *at, const uint8_t *end)
 {
     while ((size_t)(end - at) > PORTION_HEAD_BYTES) {
@@ -334,7 +341,7 @@ static int read_base(struct folder_remains *remains, const struct directory *dir
     int error = directory_read(directory, SNAPSHOT_BASE_NAME, SIZE_MAX, &saved->data, &saved->size);
 
     remains->is_base = remains->knows_slot = error == 0;
-    /* If the first bytes are damaged, the end still tells the two forms apart. */
+    /* If the first bytes are damaged, the end of the file still tells a snapshot from an image. */
     remains->is_snapshot = error == 0 && base_image_form(directory->path) == BASE_IS_OTHER &&
                            !base_image_has_tail(saved->data, saved->size);
     saved->size -= (size_t)min_u64(saved->size,
@@ -342,7 +349,8 @@ static int read_base(struct folder_remains *remains, const struct directory *dir
     return error;
 }
 
-/* Without a checkpoint, the history begins with the base or with an empty store. */
+/* Reads the saved store from the latest checkpoint. Without a checkpoint, the history begins with
+ * the base or with an empty store. */
 static int read_saved(struct folder_remains *remains, const struct directory *directory)
 {
     bool has_base = folder_has(directory->path, SNAPSHOT_BASE_NAME);
@@ -358,7 +366,7 @@ static int read_saved(struct folder_remains *remains, const struct directory *di
     return 0;
 }
 
-/* ---- for the owner ---- */
+/* ---- the interface ---- */
 
 int folder_remains_read(struct folder_remains *remains, const struct folder_layout *layout,
                         char *sentence)

@@ -14,16 +14,17 @@ struct folder_remains { /* The struct is all zero at first, and must not be move
      * checksum has been compared.
      */
     struct byte_buffer saved;
-    bool is_base;     /* `saved` is the base, in either form. */
-    bool is_snapshot; /* `saved` has the form of a snapshot, not that of an image. */
+    bool is_base; /* `saved` is the base, in either form. */
+    /* `saved` has the format of a snapshot, not that of a checkpoint's image. */
+    bool is_snapshot;
     /* No store is saved, and none is needed, because the journal has the whole history. */
     bool begins_empty;
     bool knows_slot;  /* `slot` is exact. */
     decree_slot slot; /* The saved store has at least the commands up to this slot. */
 
     /*
-     * This has one vote for each slot that has an undamaged one, in order. A command that the core
-     * would skip has no value.
+     * These are the undamaged votes, one per slot, sorted by slot. A command that the core would
+     * skip has no value.
      */
     struct decree_pvalue *votes;
     size_t vote_count, vote_capacity;
@@ -43,12 +44,13 @@ struct folder_remains { /* The struct is all zero at first, and must not be move
     struct disk_journal *journal; /* it holds the folder's lock */
 };
 
-/* Errors, with a sentence of SENTENCE_BYTES: INVALID (no member has had the folder), LOCKED, VERSION, IO, NOMEM. Release the remains
- * after an error too. */
+/* Reads the saved store and the votes, and locks the folder. Errors, with a sentence of
+ * SENTENCE_BYTES: INVALID (no member has had the folder), LOCKED, VERSION, IO, NOMEM. Release the
+ * remains after an error too. */
 int folder_remains_read(struct folder_remains *remains, const struct folder_layout *layout,
                         char *sentence);
 
-/* Reads only the votes, and leaves the folder unlocked. Errors: the same. */
+/* Works like folder_remains_read(), but reads only the votes, and leaves the folder unlocked. */
 int folder_remains_read_votes(struct folder_remains *remains, struct fs *fs, const char *data_dir,
                               char *sentence);
 void folder_remains_release(struct folder_remains *remains);

@@ -137,11 +137,10 @@ static void repeat_command(struct kv_backend *backend, const struct decree_pvalu
         (void)machine.apply(machine.context, vote->slot, command->data, command->size);
 }
 
-/*
- * If the slot of the saved store is not known, commands that it already has are applied again.
- * Plain writes then end as they did the first time, because all later ones follow. The keys of all
- * other writes are logged as doubtful.
- */
+/* Applies the journal's commands to the salvaged store. If the slot of the saved store is not
+ * known, commands that it already has are applied again. Plain writes then end as they did the
+ * first time, because all later ones follow. The keys of all other writes are logged as
+ * doubtful. */
 static void repeat_commands(const struct folder_remains *remains, struct kv_backend *backend)
 {
     struct lost_commands lost = {remains, backend->stores.logger, remains->slot + 1};
@@ -179,7 +178,7 @@ static void repeat_beginning(struct folder_remains *remains, struct kv_backend *
     }
 }
 
-/* Returns false when out of memory. */
+/* Writes the store to `saved` as a snapshot. Returns false when out of memory. */
 static bool save_store(const struct kv *kv, struct byte_buffer *saved)
 {
     struct snapshot_writer *writer = snapshot_writer_new(kv);
@@ -200,7 +199,8 @@ static bool save_store(const struct kv *kv, struct byte_buffer *saved)
     return is_sound;
 }
 
-/* The base and the beginning of the journal may end long before the slab files, whose checkpoint is lost. */
+/* Salvages the slab files too, if they have later revisions than the store. That happens when their
+ * checkpoint is lost: the base and the beginning of the journal may end long before them. */
 static int add_later_files(struct folder_salvage *work, char *sentence)
 {
     struct kv_backend *backend = &work->store.store.backend;

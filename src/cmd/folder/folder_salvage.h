@@ -11,8 +11,8 @@
 #include "kv.h"
 #include "member_memory.h"
 
-/* A process may call it once. The store and its files stay until the process ends. Errors, with a sentence of SENTENCE_BYTES: as
- * folder_remains_read(). */
+/* Builds a store from the folder. A process may call it once. The store and its files stay until
+ * the process ends. Errors, with a sentence of SENTENCE_BYTES: as folder_remains_read(). */
 int folder_salvage(const char *folder, const struct memory_limit *limit, struct kv **ret_kv,
                    char *sentence);
 

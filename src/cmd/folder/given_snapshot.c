@@ -17,13 +17,15 @@ struct image_reading {
     char folder[PATH_MAX];
     struct base_store store;
     struct kv *kv;
-    struct snapshot_reader *reader; /* One of these two gets the bytes. */
+    /* Either this reader or the loader below gets the snapshot's bytes. */
+    struct snapshot_reader *reader;
     struct snapshot_loader *loader;
     char *sentence;
     uint8_t portion[PORTION_BYTES];
 };
 
-/* The slab files are beside the file itself, not beside a link to it. */
+/* Loads the store of the image. Its slab files are beside the file itself, not beside a link to
+ * it. */
 static int open_store(struct image_reading *reading, uint8_t ret_sum[static SHA256_BYTES])
 {
     const struct memory_limit limit = memory_limit_find("", 0);
@@ -83,7 +85,8 @@ static int judge_outcome(const struct image_reading *reading, enum snapshot_erro
     return 0;
 }
 
-/* ret_kv is NULL if there is a reader. */
+/* Passes the image's store as a snapshot to the loader, or to the reader if ret_kv is NULL, and
+ * fills the summary. */
 static int read_store(struct image_reading *reading, struct kv **ret_kv,
                       struct snapshot_summary *ret_summary)
 {

@@ -71,7 +71,8 @@ static void log_command(const struct place *place, const char *name, const char 
         first, second, name, place->slot, place->revision);
 }
 
-/* Returns the number of lines. Nothing shows which branch a txn has taken, so both count. */
+/* Logs each write in the command, and returns the number of lines. Nothing shows which branch a txn
+ * has taken, so both count. */
 static size_t log_writes(const struct place *place, const char *name, const struct command *op)
 {
     const struct command_txn_body *body = &op->u.txn_body;
@@ -109,7 +110,8 @@ static struct field field_of_lease(const struct command *command)
     return field;
 }
 
-/* Returns NULL if the bytes do not begin like a command of the store. */
+/* Returns the name of the command's operation, or NULL if the bytes do not begin like a command of
+ * the store. */
 static const char *name_of(const struct decree_value *value)
 {
     if (value->size <= 1 || value->data[0] != COMMAND_MACHINE_KV)

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* lost_commands.h -- logs write_lost for each command that a damaged journal lacks.
+/* lost_commands.h -- logs the event write_lost for each command that a damaged journal lacks.
  *
- * A line has the keys or the kind of the command, if its damaged bytes can still be read. It always has the revision that the store
- * had before the command.
- */
+ * A line has the keys or the kind of the command, if its damaged bytes can still be read. It always
+ * has the revision that the store had before the command. */
 #ifndef DECREE_CMD_LOST_COMMANDS_H
 #define DECREE_CMD_LOST_COMMANDS_H
 
@@ -19,7 +18,8 @@ struct lost_commands { /* both pointers are borrowed */
 /* Logs the slots before `end` that have no undamaged vote. Returns true if there were any. */
 bool lost_commands_log_before(struct lost_commands *lost, decree_slot end, int64_t revision);
 
-/* Logs all remaining such slots, and warns if later commands may be gone without a trace. */
+/* Logs all remaining slots that have no undamaged vote, and warns if later commands may be gone
+ * without a trace. */
 void lost_commands_log_rest(struct lost_commands *lost, int64_t revision);
 
 #endif

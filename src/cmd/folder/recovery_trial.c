@@ -32,7 +32,8 @@ struct recovery_trial {
     const struct recovery_trial_options *options;
     /* This is the first missing slot that an earlier trial has found, or 0. */
     decree_slot first_missing;
-    /* Its field `remains` is set if an earlier trial has found damage. */
+    /* This logs the lost commands. lost.remains is set only if an earlier trial has found
+     * damage. */
     struct lost_commands lost;
     struct recovery_spares *spares;
     struct host_recovery recovery;
@@ -51,7 +52,8 @@ struct recovery_trial {
 
 /* ---- the server's machine; its failures are judged afterwards ---- */
 
-/* A read error is reported before other damage, because no flag lets a start accept it. */
+/* Notes a damaged slab in trial->damage. A read error is preferred to other damage, because no flag
+ * lets a start accept it. */
 static void note_damaged_table(struct recovery_trial *trial)
 {
     const struct kv *kv = trial->store.backend.stores.kv;
@@ -73,7 +75,7 @@ static int note_slab_file(void *context, const char *name)
     return 0;
 }
 
-/* The files that the checkpoint or the base names are no spares. */
+/* Removes the files that the checkpoint or the base names from the list of unused slab files. */
 static void drop_named_files(struct recovery_spares *spares, const struct slab_folder *folder)
 {
     const struct slab_file *file = NULL;
@@ -119,7 +121,7 @@ static int trial_load_next(void *context, void *load, const uint8_t *data, size_
     return 0;
 }
 
-/* The start will log these losses itself. */
+/* Does nothing, because the member's start will log these losses itself. */
 static void ignore_loss(void *context, const struct kv_loss *loss)
 {
     (void)context;
@@ -194,8 +196,8 @@ static int open_machines(struct recovery_trial *trial)
 }
 
 /*
- * Returns true if too little of the journal is left. The new cluster would be empty, a copy of its
- * base, or the beginning of its history, although files of a later state exist.
+ * Returns true if too little of the journal is left. The new cluster would then be empty, a copy of
+ * its base, or the beginning of its history, although files of a later state exist.
  */
 static bool is_without_log(const struct recovery_trial *trial)
 {
@@ -209,7 +211,9 @@ static bool is_without_log(const struct recovery_trial *trial)
             folder_has_ending(trial->options->data_dir, CHECKPOINT_ENDING));
 }
 
-/* A checkpoint replaces the base. One that does not load is that of another program, unless it has slab files beside it. */
+/* Returns the error with which the server's start would fail, or 0. A bad base does not matter if
+ * there is a checkpoint. A checkpoint that does not load counts as another program's, unless it has
+ * slab files beside it. */
 static int judge(const struct recovery_trial *trial, char *error_text)
 {
     const char *data_dir = trial->options->data_dir;
@@ -278,10 +282,8 @@ static int try_recovery(struct recovery_trial *trial, struct fs *fs, char *error
     return error != 0 ? error : judge(trial, error_text);
 }
 
-/*
- * On entry *log has the result of an earlier trial, and on return that of this one. `remains` is
- * NULL in the first trial.
- */
+/* Runs one trial. On entry *log has the result of an earlier trial, and on return that of this one.
+ * `remains` is NULL in the first trial. */
 static int run_once(const struct recovery_trial_options *options, struct fs *fs,
                     const struct folder_remains *remains, struct engine_recovery *log,
                     struct recovery_spares *spares, char *error_text)
@@ -301,7 +303,8 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
         error = try_recovery(trial, fs, error_text);
     if (error == 0 && remains != NULL)
         lost_commands_log_rest(&trial->lost, kv_revision(trial->store.backend.stores.kv));
-    /* Without a whole checkpoint, the recovery itself sets them aside together with the damaged one. */
+    /* Without a whole checkpoint, the recovery itself sets the slab files aside, together with the
+     * damaged checkpoint. */
     if (!trial->has_checkpoint && folder_has_ending(options->data_dir, CHECKPOINT_ENDING))
         spares->count = 0;
     *log = trial->recovery.log;
@@ -312,7 +315,8 @@ static int run_once(const struct recovery_trial_options *options, struct fs *fs,
     return error;
 }
 
-/* A machine cannot tell a missing slot from an empty one. So the first trial finds the gap, and a second one follows its effects. */
+/* Runs a second trial, which logs the lost commands and their effects. The first trial must find
+ * the gap, because a machine cannot tell a missing slot from an empty one. */
 static int list_losses(const struct recovery_trial_options *options, struct fs *fs,
                        struct engine_recovery *log, struct recovery_spares *spares,
                        char *error_text)
@@ -330,10 +334,9 @@ static int list_losses(const struct recovery_trial_options *options, struct fs *
     return error;
 }
 
-/*
- * The next start would delete these slab files, and they may have the last copy of writes that the
- * journal has lost. The recovery keeps all files that are set aside.
- */
+/* Sets aside the slab files that no checkpoint names. The next start would delete them, and they
+ * may have the last copy of writes that the journal has lost. The recovery keeps all files that are
+ * set aside. */
 static int set_spares_aside(const struct recovery_spares *spares, const char *data_dir,
                             char *error_text)
 {

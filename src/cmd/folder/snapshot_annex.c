@@ -32,7 +32,8 @@ static int read_input(void *context, uint64_t at, uint8_t *data, size_t size)
     return got == (ssize_t)size ? 0 : fail_input(work, got < 0 ? (int)got : 0);
 }
 
-/* The caller must still write the sentence for NOMEM, and for errors of the reader's `take`. */
+/* Opens the snapshot, and passes decree's own buckets to the reader. The caller must still write
+ * the sentence for NOMEM, and for errors of the reader's `take`. */
 static int walk_input(struct annex_work *work, struct annex_reader *reader)
 {
     struct bolt_file file = {.context = work, .read = read_input};

@@ -16,19 +16,21 @@ struct snapshot_annex {
 };
 
 /*
- * Checks those buckets. If `kv` is not NULL, it is the store from the same file, and gets the
- * alarms and the remaining times of its leases. Errors: IO, NOMEM, CORRUPT, VERSION.
+ * Checks decree's own buckets in the file, and counts their contents. If `kv` is not NULL, it is
+ * the store from the same file, and gets the alarms and the remaining times of its leases. Errors:
+ * IO, NOMEM, CORRUPT, VERSION.
  */
 int snapshot_annex_read(const char *path, struct kv *kv, struct snapshot_annex *ret_annex,
                         char *sentence);
 
-/* Passes the buckets to the caller's reader. The errors are the same. */
+/* Passes decree's own buckets to the caller's reader. Errors: as snapshot_annex_read(). */
 int snapshot_annex_walk(const char *path, struct annex_reader *reader, char *sentence);
 
 /* Prints what a person should know before the registers or the log are used. */
 void snapshot_annex_warn(const struct snapshot_annex *annex);
 
-/* Writes and syncs the files of base_annex.h. Errors: IO, NOMEM, CORRUPT. */
+/* Restores the registers and the ordered log to the data folder, as the files that base_annex.h
+ * describes, and syncs them. Errors: IO, NOMEM, CORRUPT. */
 int snapshot_annex_restore(const char *path, const char *data_dir, char *sentence);
 
 #endif

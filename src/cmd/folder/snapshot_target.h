@@ -28,7 +28,8 @@ struct snapshot_target {
 int snapshot_target_open(struct snapshot_target *target, const char *path);
 int snapshot_target_write(struct snapshot_target *target, const uint8_t *data, size_t size);
 
-/* Keeps the file if status is 0, and otherwise deletes the part and returns status. */
+/* Closes the target. If status is 0, FILE.part becomes FILE. Otherwise it deletes FILE.part, and
+ * returns status. */
 int snapshot_target_close(struct snapshot_target *target, int status);
 
 #endif

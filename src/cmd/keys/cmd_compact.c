@@ -121,7 +121,8 @@ static enum grpc_status compact_newest(struct client *client,
     return code == GRPC_OK || code == GRPC_OUT_OF_RANGE ? disarm_no_space(client) : code;
 }
 
-/* A full store takes only one put after a compaction. If another client has made that one, it serves as well. */
+/* Makes a revision after `compacted`, by a put and a deletion. A full store accepts only one put
+ * after a compaction. If another client has made that put, its revision serves as well. */
 static enum grpc_status make_revision_after(struct client *client, int64_t compacted)
 {
     Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
@@ -135,13 +136,14 @@ static enum grpc_status make_revision_after(struct client *client, int64_t compa
         code = read_revision(client, &revision);
         if (code != GRPC_OK || revision > compacted)
             return code;
-        code = client_request_only(client,
-                                   &put.base); /* The read has replaced the text of the refusal. */
+        /* Repeat the put, because the read has replaced the text of its error. */
+        code = client_request_only(client, &put.base);
     }
     return code == GRPC_OK ? client_request_only(client, &deletion.base) : code;
 }
 
-/* A compaction keeps the deletions of its own revision, so it takes a further revision and a second compaction to free them. */
+/* Runs `decree compact --all`. A compaction keeps the deletions of its own revision, so it takes a
+ * further revision and a second compaction to free them. */
 static int compact_all(struct compact_arguments *arguments)
 {
     Etcdserverpb__CompactionRequest *request = &arguments->request;

@@ -80,7 +80,8 @@ static bool get_is_serializable(const char *text, struct argp_state *state)
     return text[0] == 's';
 }
 
-/* Without an order, etcd applies the limit before it sorts. */
+/* Makes the order ascending if only the sort target is given. Without an order, etcd would apply
+ * the limit before it sorts. */
 static void get_settle_order(Etcdserverpb__RangeRequest *get)
 {
     if (get->sort_target != ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__KEY &&

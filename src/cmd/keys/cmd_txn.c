@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_txn.c -- decree txn: compares, and what to do when they hold or not, from standard input. */
+/* cmd_txn.c -- decree txn: reads a transaction from standard input, and runs it. */
 #include <argp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -93,7 +93,8 @@ static const char *compare_read_result(Etcdserverpb__Compare *compare, char **at
     return "a compare needs =, !=, < or >, and then a space";
 }
 
-/* All numbers of the union share one address, so any of them can be set. */
+/* Parses the value of a compare. All numbers of the union share one address, so it does not matter
+ * which one is set. */
 static const char *compare_set_value(Etcdserverpb__Compare *compare, char *word, size_t size)
 {
     bool is_lease = compare->target == ETCDSERVERPB__COMPARE__COMPARE_TARGET__LEASE;
@@ -129,7 +130,8 @@ static const char *compare_read_value(Etcdserverpb__Compare *compare, char *word
     return compare_set_value(compare, word, size);
 }
 
-/* The compare points into the line, which is changed. Returns NULL, or the problem. */
+/* Parses a line as a compare. The compare points into the line, which is changed. Returns NULL, or
+ * the text of an error. */
 static const char *txn_compare_read(Etcdserverpb__Compare *compare, char *line)
 {
     const char *problem;
@@ -146,7 +148,7 @@ static const char *txn_compare_read(Etcdserverpb__Compare *compare, char *line)
 /* ---- a txn from lines: compares, and requests (key_request.h) ---- */
 
 #define TXN_LINES_MAX \
-    65536u /* A server accepts 128 in each part, unless it has another --max-txn-ops. */
+    65536u /* A server accepts only 128 lines in each part, unless --max-txn-ops allows more. */
 #define TXN_BYTES_MAX ((size_t)64 * 1024 * 1024)
 
 enum txn_part { TXN_COMPARES = 1, TXN_SUCCESS, TXN_FAILURE };
@@ -358,7 +360,8 @@ static const char *txn_read_part(struct txn_lines *txn, enum txn_part part,
                : NULL;
 }
 
-/* Text after the third part shows that a stray empty line has moved requests to the wrong part. */
+/* Checks that no text follows the third part. Such text shows that a stray empty line has moved
+ * requests to the wrong part. */
 static const char *txn_read_rest(struct text_lines *lines)
 {
     for (const char *line = txn_next_line(lines); line != NULL; line = txn_next_line(lines))

@@ -80,10 +80,9 @@ static void key_command_print_simple(const struct key_command *command,
     }
 }
 
-/*
- * Wraps the response as one of a txn. That works because each kind has the same number in both
- * unions, and all messages of a union share one address.
- */
+/* Prints the response. It is wrapped as a txn's response, which works because each kind has the
+ * same number in the unions of requests and responses, and all messages of a union share one
+ * address. */
 static void key_command_print(const void *context, const ProtobufCMessage *message)
 {
     const struct key_command *command = context;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* key_request.h -- a put, get or del. The commands and the lines of a txn share its parsers and its output. */
+/* key_request.h -- parses a put, get or del, and prints its answer. These three commands share it
+ * with the lines of `decree txn`. */
 #ifndef DECREE_CMD_KEY_REQUEST_H
 #define DECREE_CMD_KEY_REQUEST_H
 
@@ -25,7 +26,7 @@ struct key_request {
  */
 extern const struct argp put_argp, get_argp, del_argp;
 
-/* Converts the parsed range arguments into a key and an end, for those parsers. */
+/* Converts the parsed range arguments into a key and an end. get_argp and del_argp call it. */
 void key_request_set_range(struct key_request *request, struct argp_state *state,
                            ProtobufCBinaryData *ret_key, ProtobufCBinaryData *ret_end);
 
@@ -34,7 +35,7 @@ struct key_command {
     struct client_settings settings;
 };
 
-/* Parses a command line with one of those parsers and the common options. */
+/* Parses a command line with put_argp, get_argp or del_argp, and the common options. */
 void key_command_parse(struct key_command *command, const struct argp *argp, const char *name,
                        int argc, char **argv);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_lab.c -- decree lab: serves the lab's files, and opens a browser. The runs happen in the browser. */
+/* cmd_lab.c -- decree lab: serves the lab's files, and opens a browser. The simulations run in the
+ * browser. */
 #include <assert.h>
 #include <ctype.h>
 #include <dirent.h>
@@ -33,11 +34,11 @@ struct lab_arguments {
     struct serve_address address;
     bool has_address; /* false: the address is the default */
     bool opens_browser;
-    const char *folder;                /* of --export; NULL: the lab is served */
+    const char *folder;                /* the value of --export; NULL: serve the lab */
     char fragment[LAB_FRAGMENT_BYTES]; /* the end of the URL: "#sim=...", or empty */
 };
 
-/* This is the year of Lamport's paper "The Part-Time Parliament". */
+/* This is the default port: the year of Lamport's paper "The Part-Time Parliament". */
 #define LAB_PORT 1998
 #define KNOB_NAME_BYTES 32u
 
@@ -172,7 +173,7 @@ static error_t lab_parse_option(int key, char *argument, struct argp_state *stat
         if (reading->has_run)
             lab_check_run(&reading->choice, state);
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         if (key < KEY_SEED || key >= KEY_KNOBS + (int)SIM_KNOBS_MAX)
             return ARGP_ERR_UNKNOWN;
         lab_take_run_option(reading, key, argument, state);
@@ -211,7 +212,7 @@ static void lab_write_fragment(const struct lab_reading *reading, char *fragment
         (void)snprintf(fragment + size, LAB_FRAGMENT_BYTES - size, "&at=%" PRIu64, reading->at_ns);
 }
 
-/* Ends the process after --help, and if the line is wrong. */
+/* Parses the command line. It ends the process after --help, and if the line is wrong. */
 static void lab_arguments_parse(struct lab_arguments *arguments, int argc, char **argv)
 {
     struct argp_option options[OWN_COUNT + SIM_KNOBS_MAX + 1] = {{0}};
@@ -229,7 +230,7 @@ static void lab_arguments_parse(struct lab_arguments *arguments, int argc, char 
 
 /* ---- --export: the files in a folder, for a static web server ---- */
 
-/* This and the next function return 0 or a negative errno. */
+/* Writes a new file in the folder. This and the next function return 0 or a negative errno. */
 static int export_bytes(DIR *folder, const char *name, const struct byte_buffer *bytes)
 {
     int descriptor = openat(dirfd(folder), name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
@@ -266,7 +267,8 @@ static int export_files(const struct page *page, DIR *folder)
     return error;
 }
 
-/* The folder must be new or empty, so no site loses its index.html. Returns the exit status. */
+/* Writes the lab's files to a folder. The folder must be new or empty, so no site loses its
+ * index.html. Returns the exit status. */
 static int lab_export(const struct page *page, const char *path)
 {
     DIR *folder = mkdir(path, 0777) == 0 || errno == EEXIST ? opendir(path) : NULL;
@@ -345,7 +347,8 @@ static void on_browser_exit(uv_process_t *browser, int64_t status, int signal_nu
     uv_close((uv_handle_t *)browser, NULL);
 }
 
-/* The browser gets a session of its own, so Ctrl-C does not close its other tabs. */
+/* Opens the lab's URL in a browser. The browser gets a session of its own, so Ctrl-C does not close
+ * its other tabs. */
 static void lab_server_open_browser(struct lab_server *server)
 {
     const char *program = environment_setting("BROWSER");

@@ -13,7 +13,7 @@
 #include "output.h"
 #include "output_finish.h"
 
-/* etcdctl uses the same time. */
+/* This is the lease's time to live. etcdctl uses the same. */
 #define TTL_SECONDS 60
 
 struct elect_arguments {
@@ -73,7 +73,7 @@ static error_t elect_parse_option(int key, char *argument, struct argp_state *st
     }
 }
 
-/* ---- looking on ---- */
+/* ---- --listen ---- */
 
 static bool print_leader(void *context, const V3electionpb__LeaderResponse *response)
 {

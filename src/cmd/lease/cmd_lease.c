@@ -64,16 +64,17 @@ static const char doc[] =
 
 /* ---- printing ---- */
 
-/*
- * The output is that of etcdctl. Its JSON for leases differs from the messages: the header's fields
- * are mixed with the others, which have different names.
- */
+/* This is a lease's ID as text.
+ *
+ * The output of this part is that of etcdctl. Its JSON for leases differs from the API's messages:
+ * the header's fields are mixed with the others, which have different names. */
 
 struct lease_text {
     char digits[18];
 };
 
-/* A client may choose a negative ID, which Go prints with a sign. */
+/* Formats the ID as 16 hexadecimal digits. A client may choose a negative ID, which Go prints with
+ * a sign. */
 static struct lease_text lease_text(int64_t lease)
 {
     struct lease_text text;
@@ -191,7 +192,7 @@ static void lease_print_renewal(enum output_format format,
     }
 }
 
-/* ---- one by one ---- */
+/* ---- subcommands with a single call ---- */
 
 static int grant(const struct lease_arguments *arguments, struct client *client)
 {
@@ -261,10 +262,8 @@ static int on_renewal(const struct lease_arguments *arguments,
     return *ret_ms == 0 ? tell_gone(arguments) : status;
 }
 
-/*
- * If a server does not answer, the next one is asked, as long as the lease may still exist. Before
- * the first renewal, each server is asked once.
- */
+/* Renews the lease again and again. If a server does not answer, the next one is asked, as long as
+ * the lease may still exist. Before the first renewal, each server is asked once. */
 static int keep_alive(const struct lease_arguments *arguments, struct client *client)
 {
     Etcdserverpb__LeaseKeepAliveResponse *response;

@@ -16,7 +16,7 @@
 #include "lock_session.h"
 #include "user_program.h"
 
-/* etcdctl uses the same time. */
+/* This is the default time to live of the lease. etcdctl uses the same. */
 #define TTL_SECONDS 10
 #define TTL_SECONDS_FOR_ZERO 60
 /* As in a shell, a program that a signal has ended gives this status plus the signal's number. */
@@ -28,7 +28,7 @@ enum { OPTION_TTL = 0x300 };
 struct lock_arguments {
     struct client_settings settings; /* This field must be first; see command_line_default(). */
     const char *name;
-    char **program; /* NULL: there is none */
+    char **program; /* the command to run; may be NULL */
     int64_t seconds;
 };
 
@@ -89,7 +89,7 @@ static error_t lock_parse_option(int key, char *argument, struct argp_state *sta
     }
 }
 
-/* Returns false when out of memory. */
+/* Sets ETCD_LOCK_KEY and ETCD_LOCK_REV for the user's program. Returns false when out of memory. */
 static bool set_environment(const struct client_claim *claim)
 {
     char revision[24];

@@ -42,14 +42,16 @@ static void lock_session_on_signal(struct lock_session *session, int number)
     }
 }
 
-/* A login with a password that has changed fails as INVALID_ARGUMENT. */
+/* Returns true if the server has refused the user. A login with a password that has changed fails
+ * as INVALID_ARGUMENT. */
 static bool lock_session_is_denied(enum grpc_status code)
 {
     return code == GRPC_PERMISSION_DENIED || code == GRPC_UNAUTHENTICATED ||
            code == GRPC_INVALID_ARGUMENT;
 }
 
-/* A program must not continue after its lock is lost. */
+/* Handles the loss of the lease. The user's program is stopped, because it must not continue
+ * without its lock. */
 static void on_lost(struct lock_session *session, enum grpc_status code)
 {
     int program = atomic_load(&session->program);
@@ -113,10 +115,8 @@ static void lock_session_keep(void *argument)
         lock_session_pause(session, now_ms() + LOCK_WAIT_MS);
 }
 
-/*
- * This comes first, so that libuv's threads inherit the blocked signals. A signal that was ignored,
- * as in the background of a script, is handled too.
- */
+/* Blocks the signals that lock_session_pause() waits for. Call it first, so that libuv's threads
+ * inherit the mask. A signal that was ignored, as in the background of a script, is handled too. */
 static void take_signals(struct lock_session *session)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
@@ -173,7 +173,8 @@ _Noreturn void lock_session_rest(struct lock_session *session)
         uv_thread_join(&session->thread);
 }
 
-/* This makes a client of its own, because the renewing thread still uses the session's client. */
+/* Revokes the lease, and exits. It makes a client of its own, because the renewing thread still
+ * uses the session's client. */
 _Noreturn void lock_session_end(struct lock_session *session, int status)
 {
     struct client *client;

@@ -48,7 +48,7 @@ static const char *alarm_name(const Etcdserverpb__AlarmMember *alarm)
     return value == NULL ? "UNKNOWN" : value->name;
 }
 
-/* etcdctl's line ends with a blank, and has no id if that is 0. */
+/* Prints one alarm. etcdctl's line ends with a blank, and has no id if that is 0. */
 static void alarm_print_line(const Etcdserverpb__AlarmMember *alarm, bool native)
 {
     if (alarm->memberid != 0 || native)

@@ -42,7 +42,7 @@ static enum grpc_status status_ask(void *context, struct client *client,
     return client_status(client, (Etcdserverpb__StatusResponse **)ret_message);
 }
 
-/* Both views begin with these columns. */
+/* Begins a row with the columns that decree's table and etcdctl's have in common. */
 static void status_begin_row(struct table *table, const char *endpoint,
                              const Etcdserverpb__StatusResponse *response)
 {
@@ -76,7 +76,7 @@ static void status_print_fields(const char *endpoint, const ProtobufCMessage *me
 
     message_fields_print(stdout, message);
     if (response->n_errors == 0)
-        puts("\"Errors\" : []"); /* as etcdctl */
+        puts("\"Errors\" : []"); /* etcdctl prints the empty list too */
     printf("\"Endpoint\" : \"%s\"\n\n", endpoint);
 }
 
@@ -187,7 +187,8 @@ static int status_run(const char *command, bool native, int argc, char **argv)
     const struct client_settings *client = &arguments.each.client;
 
     command_line_parse(&argp, command, argc, argv, &arguments);
-    /* Scripts count the rows and columns that 0.2.0 prints, so a pipe gets more only with --names. */
+    /* Scripts count the rows and columns that release 0.2.0 prints. So output to a pipe gets the
+     * fuller table only with --names. */
     if (client->format == OUTPUT_DEFAULT && command_hooks().show_status != NULL &&
         (arguments.names || (native && client->native && isatty(STDOUT_FILENO))))
         return command_hooks().show_status(&arguments.each);

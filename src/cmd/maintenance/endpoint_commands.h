@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* endpoint_commands.h -- the parts of `decree endpoint`; each gets its own word as argv[0] and returns the exit
- * status. */
+/* endpoint_commands.h -- the subcommands of `decree endpoint`; each gets its own word as argv[0]
+ * and returns the exit status. */
 #ifndef DECREE_CMD_ENDPOINT_COMMANDS_H
 #define DECREE_CMD_ENDPOINT_COMMANDS_H
 

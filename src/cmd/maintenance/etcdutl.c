@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* etcdutl.c -- see etcdutl.h. It has the commands of etcdutl 3.5 to 3.7; those that only concern etcd's files say so. */
+/* etcdutl.c -- see etcdutl.h. It has the commands of etcdutl 3.5 to 3.7. Those that make sense only
+ * for etcd's files print an explanation. */
 #include "etcdutl.h"
 
 #include <inttypes.h>
@@ -127,7 +128,7 @@ static int etcdutl_hashkv(int argc, char **argv)
     return status;
 }
 
-/* ---- the others ---- */
+/* ---- the other commands ---- */
 
 static int etcdutl_snapshot(int argc, char **argv)
 {
@@ -173,7 +174,7 @@ static const struct {
 
 #define COMMAND_COUNT (sizeof(etcdutl_commands) / sizeof(etcdutl_commands[0]))
 
-/* Scripts export these for etcdctl, and etcdutl reads no variable. */
+/* Unsets the variables that scripts export for etcdctl, because the real etcdutl reads none. */
 static void etcdutl_drop_variables(void)
 {
     static const char *const names[] = {"ETCDCTL_WRITE_OUT", "ETCDCTL_COMMAND_TIMEOUT",

@@ -119,7 +119,7 @@ static error_t restore_parse_option(int key, char *argument, struct argp_state *
         if (arguments->marks_compacted != (arguments->bump > 0))
             argp_error(state, "--bump-revision and --mark-compacted must be given together");
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }
@@ -142,7 +142,8 @@ static int restore_option_words(const char *word)
     return go_flags_words(&argp, word);
 }
 
-/* Returns the number of the words that are left in argv. */
+/* Parses the options of the restore and of clients, and removes them from argv. Returns the number
+ * of words that are left for the parser of `decree serve`. */
 static int restore_take_own(struct restore_arguments *arguments, int argc, char **argv)
 {
     char **own = calloc((size_t)argc + 1, sizeof(*own));

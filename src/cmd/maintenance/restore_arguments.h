@@ -10,12 +10,13 @@
 struct restore_arguments {
     struct serve_flags serve; /* This also has the snapshot's path. */
     struct client_settings client;
-    const char *to; /* the moment of a backup; may be NULL */
+    /* This is the value of --to, a moment in a backup. It may be NULL. */
+    const char *to;
     int64_t bump;
     bool marks_compacted, skips_sum;
 };
 
-/* Ends the process after --help, and if the command line is invalid. */
+/* Parses the command line. It ends the process after --help, and if the line is invalid. */
 void restore_arguments_parse(struct restore_arguments *arguments, int argc, char **argv);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_commands.h -- the parts of `decree snapshot`; each gets its own word as argv[0] and
- * returns the exit status. */
+/* snapshot_commands.h -- the subcommands of `decree snapshot`; each gets its own word as argv[0]
+ * and returns the exit status. */
 #ifndef DECREE_CMD_SNAPSHOT_COMMANDS_H
 #define DECREE_CMD_SNAPSHOT_COMMANDS_H
 

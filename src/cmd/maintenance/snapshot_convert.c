@@ -62,7 +62,8 @@ static int convert_fail_memory(void)
     return command_fail(exit_status(DECREE_NOMEM), COMMAND ": out of memory\n");
 }
 
-/* Returns the size of the new file, or 0 when out of memory. */
+/* Makes the writer for the wanted format. Returns the size of the new file, or 0 when out of
+ * memory. */
 static uint64_t convert_measure(struct conversion *conversion, const struct kv *kv, bool is_native)
 {
     if (!is_native) {

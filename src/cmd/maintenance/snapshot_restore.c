@@ -7,9 +7,9 @@
  *     DIR/identity, ...   an empty journal of the cluster that this sum makes
  *     DIR/founders        its members. Without a list of them, the first start makes the journal
  *
- * An empty base.snapshot.part is made before the snapshot is read, and gets its name last. So an
- * interrupted restore can always be recognised. If the snapshot is refused, that mark is removed
- * again, but the files of an earlier, interrupted restore stay as they are.
+ * An empty base.snapshot.part is made before the snapshot is read, and is renamed to base.snapshot
+ * last. So an interrupted restore can always be recognised. If the snapshot is refused, that mark
+ * is removed again, but the files of an earlier, interrupted restore stay as they are.
  *
  * The options are those of `decree serve`, because the restored directory must name the same cluster as the member's start.
  */
@@ -48,13 +48,17 @@ struct restoring {
     bool is_of_etcd;
     bool salvages; /* The argument is the folder of a damaged member. */
     struct etcd_snapshot etcd;
-    /* Both stay until the process ends, because freeing millions of keys takes seconds. */
+    /* The next two fields are never freed, because freeing millions of keys takes seconds. */
     struct base_file *base;
     struct kv *salvaged;
-    char spill_folder[FS_PATH_MAX]; /* the data directory, or the nearest one above that existed */
-    bool may_unmark;      /* this run has marked the directory, and written nothing else */
-    bool was_interrupted; /* an earlier run has marked it */
-    bool names_cluster;   /* If this is false, the first start names the cluster. */
+    /* This is the data directory, or else its nearest parent that existed. */
+    char spill_folder[FS_PATH_MAX];
+    /* This run has made base.snapshot.part, and written nothing else. */
+    bool may_unmark;
+    /* An earlier run has left base.snapshot.part. */
+    bool was_interrupted;
+    /* The restore fixes the cluster's members. If this is false, the first start does. */
+    bool names_cluster;
     struct serve_settings settings;
     struct fs *fs;
     uint8_t sum[SHA256_BYTES];
@@ -68,8 +72,9 @@ static const char *data_dir(const struct restoring *restoring)
 
 /* ---- writing the base ---- */
 
-/* Such a base stands for the very bytes of the snapshot, whose sum names the cluster. It keeps the earlier members too, which
- * each start removes. */
+/* Returns true if the base has exactly the snapshot's contents, so that the snapshot's sum
+ * identifies the cluster. Such a base keeps the old cluster's members too, which each start
+ * removes. */
 static bool is_exact_copy(const struct restoring *restoring)
 {
     return restoring->bump == 0 && !restoring->is_of_etcd && !restoring->salvages;
@@ -101,7 +106,8 @@ static bool is_one_of(const char *name, const char *const *names)
     return *names != NULL;
 }
 
-/* The context is a NULL-terminated list of further harmless names. */
+/* This callback of a directory listing stops at a file that is not harmless. The context is a
+ * NULL-terminated list of further harmless names. */
 static int stop_at_other_name(void *context, const char *name)
 {
     static const char *const harmless[] = {".", "..", "lost+found", (BASE_PART_NAME), NULL};
@@ -109,7 +115,8 @@ static int stop_at_other_name(void *context, const char *name)
     return !is_one_of(name, harmless) && !is_one_of(name, context);
 }
 
-/* A restore writes these before it names the base. A member that has started also has the file "members". */
+/* Returns true for a file that an interrupted restore may have left, since it is written before the
+ * base gets its name. A member that has started also has the file "members". */
 static bool is_leftover(const char *name)
 {
     static const char *const names[] = {LOCK_NAME,     IDENTITY_NAME,        IDENTITY_NAME ".new",
@@ -140,7 +147,7 @@ static int remove_leftover(void *folder, const char *name)
 
     if (is_leftover(name)) {
         fs_path(path, folder, name);
-        (void)unlink(path); /* check_empty() finds one that stays */
+        (void)unlink(path); /* if this fails, check_empty() reports it */
     }
     return 0;
 }
@@ -152,7 +159,8 @@ static bool was_interrupted(const struct folder_layout *layout)
            folder_has(layout->home, BASE_PART_NAME);
 }
 
-/* `allowed` is a NULL-terminated list of harmless names in addition to the usual ones. */
+/* Returns true if the folder has files that are not harmless. `allowed` is a NULL-terminated list
+ * of harmless names in addition to the usual ones. */
 static bool has_other_files(const struct restoring *restoring, const char *folder,
                             const char **allowed, bool allows_leftovers)
 {
@@ -161,7 +169,7 @@ static bool has_other_files(const struct restoring *restoring, const char *folde
     if (strcmp(folder, data_dir(restoring)) == 0 && allows_leftovers)
         stop = stop_at_foreign_name;
     else if (strcmp(folder, data_dir(restoring)) == 0 && restoring->base != NULL)
-        stop = stop_at_other_than_slabs; /* the base has written them meanwhile */
+        stop = stop_at_other_than_slabs; /* this restore has written slab files */
     return restoring->fs->ops->list(restoring->fs, folder, stop, allowed) > 0;
 }
 
@@ -182,15 +190,13 @@ static int check_empty(struct restoring *restoring, bool allows_leftovers)
     return 0;
 }
 
-/*
- * The snapshot has been checked by now. base.snapshot.part stays, so the folder is still recognised
- * as incomplete.
- */
+/* Deletes the files of an interrupted restore, once the snapshot has been checked.
+ * base.snapshot.part stays, so the folder is still recognised as incomplete. */
 static int remove_leftovers(struct restoring *restoring)
 {
     char *home = restoring->settings.layout.home;
-    int error = check_empty(
-        restoring, restoring->was_interrupted); /* a large snapshot takes minutes to read */
+    /* Check the folder again, because a large snapshot takes minutes to read. */
+    int error = check_empty(restoring, restoring->was_interrupted);
 
     if (error != 0 || !restoring->was_interrupted)
         return error;
@@ -224,7 +230,7 @@ static int mark_directory(struct restoring *restoring)
                                       strerror(-error));
 }
 
-/* Also removes the directories that were made for the mark. */
+/* Deletes base.snapshot.part, and the directories that were made for it. */
 static void unmark_directory(const struct restoring *restoring)
 {
     char path[FS_PATH_MAX], *slash;
@@ -286,7 +292,7 @@ static int make_data(struct restoring *restoring, const struct kv *kv,
     return error != 0 ? error : base_file_name(data_dir(restoring), restoring->sentence);
 }
 
-/* ---- the whole ---- */
+/* ---- the command ---- */
 
 static void find_existing_folder(const char *path, char ret_folder[FS_PATH_MAX])
 {
@@ -343,7 +349,8 @@ static int count_missing_writes(struct restoring *restoring, struct etcd_folder 
         folder->log, tail.count, restoring->file);
 }
 
-/* The file member/snap/db has its log in member/wal. */
+/* If the file is etcd's member/snap/db, checks that the log in member/wal has no writes that the
+ * database lacks. */
 static int check_log(struct restoring *restoring, const struct kv *kv, bool *ret_has_log)
 {
     static const char ending[] = "/snap/db";
@@ -462,10 +469,8 @@ static int restore(struct restoring *restoring, int64_t *ret_revision)
     return error;
 }
 
-/*
- * The start would refuse unsafe quorums, and by then the journal would have bound the member to
- * them.
- */
+/* Refuses unsafe quorums. The start would refuse them too, but by then the journal would have bound
+ * the member to them. */
 static int check_quorums(struct restoring *restoring)
 {
     const struct serve_options *options = &restoring->settings.options;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* snapshot_save.c -- decree snapshot save: writes blob after blob, and checks the sum at the end. */
+/* snapshot_save.c -- decree snapshot save: writes the server's stream to a file, and checks the
+ * SHA-256 at its end. */
 #include <argp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -118,7 +119,7 @@ static bool take_blob(void *context, uint64_t left, const uint8_t *data, size_t 
     struct saving *saving = context;
 
     if (saving->sum_came)
-        saving->sum_is_right = false; /* nothing should follow it */
+        saving->sum_is_right = false; /* no data may follow the sum */
     else if (saving->all_came)
         take_sum(saving, data, size);
     else
@@ -188,10 +189,9 @@ static int save_once(struct saving *saving, const struct save_arguments *argumen
     return status;
 }
 
-/*
- * Each attempt writes the file from its beginning, because a network file system may report a lack
- * of space for earlier writes. Each attempt at least doubles the room, so few are needed.
- */
+/* Saves the snapshot. With --rotate, a full disk makes it delete old snapshots and try again. Each
+ * attempt writes the file from its beginning, because a network file system may report a lack of
+ * space for earlier writes. Each attempt at least doubles the room, so few are needed. */
 static int save(struct saving *saving, const struct save_arguments *arguments)
 {
     int status = save_once(saving, arguments);

@@ -21,7 +21,7 @@
 #include "sha256.h"
 #include "snapshot_commands.h"
 
-/* In both formats, the size without the sum is a multiple of this. */
+/* In both formats, a snapshot's size without its SHA-256 is a multiple of this. */
 #define BLOCK_BYTES 512
 #define PART_ENDING ".part"
 #define PART_SECONDS 600
@@ -39,7 +39,8 @@ struct series {
     DIR *directory;
     /* This describes the file that is being saved. It is all zero if that is missing. */
     struct stat own;
-    bool is_saved; /* That file is complete, and counts as the newest. */
+    /* The file being saved is complete, and counts as the newest. */
+    bool is_saved;
     struct series_file *files;
     size_t count, capacity;
     uint64_t deleted_count, deleted_bytes;
@@ -132,7 +133,8 @@ static uint64_t series_count_successors(const struct series *series, size_t inde
     return count;
 }
 
-/* Deletes the files that have `kept` successors, from the oldest on, until more than `bytes` are gone. */
+/* Deletes the files for which `kept` newer sound ones exist, from the oldest on, until more than
+ * `bytes` are gone. */
 static int series_delete_replaced(struct series *series, const char *file, uint64_t kept,
                                   uint64_t bytes)
 {

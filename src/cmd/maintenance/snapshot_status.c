@@ -59,7 +59,7 @@ static error_t snapshot_status_parse_option(int key, char *argument, struct argp
     case ARGP_KEY_NO_ARGS:
         argp_error(state, "the file is missing: decree snapshot status FILE");
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }
@@ -67,14 +67,15 @@ static error_t snapshot_status_parse_option(int key, char *argument, struct argp
 struct status_row {
     uint32_t hash;
     int64_t revision, compacted;
-    int64_t store_revision; /* a compaction may have removed the last change */
+    /* This may be above `revision`, because a compaction may have removed the last change. */
+    int64_t store_revision;
     uint64_t keys, bytes, leases, alarms;
-    char sha256[2 * SHA256_BYTES + 1];         /* a bare database has none */
+    char sha256[2 * SHA256_BYTES + 1];         /* empty for a bare database */
     char version[ETCD_DATABASE_VERSION_BYTES]; /* Only files of etcd 3.6 and later have this. */
     struct snapshot_annex annex;
 };
 
-/* The sum was checked before. */
+/* Copies the SHA-256 at this offset into the row. It has been checked already. */
 static void read_sum(const char *path, uint64_t at, struct status_row *row)
 {
     FILE *file = fopen(path, "rbe");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_member.c -- decree member: the helps and command lines of its parts. */
+/* cmd_member.c -- decree member: the help texts and the argument parsing of its subcommands. */
 #include <string.h>
 
 #include "command_line.h"

@@ -22,7 +22,7 @@
 #include "segment.h"
 #include "sentence.h"
 
-/* This is enough for a command with 31 members, or for a path in quotes. */
+/* A printed command has at most this size. It is enough for 31 members, or for a path in quotes. */
 #define COMMAND_BYTES 20480u
 #define SHELL_WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
 
@@ -83,7 +83,8 @@ static error_t recover_parse_option(int key, char *argument, struct argp_state *
     }
 }
 
-/* A member and its replacement have one name or one address, and count once. */
+/* Lists the other members of the old cluster. A member and its replacement have one name or one
+ * address, and count once. */
 static void recover_find_former(struct recover *recover)
 {
     const struct roster *before = &recover->result.before;
@@ -296,7 +297,8 @@ static int recover_note_inner(void *context, const char *name)
     return 0;
 }
 
-/* Among several data directories, only the operator can choose the survivor. */
+/* If the folder contains exactly one data directory, suggests that one. Among several, only the
+ * operator can choose the survivor. */
 static void recover_name_inner(const char *folder)
 {
     struct inner_search search = {.outer = folder};

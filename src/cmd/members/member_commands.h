@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* member_commands.h -- the parts of decree member. Each returns the exit status. */
+/* member_commands.h -- the subcommands of decree member. Each returns the exit status. */
 #ifndef DECREE_CMD_MEMBER_COMMANDS_H
 #define DECREE_CMD_MEMBER_COMMANDS_H
 

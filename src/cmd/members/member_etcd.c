@@ -169,7 +169,8 @@ static int add_print(const struct member_arguments *arguments,
     return EXIT_OK;
 }
 
-/* Standard output is that of etcdctl, so decree's own command goes to standard error. */
+/* Prints the result of adding a member. Standard output is that of etcdctl, so decree's own command
+ * goes to standard error. */
 static int add_print_report(const struct member_arguments *arguments, struct client *client,
                             const Decree__V1__MembersReport *report)
 {
@@ -206,9 +207,8 @@ static const char *url_without_http(const char *url)
     return strncmp(url, "http://", strlen("http://")) == 0 ? url + strlen("http://") : url;
 }
 
-/*
- * This uses decree's own call, because etcd's can pass neither a name nor an automatic promotion.
- */
+/* Adds a member through decree's own call, because etcd's call can pass neither a name nor an
+ * automatic promotion. */
 static int add_with_name(const struct member_arguments *arguments, struct client *client)
 {
     Decree__V1__MembersAddRequest request = DECREE__V1__MEMBERS_ADD_REQUEST__INIT;
@@ -258,7 +258,8 @@ int member_run_add(struct member_arguments *arguments, struct client *client)
 
 /* ---- remove, update, promote ---- */
 
-/* An unknown id is left to the server, which refuses it in etcd's words. */
+/* Finds the id of the member that `text` names. An unknown id is passed on to the server, which
+ * refuses it in etcd's words. */
 static int member_choose(const Decree__V1__MembersReport *report, const char *text,
                          uint64_t *ret_id)
 {
@@ -307,7 +308,7 @@ static int member_resolve(struct client *client, const char *text, uint64_t *ret
     return status;
 }
 
-/* Frees the response. */
+/* Prints that a member was changed, and frees the response. */
 static int member_print_changed(const struct member_arguments *arguments, uint64_t id,
                                 const char *verb, const Etcdserverpb__ResponseHeader *header,
                                 ProtobufCMessage *response)

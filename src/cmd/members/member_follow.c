@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_follow.c -- shows the progress of a plan until the members are stable.
+/* member_follow.c -- shows the progress of a change of members (a "plan") until the members are
+ * stable.
  *
  * The reports come from one server at a time. A plan may remove all servers that the user has
  * named, so the addresses in the reports are added to them. A server that knows no leader, or has
@@ -30,7 +31,7 @@
 struct follow {
     const struct member_arguments *arguments;
     const Decree__V1__MembersReport *plan, *latest;
-    /* This is the latest report, unless that is still the plan. */
+    /* This owns the latest report. It is NULL while `latest` is still the plan. */
     Decree__V1__MembersReport *received;
     char servers[2 * ENDPOINTS_MAX][ENDPOINT_NAME_BYTES + sizeof("http://")];
     size_t server_count;
@@ -105,7 +106,7 @@ static bool follow_lag_is_due(const struct follow *follow, const Decree__V1__Mem
     return false;
 }
 
-/* A terminal has one line for this, which the next report overwrites. */
+/* Prints how far the members lag behind. On a terminal, the next report overwrites this line. */
 static void follow_print_lag(struct follow *follow, const Decree__V1__MembersReport *report)
 {
     const char *separator = "Commands left to catch up: ";
@@ -267,10 +268,8 @@ int member_follow(const struct member_arguments *arguments, const struct client 
     follow_learn_servers(&follow, plan);
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
-    /*
-     * The commands that start members are printed only when the stream is open, so that it misses
-     * nothing.
-     */
+    /* The plan has the commands that start the new members. It is shown only after the stream of
+     * reports is open, so that the stream misses nothing. */
     follow_servers(&follow);
     if (!follow.has_shown)
         follow_show(&follow, plan);

@@ -6,7 +6,9 @@
 
 #include "cert_holder.h"
 
-/* Names of certificates have stricter rules than those of members, and the two may differ. */
+/* Returns the member's name for a `decree cert` command, or the placeholder NAME if no certificate
+ * can have it. Names of certificates have stricter rules, and may differ from those of the
+ * members. */
 static const char *member_hint_cert_name(const char *name)
 {
     return cert_name_fault(name, true) == NULL ? name : "NAME";

@@ -12,7 +12,8 @@
 void member_hint_start(FILE *stream, const Decree__V1__MemberReport *member);
 void member_hint_certificates(FILE *stream, const char *name, const char *address);
 
-/* These two write to stderr, and only for a cluster with TLS. The report is from before the removal. */
+/* These two print to stderr how to revoke the certificates of members that leave, if the cluster
+ * uses TLS. The report is from before the removal. */
 void member_hint_revoke(const Decree__V1__MembersReport *report, uint64_t id);
 void member_hint_revoke_leaving(const Decree__V1__MembersReport *plan);
 

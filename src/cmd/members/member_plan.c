@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* member_plan.c -- decree member replace, set, settle and status. A change is asked for only if the cluster does not
- * have its plan yet, so a command can be repeated. */
+/* member_plan.c -- decree member replace, set, settle and status. A command asks for a change only
+ * if the cluster is not making that change already, so it can be repeated. */
 #include <string.h>
 
 #include "commands.h"
@@ -59,7 +59,7 @@ static bool set_is_planned(const struct member_arguments *arguments,
 
         if (member == NULL || !member_will_vote(member))
             return false;
-        /* A name alone means the older of two members. */
+        /* A name without an address means the older of two members with that name. */
         if (arguments->spec.members[i].port == 0 && report_find(report, member->name) != member)
             return false;
     }
@@ -98,10 +98,8 @@ static int plan_set(struct member_arguments *arguments, struct client *client,
 
 /* ---- replace ---- */
 
-/*
- * The other members count a stopped one as running for an election timeout, so the member itself is
- * asked.
- */
+/* Asks the member itself whether it runs, because the other members count a stopped one as running
+ * for an election timeout. */
 static bool replace_finds_running(struct client_settings settings,
                                   const Decree__V1__MemberReport *member)
 {
@@ -166,7 +164,7 @@ static int plan_replace(struct member_arguments *arguments, struct client *clien
     }
     if (successor != old || !replace_finds_running(arguments->settings, old))
         return replace_ask(arguments, client, old);
-    if (arguments->list != NULL) /* it has moved to this address already */
+    if (arguments->list != NULL) /* the member has this address already */
         return plan_show(arguments, client, report);
     return command_fail(
         EXIT_FAILED,

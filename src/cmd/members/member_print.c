@@ -89,7 +89,7 @@ static void print_unstarted(const Decree__V1__MemberReport *member)
     member_hint_start(stdout, member);
 }
 
-/* Prints nothing for a member that needs no attention. */
+/* Prints what the operator should do about a member, if it needs attention. */
 static void print_advice(const Decree__V1__MembersReport *report,
                          const Decree__V1__MemberReport *member)
 {

@@ -24,7 +24,8 @@ bool member_id_parse(const char *text, uint64_t *ret_id);
 
 bool report_is(const Decree__V1__MembersReport *report, const char *stage);
 
-/* A cluster that has changed to TLS may keep its peer addresses, so those for clients count too. */
+/* Returns true if the cluster uses TLS. Client addresses count too, because a cluster that has
+ * changed to TLS may keep its peer addresses. */
 bool report_has_tls(const Decree__V1__MembersReport *report);
 bool member_url_is_https(const char *url);
 

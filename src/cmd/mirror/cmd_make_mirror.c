@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_make_mirror.c -- decree make-mirror: the mirror, its command line, and the count on standard output. */
+/* cmd_make_mirror.c -- decree make-mirror: copies keys and their changes to another cluster, and
+ * prints their count. */
 #include <assert.h>
 #include <inttypes.h>
 #include <pthread.h>
@@ -58,7 +59,7 @@ struct mirror {
     ProtobufCBinaryData first, end; /* the source's range */
     int64_t next_revision;          /* the destination has all changes before it */
     Etcdserverpb__TxnRequest txn;   /* not sent yet */
-    /* There is one for each operation of the txn, and each owns its put.key. */
+    /* This has one entry for each operation of the txn. Each entry owns its put.key. */
     struct mirror_change *changes;
     int status;
 };
@@ -133,7 +134,7 @@ static bool mirror_rename(struct mirror *mirror, ProtobufCBinaryData key,
     return true;
 }
 
-/* Borrows the value until the txn is sent. */
+/* Adds a put or a deletion to the next txn. The value is borrowed until the txn is sent. */
 static bool mirror_add(struct mirror *mirror, const Mvccpb__KeyValue *pair, bool is_deleted)
 {
     struct mirror_change *change = &mirror->changes[mirror->txn.n_success];
@@ -163,9 +164,8 @@ static void mirror_clear(struct mirror *mirror)
         free(mirror->changes[--mirror->txn.n_success].put.key.data);
 }
 
-/*
- * A single put is sent without a txn, whose overhead could push the largest value over the limit.
- */
+/* Sends the collected changes. A single put is sent without a txn, whose overhead could push the
+ * largest value over the limit. */
 static bool mirror_send(struct mirror *mirror)
 {
     enum grpc_status code;
@@ -197,7 +197,8 @@ static bool mirror_copy_page(struct mirror *mirror, const Etcdserverpb__RangeRes
     return true;
 }
 
-/* The next page begins behind this one's last key. Its length follows the size of the values. */
+/* Prepares the request for the next page, which begins behind this one's last key. The number of
+ * keys is chosen from the size of this page's values. */
 static bool mirror_turn_page(struct mirror *mirror, const Etcdserverpb__RangeResponse *page,
                              Etcdserverpb__RangeRequest *request, uint8_t **cursor)
 {
@@ -253,7 +254,8 @@ static void mirror_on_created(void *context)
             atomic_load(mirror->count), mirror->next_revision);
 }
 
-/* A response never ends inside a revision. */
+/* Copies the events of a watch response to the destination. A response never ends inside a
+ * revision. */
 static bool mirror_on_events(void *context, const Etcdserverpb__WatchResponse *response)
 {
     struct mirror *mirror = context;
@@ -296,7 +298,8 @@ static void mirror_follow(struct mirror *mirror)
                 mirror->next_revision);
 }
 
-/* Adds each written key to *count. Returns an exit status, after an error text on stderr. */
+/* Runs the mirror. Adds each written key to *count. Returns an exit status, after an error text on
+ * stderr. */
 static int mirror_run(const struct mirror_options *options, struct client *source,
                       struct client *destination, atomic_size_t *count)
 {
@@ -497,7 +500,7 @@ static error_t mirror_parse_option(int key, char *argument, struct argp_state *s
     }
 }
 
-/* The thread ends with the process. */
+/* This thread prints the number of copied keys at intervals, until the process ends. */
 static void *mirror_print_counts(void *context)
 {
     atomic_size_t *count = context;

@@ -41,7 +41,7 @@
 
 enum { ACCESS_OPTIONS(ACCESS_ENUM) ACCESS_COUNT };
 
-/* A later source overrides an earlier one. */
+/* These are the sources of a value. A later one overrides an earlier one. */
 enum access_source { FROM_ETCDCTL = 1, FROM_DECREE, FROM_OPTION };
 
 struct access_value {
@@ -76,7 +76,8 @@ static const char doc[] =
     "  decree get city --endpoints https://db1:2379 --cacert ca.pem --user alice\n"
     "  export DECREE_CERTS=certs/alice";
 
-/* The password stays until the process ends, since any call may need a new login. */
+/* This holds the credentials of the process. The password stays until the process ends, since any
+ * call may need a new login. */
 static struct {
     struct access_value values[ACCESS_COUNT];
     struct tls_folder folder;
@@ -103,7 +104,7 @@ static void access_set(int index, const char *text, enum access_source source)
         given.values[index] = (struct access_value){text[0] != '\0' ? text : NULL, source};
 }
 
-/* Blanks the word, so that `ps` does not show it. */
+/* Copies the value of --auth-jwt-token, and blanks the argument, so that `ps` does not show it. */
 static void access_take_token(char *argument, struct argp_state *state)
 {
     if (snprintf(given.token, sizeof(given.token), "%s", argument) >= (int)sizeof(given.token))
@@ -146,7 +147,8 @@ static bool access_bool(int index, bool value, struct argp_state *state)
 
 /* ---- TLS ---- */
 
-/* A single option overrides the folder of --certs, unless it comes from a weaker source. */
+/* Returns the file that an option such as --cacert names, or NULL. That overrides the folder of
+ * --certs, unless --certs comes from a source of higher priority. */
 static const char *access_file(int index)
 {
     const struct access_value *folder = &given.values[ACCESS_CERTS], *file = &given.values[index];
@@ -198,8 +200,8 @@ bool client_access_common_name(char ret_name[static TLS_NAME_BYTES])
     return index >= 0;
 }
 
-/* Cuts a password off the user's name. A password from a weaker source does not turn NAME:PASSWORD into a name,
- * which servers would log. */
+/* Returns the password, which may be cut off NAME:PASSWORD. A password from a source of lower
+ * priority is ignored then, because servers would log the whole word as a name. */
 static const char *access_find_password(struct argp_state *state)
 {
     const struct access_value *password = &given.values[ACCESS_PASSWORD];

@@ -29,13 +29,13 @@ struct client_access {
     const char *token;          /* replaces the login; NULL: there is none */
 };
 
-/* Its input is a struct client_access. */
+/* This parses the options for TLS and the user. Its input is a struct client_access. */
 extern const struct argp client_access_argp;
 
 /* Reads the common name of the given certificate, which may be empty. Returns false if none can be read. */
 bool client_access_common_name(char ret_name[static TLS_NAME_BYTES]);
 
-/* Prints the help for these options, and for those of `more`. */
+/* Prints the help for the options of client_access_argp, and for those of `more`. */
 void client_access_print_help(FILE *stream, const struct argp *more);
 
 #endif

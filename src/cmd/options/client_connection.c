@@ -18,7 +18,7 @@
 
 #define LOCAL_START_MS 1500u
 #define PROBE_MS 2000u
-/* This is the default limit of decree's servers and of etcd's. */
+/* This is the default limit on a request's size, in decree and in etcd. */
 #define REQUEST_BYTES_DEFAULT (1536u * 1024)
 
 static const char *endpoints_text(const struct client_settings *settings)
@@ -54,11 +54,9 @@ int client_endpoints(const struct client_settings *settings, struct endpoints *r
                                                               : bad_endpoints(text, reason);
 }
 
-/*
- * With --insecure-skip-tls-verify alone, etcdctl 3.5 uses no TLS and 3.6 does, and scripts exist
- * for both. So the first server that answers decides, once for the process. An impostor gains
- * nothing by that, since any certificate would pass.
- */
+/* Probes whether the servers speak plain HTTP. With --insecure-skip-tls-verify alone, etcdctl 3.5
+ * uses no TLS and 3.6 does, and scripts exist for both. So the first server that answers decides,
+ * once for the process. An impostor gains nothing by that, since any certificate would pass. */
 static bool servers_are_plain(const struct endpoints *servers)
 {
     enum { UNASKED, PLAIN, NOT_PLAIN };
@@ -78,7 +76,8 @@ static bool servers_are_plain(const struct endpoints *servers)
     return verdict == PLAIN;
 }
 
-/* If the first endpoint and the options ask for TLS, all connections of the command use it. */
+/* Returns true if all connections of the command must use TLS. The scheme of the first endpoint
+ * decides, or else the options. */
 static bool client_requires_tls(const struct client_settings *settings)
 {
     struct endpoints given;
@@ -105,7 +104,8 @@ const char *client_choose_url(const struct client_settings *settings, char *cons
     return urls[0];
 }
 
-/* Each client has its own context, since clients run on several threads. Without TLS, OpenSSL is not touched. */
+/* Opens a TLS context if the client needs one. Each client has its own, since clients run on
+ * several threads. Without TLS, OpenSSL is not touched. */
 static int client_open_tls(const struct client_settings *settings, const struct endpoints *servers,
                            struct tls_policy *tls)
 {
@@ -120,7 +120,9 @@ static int client_open_tls(const struct client_settings *settings, const struct 
     return command_fail(EXIT_USAGE, "decree: %s\n", error_text);
 }
 
-/* etcdctl waits for any server. decree waits only for the one that `decree serve &` may have started just now. */
+/* Returns how long to wait for a server that does not listen yet. etcdctl waits for any server.
+ * decree waits only for the default endpoint, where `decree serve &` may have started one just
+ * now. */
 static uint64_t client_await_ms(const struct client_settings *settings)
 {
     if (etcdctl_is_name())
@@ -159,8 +161,8 @@ int client_connect(const struct client_settings *settings, struct client **ret_c
     return command_fail(EXIT_FAILED, "decree: cannot make a client: %s\n", reason);
 }
 
-/* Prints what the server itself reports, such as members that it cannot reach. It may be silent: a second
- * is enough for a server that answers at all. */
+/* Asks the server of a failed call for its status, and prints its errors, such as members that it
+ * cannot reach. The timeout is a second, which is enough for a server that answers at all. */
 static void explain_silence(const struct client *silent)
 {
     const char *endpoint = client_endpoint(silent);
@@ -177,7 +179,8 @@ static void explain_silence(const struct client *silent)
     client_free(client);
 }
 
-/* The second text comes from gRPC's own limit, which is half a MiB above that of the store. */
+/* Returns true if the server has refused the request for its size. The second text comes from
+ * gRPC's own limit, which is half a MiB above that of the store. */
 static bool is_too_large(const struct client *client, enum grpc_status code)
 {
     static const char of_store[] = "request is too large", of_grpc[] = "received message larger";

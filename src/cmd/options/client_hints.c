@@ -29,7 +29,8 @@ static const struct hint plain_hints[] = {
     {NULL, NULL},
 };
 
-/* The other failures of a handshake name their options themselves. */
+/* These hints are for failed TLS handshakes. The texts of the other failures name the right options
+ * themselves. */
 static const struct hint tls_hints[] = {
     {"its port uses TLS", TRY_PLAIN},
     {"perhaps it does not speak TLS", TRY_PLAIN},

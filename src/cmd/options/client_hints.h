@@ -10,7 +10,7 @@
 /* Returns a line of advice for the client's last error, or NULL. The line is static, or in the buffer. */
 const char *client_hint_find(const struct client *client, char buffer[static CLIENT_HINT_BYTES]);
 
-/* Prints that line to stderr. Returns false if there is none. */
+/* Prints the advice of client_hint_find() to stderr. Returns false if there is none. */
 bool client_hint_print(const struct client *client);
 
 #endif

@@ -14,7 +14,8 @@
 #include "srv_discovery.h"
 
 #define DAY_MS 86400000
-/* gRPC has the same minimum, and etcd drops a client that pings much more often. */
+/* This is the shortest interval between pings. gRPC has the same minimum, and etcd drops a client
+ * that pings much more often. */
 #define KEEPALIVE_MS_MIN 10000u
 #define KEEPALIVE_TIMEOUT_MS_DEFAULT 6000u
 
@@ -55,10 +56,8 @@ enum {
 #define RARE_HIDDEN(option, key, argument, flags, help) \
     RARE_SHOWN(option, key, argument, (flags) | OPTION_HIDDEN, NULL)
 
-/*
- * The rows are in the order of the bits of client_settings.given. client_connection.c reads the
- * variables for endpoints.
- */
+/* These options have an environment variable. The rows are in the order of the bits of
+ * client_settings.given. client_connection.c reads the variables for endpoints. */
 static const struct {
     int key;
     const char *name;
@@ -121,10 +120,8 @@ static enum output_format client_parse_format(const char *text, const char *what
                       what, text);
 }
 
-/*
- * Returns at most a day, which also stands for no limit. The value 0 means no limit, except for a
- * command's timeout.
- */
+/* Parses a time option, and returns milliseconds, at most a day. A day also stands for no limit.
+ * The value 0 means no limit, except for a command's timeout. */
 static uint64_t client_parse_time(int key, const char *text, const char *what,
                                   struct argp_state *state)
 {
@@ -139,7 +136,7 @@ static uint64_t client_parse_time(int key, const char *text, const char *what,
     return ns <= 0 ? DAY_MS : (uint64_t)MIN((ns - 1) / 1000000 + 1, DAY_MS);
 }
 
-/* As in etcdctl, a negative limit is the same as 0. */
+/* Parses a limit in bytes. As in etcdctl, a negative limit is the same as 0. */
 static uint64_t client_parse_bytes(const char *text, const char *what, struct argp_state *state)
 {
     int64_t bytes = command_line_go_number(text, what, state);
@@ -147,10 +144,9 @@ static uint64_t client_parse_bytes(const char *text, const char *what, struct ar
     return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
-/*
- * Under the name etcdctl, several --endpoints add up. Otherwise a later list replaces an earlier
- * one, which may name another cluster.
- */
+/* Returns the list of endpoints after another --endpoints. Under the name etcdctl, several
+ * --endpoints add up. Otherwise a later list replaces an earlier one, which may name another
+ * cluster. */
 static const char *client_add_endpoints(const struct client_settings *settings, const char *text,
                                         struct argp_state *state)
 {
@@ -167,7 +163,7 @@ static const char *client_add_endpoints(const struct client_settings *settings, 
     return all;
 }
 
-/* `what` names the option or the variable. */
+/* Sets an option from its text. `what` names the option or its variable, for errors. */
 static void client_set_option(int key, const char *text, const char *what, struct argp_state *state)
 {
     struct client_settings *settings = state->input;

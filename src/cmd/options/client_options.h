@@ -29,7 +29,8 @@ struct client_settings { /* A field is NULL or 0 if its option is not given. */
      */
     bool names_native;
     bool hex, debug;
-    unsigned given; /* a bit for each option whose variable is overridden */
+    /* This has a bit for each option on the command line, which overrides its variable. */
+    unsigned given;
     struct srv_query discovery;
     struct client_access access;
     /*
@@ -51,7 +52,7 @@ void client_options_use_pings(struct client_settings *settings);
 /* Prints `decree help connection`. */
 void client_options_print_help(FILE *stream);
 
-/* Returns how many words at the front of a line are these options and their values. */
+/* Returns how many words at the front of argv are common client options and their values. */
 int client_options_count(int argc, char **argv);
 
 /*

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* command_line.c -- argp with decree's exit status, and errors for values that do not fit. */
+/* command_line.c -- see command_line.h. It wraps argp, sets the exit status of its errors, and
+ * refuses invalid values. */
 #include "command_line.h"
 
 #include <assert.h>

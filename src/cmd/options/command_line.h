@@ -50,8 +50,9 @@ void command_line_parse_at(const struct argp *argp, const struct command_line_pl
 #define FIELD_OFFSETS 0x100000 /* argp leaves 23 bits of a key to the parser */
 enum field_type { FIELD_BOOL = 1, FIELD_PROTOBUF_BOOL, FIELD_TEXT, FIELD_GO_NUMBER };
 
-/* The default case of a parser with these options, which may be NULL. It sets the field of a FIELD_KEY. It also passes the
- * parser's input on to the first child, so that input must begin with the child's, unless the parser has ARGP_KEY_INIT. */
+/* A parser calls this in its default case. If the key is a FIELD_KEY in `options`, which may be
+ * NULL, it sets that field. At ARGP_KEY_INIT it passes the parser's input on to the first child. So
+ * that input must begin with the child's, unless the parser handles ARGP_KEY_INIT itself. */
 error_t command_line_default(const struct argp_option *options, int key, const char *text,
                              struct argp_state *state);
 
@@ -82,11 +83,12 @@ int64_t command_line_go_number(const char *text, const char *what, struct argp_s
 
 int64_t command_line_lease(const char *text, struct argp_state *state);
 
-/* Returns the number that an argument or an option's value has. `what` names it in the error text. */
+/* Parses an argument or an option's value as a number from `least` to `most`. `what` names it in
+ * the error text. */
 uint64_t command_line_number(const char *text, const char *what, uint64_t least, uint64_t most,
                              struct argp_state *state);
 
-/* Returns the milliseconds that an option's value has; see duration_parse(). */
+/* Parses an option's value as milliseconds; see duration_parse(). */
 uint64_t command_line_duration(const char *text, struct argp_state *state);
 
 /* Returns the value of an option as in --name=false. A NULL text is true. */

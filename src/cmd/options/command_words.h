@@ -37,7 +37,8 @@ struct command_part {
     int (*run)(int argc, char **argv); /* gets its own word as argv[0] */
 };
 
-/* Chooses a part in that way, runs it, and returns its exit status. The last part has a NULL word. */
+/* Chooses a subcommand as command_choose_part() does, runs it, and returns its exit status. The
+ * last of `parts` has a NULL word. */
 int command_run_part(const char *command, const struct command_part *parts, const char *help,
                      int argc, char **argv);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* duration.h -- lengths of time as people type them. */
+/* duration.h -- parses lengths of time, such as "1m30s". */
 #ifndef DECREE_CMD_DURATION_H
 #define DECREE_CMD_DURATION_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* etcdctl_name.h -- the program under the name etcdctl or etcdutl, as through a link.
+/* etcdctl_name.h -- tells whether the program was started as etcdctl or etcdutl, as through a link.
  *
  * Where decree and etcdctl give the same words different meanings, the program's name decides.
  * docs/reference/etcdctl.md lists these cases.
@@ -17,11 +17,12 @@
 
 #define ETCDCTL_VERSIONS "3.5.16\nAPI version: 3.5\n"
 
-/* The first is true under both names, because etcdutl has the habits and exit statuses of etcdctl. */
+/* These return true if the program was started under that name. The first is true for etcdutl too,
+ * which has the habits and exit statuses of etcdctl. */
 bool etcdctl_is_name(void);
 bool etcdutl_is_name(void);
 
-/* Returns the exit status that suits the program's name. */
+/* Returns as_etcdctl if the program was started as etcdctl or etcdutl, and otherwise as_decree. */
 int etcdctl_status(int as_decree, int as_etcdctl);
 
 /*

@@ -224,7 +224,8 @@ static void go_flags_write(struct go_flags *flags, bool arguments)
     }
 }
 
-/* Flags come first, because with POSIXLY_CORRECT argp takes a flag after an argument for another argument. */
+/* The result has the flags first, because with POSIXLY_CORRECT argp takes a flag after an argument
+ * for another argument. */
 bool go_flags_rewrite(struct go_flags *flags, int argc, char **argv)
 {
     size_t room = 2;

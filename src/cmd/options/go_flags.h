@@ -15,7 +15,7 @@
 enum go_dashes {
     GO_DASHES_NONE = 0,
     GO_DASHES_SIGNS, /* Words that cannot name a flag are arguments, such as -1, --- and "--a b". */
-    /* A word with one dash is an argument too, such as -abc, unless --abc names a flag. */
+    /* In addition, a word with one dash is an argument, such as -abc, unless --abc names a flag. */
     GO_DASHES_WORDS
 };
 
@@ -28,13 +28,15 @@ struct go_flags {
 
     int argc;
     char **argv;
-    char problem[160]; /* This text never has a flag's value, which may be a password. */
+    /* This is the text of an error. It never has a flag's value, which may be a password. */
+    char problem[160];
 
     struct go_flag *found;
     size_t found_count;
 };
 
-/* Fills argc and argv, or returns false with the problem. The given words may be changed. */
+/* Rewrites the line into flags->argc and flags->argv, or returns false and sets flags->problem. The
+ * given words may be changed. */
 bool go_flags_rewrite(struct go_flags *flags, int argc, char **argv);
 
 void go_flags_release(struct go_flags *flags);

@@ -26,10 +26,11 @@ struct line_words {
     size_t sizes[LINE_WORDS_MAX];
 };
 
-/* Returns NULL, or the problem. */
+/* Splits the line in place. Returns NULL, or the text of an error. */
 const char *line_words_split(struct line_words *words, char *line);
 
-/* Returns the size of one of the words, or of any other string. words may be NULL. */
+/* Returns the size of a word in `words`, which may contain zero bytes. For any other string, or if
+ * `words` is NULL, it returns strlen(). */
 size_t line_words_size(const struct line_words *words, const char *word);
 
 /*

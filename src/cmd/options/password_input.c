@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* password_input.c -- reads byte by byte, so that no buffer of stdio keeps a copy. */
+/* password_input.c -- see password_input.h. It reads byte by byte, so that no buffer of stdio keeps
+ * a copy. */
 #include "password_input.h"
 
 #include <errno.h>
@@ -26,7 +27,8 @@ static struct { /* for the signal handler */
     const char *prompt;
 } terminal;
 
-/* Also reads the LF of a CR LF, so that the next reader of the descriptor begins at the next line. */
+/* Reads one line into `password`. It also reads the LF of a CR LF, so that the next reader of the
+ * descriptor begins at the next line. */
 static const char *password_decode_line(int descriptor, struct text_decoder *decoder,
                                         char *password)
 {
@@ -98,10 +100,8 @@ static void prompt_end(int when)
     (void)!write(terminal.descriptor, "\n", 1);
 }
 
-/*
- * The flush keeps a half-typed password from reaching the shell. raise() returns only when a
- * stopped process continues.
- */
+/* Restores the terminal, and lets the signal take its effect. The flush keeps a half-typed password
+ * from reaching the shell. raise() returns only when a stopped process continues. */
 static void prompt_on_signal(int number)
 {
     struct sigaction standard = {.sa_handler = SIG_DFL}, own;

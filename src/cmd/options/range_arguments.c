@@ -86,7 +86,7 @@ static error_t range_parse_option(int key, char *argument, struct argp_state *st
     case ARGP_KEY_END:
         range_check(range, state);
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }

@@ -9,7 +9,8 @@
 #include "etcdctl_name.h"
 #include "output_finish.h"
 
-/* etcdctl gives a program no input, and a loop such as `while read` relies on that. */
+/* Starts the program. Under the name etcdctl its stdin is /dev/null, because a loop such as `while
+ * read` relies on that. */
 static int user_program_spawn(char **program, char **environment,
                               const posix_spawnattr_t *attributes, pid_t *ret_pid)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* progress.h -- a line on standard error every few seconds, for long work on a known number of bytes. Short work prints nothing. */
+/* progress.h -- prints a line of progress on standard error every few seconds, for long work on a
+ * known number of bytes. Short work prints nothing. */
 #ifndef DECREE_CMD_PROGRESS_H
 #define DECREE_CMD_PROGRESS_H
 

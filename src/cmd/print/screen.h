@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* screen.h -- the terminal of standard output, for a command that draws it again and again. */
+/* screen.h -- draws on the terminal, for a command that refreshes its output again and again. */
 #ifndef DECREE_CMD_SCREEN_H
 #define DECREE_CMD_SCREEN_H
 
@@ -13,7 +13,8 @@ struct screen_size { /* Both fields are 0 if the output is no terminal. */
 
 struct screen_size screen_size(void);
 
-/* Keys are read at once and without an echo, until the process ends. SIGINT and SIGTERM end it as a success. */
+/* Sets the terminal to read keys at once and without an echo, until the process ends. SIGINT and
+ * SIGTERM then end the process with success. */
 void screen_begin(void);
 
 /* Replaces what the terminal shows by as much of the lines as fits. */

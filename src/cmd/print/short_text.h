@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* short_text.h -- values as short texts: sizes, lists, sums. */
+/* short_text.h -- formats sizes, lists and checksums as short texts. */
 #ifndef DECREE_CMD_SHORT_TEXT_H
 #define DECREE_CMD_SHORT_TEXT_H
 

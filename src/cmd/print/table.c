@@ -20,7 +20,7 @@
  * squares of the free columns, in all lines but the last. */
 
 #define CELL_WIDTH 30u
-/* If a text has more words, the last one holds all the rest. */
+/* A cell is split into at most this many words. The last one holds all the rest. */
 #define CELL_WORDS_MAX 256u
 
 struct cell_word {
@@ -172,7 +172,8 @@ static void print_lined(const struct table *table)
     print_rule(widths, columns);
 }
 
-/* Prints the next line of each cell, and skips it. Returns true if a cell has more. */
+/* Prints the next line of each cell in a row, and advances `rests`. Returns true if a cell has more
+ * lines. */
 static bool table_print_line(const char **rests, const size_t *widths, size_t columns, bool is_head)
 {
     bool has_more = false;

@@ -24,7 +24,8 @@ struct register_arguments {
     const char *command; /* such as "decree register set" */
     const char *key;
     const char *value; /* NULL or "-": on standard input */
-    bool has_version;  /* --ver was given, or `cas` has its expected version. */
+    /* --ver was given, or `cas` was given its expected version. */
+    bool has_version;
     uint64_t version;
     uint64_t from;
     uint32_t limit; /* 0: none */
@@ -472,7 +473,8 @@ static const struct verb *find_verb(const char *word)
     return NULL;
 }
 
-/* The process exits after an error and after --help, as usual with argp. */
+/* Parses the command line. The process exits after an error and after --help, as usual with
+ * argp. */
 static void register_parse(int argc, char **argv, struct register_arguments *ret_arguments)
 {
     bool has_word = command_word_move_forward((const char *[]){NULL}, argc - 1, argv + 1);

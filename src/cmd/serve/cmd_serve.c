@@ -58,7 +58,8 @@ static void log_settings(const struct serve_settings *settings, const struct ser
     data_folder_log_other(options);
 }
 
-/* Only the first busy address is explained. The next start will report the next one. */
+/* Prints which program holds an address of this member. Only the first busy address is explained;
+ * the next start will report the next one. */
 static void explain_busy_port(FILE *stream, const struct serve_flags *flags,
                               const struct serve_options *options)
 {
@@ -89,10 +90,8 @@ static void explain_busy_port(FILE *stream, const struct serve_flags *flags,
                                    is_etcd ? "--initial-cluster" : "--cluster");
 }
 
-/*
- * If the log is JSON, collectors parse all of standard error as JSON. So the cause of the end must
- * be JSON too.
- */
+/* Prints why the member has ended to standard error. If the log is JSON, this is JSON too, because
+ * collectors parse all of standard error as JSON. */
 static void print_end(enum log_format format, const char *command, const char *sentence)
 {
     struct logger_stderr plain;
@@ -123,7 +122,8 @@ static void print_busy_port(const struct serve_settings *settings, const struct 
         print_end(settings->format, "decree", hint);
 }
 
-/* Standard error always gets the cause of the end from print_end(). This copies it to the other places of the log. */
+/* Logs why the member has ended to the log's outputs other than standard error, which gets it from
+ * print_end(). */
 static void log_end(const struct log_outputs *outputs, const char *sentence)
 {
     if (outputs->count > 0)
@@ -138,17 +138,16 @@ static void on_sudden_end(void *context, const char *sentence)
     log_end(outputs, sentence);
 }
 
-/*
- * A member with --auto-join does not count, because it learns only from the others whether it
- * founds a cluster.
- */
+/* Returns true if this start founds a new cluster. A member with --auto-join does not count,
+ * because it learns that only from the others. */
 static bool is_founding(const struct serve_options *options)
 {
     return !options->join && options->replicas.count == 0 &&
            !data_folder_has_data(options->data_dir);
 }
 
-/* Without TLS and JWTs, a member can work although OpenSSL cannot. */
+/* Warns if OpenSSL does not work. That is no error, because a member without TLS and JWTs can still
+ * run. */
 static void warn_of_openssl(const struct logger *logger)
 {
     char sentence[SENTENCE_BYTES];
@@ -158,10 +157,9 @@ static void warn_of_openssl(const struct logger *logger)
                  "reason=\"%.800s\" effect=\"logins and snapshots fail\"", sentence);
 }
 
-/*
- * The texts of refusals are shared with the library, which cannot salvage, so the advice is added
- * here. A base that is lost or has a wrong sum looks like that of another cluster.
- */
+/* Appends the advice to salvage the folder, if the start was refused for damaged or missing files.
+ * The refusals' own texts lack it, because they are shared with the library, which cannot salvage.
+ * A base that is lost or has a wrong sum looks like that of another cluster. */
 static int advise_salvage(const struct folder_layout *layout, int error, char *sentence)
 {
     bool lacks_files = error == DECREE_IDENTITY &&
@@ -176,7 +174,8 @@ static int advise_salvage(const struct folder_layout *layout, int error, char *s
     return error;
 }
 
-/* A start stops at the first damage, so its refusal may name a remedy that other damage defeats. */
+/* Replaces the remedy in a refusal's text if a trial shows that it would fail. A start stops at the
+ * first damage, so it may name a remedy that other damage defeats. */
 static void correct_remedy(const struct serve_options *options, char *sentence)
 {
     char *recover = strstr(sentence, ", or run `decree recover --data ");
@@ -230,7 +229,7 @@ static int serve_from_folder(struct serve_settings *settings, const struct serve
     return advise_salvage(&settings->layout, error, sentence);
 }
 
-/* Runs the member with its log. */
+/* Opens the outputs of the log, runs the member, and closes them. */
 static int serve_logged(struct serve_settings *settings, const struct serve_flags *flags,
                         char *sentence)
 {
@@ -325,7 +324,7 @@ static bool is_named_etcd(const char *path)
     return strcmp(slash == NULL ? path : slash + 1, "etcd") == 0;
 }
 
-/* Returns NULL unless the word is a flag of etcd. */
+/* Returns the row of the etcd flag that the word names, or NULL. */
 static const struct flag_row *find_etcd_flag(const char *word)
 {
     const char *name = word + (word[0] == '-') + (word[0] == '-' && word[1] == '-');
@@ -336,7 +335,8 @@ static const struct flag_row *find_etcd_flag(const char *word)
                : NULL;
 }
 
-/* As with etcdctl, flags may come before their command: --data-dir DIR snapshot restore FILE. */
+/* Returns true if a command follows the flags, as etcdctl allows it: --data-dir DIR snapshot
+ * restore FILE. */
 static bool flags_have_command(int argc, char **argv)
 {
     int at = 1;

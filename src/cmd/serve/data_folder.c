@@ -73,7 +73,8 @@ static void folder_members_add(struct folder_members *members, const struct rost
     member->is_https = roster_contact_is_https(contact);
 }
 
-/* The roster may lack the member's name, or the member if it was removed; the identity has the name. */
+/* The member's own name is read from the file "identity". The roster may lack that name, or the
+ * whole member if it was removed. */
 bool data_folder_read_members(const char *folder, struct folder_members *members)
 {
     struct standing standing;
@@ -118,7 +119,7 @@ static bool data_folder_is_own(const char *folder, const struct serve_options *o
            strcmp(identity.member_name, cluster_spec_name(&options->cluster, options->self)) == 0;
 }
 
-/* Keeps the folder's path if the data in it are this member's. */
+/* Returns true if parent/name has this member's data, and leaves its path in search->found. */
 static bool try_folder(struct search *search, const char *parent, const char *name)
 {
     int size = snprintf(search->found, sizeof(search->found), "%s/%s",

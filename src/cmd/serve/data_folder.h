@@ -26,7 +26,8 @@ bool data_folder_has_data(const char *folder);
 /* Returns true after a restore without a list of members, until the first start. */
 bool data_folder_awaits_members(const char *folder);
 
-/* Returns false if the folder does not know its members. The start reports a folder that cannot be read. */
+/* Reads the members that the folder records. Returns false if it has none, or cannot be read; the
+ * start reports the latter. */
 bool data_folder_read_members(const char *folder, struct folder_members *members);
 
 /* If the member's folder has no data, and another one holds data that this same member could serve, logs where that is: it
@@ -37,10 +38,10 @@ void data_folder_log_other(const struct serve_options *options);
 /* Returns true if the data belong to a cluster that was founded with this token. */
 bool data_folder_has_token(const char *folder, const char *token);
 
-/* Returns 0, or IO with a text of SENTENCE_BYTES. */
+/* Writes the file DIR/founders. Returns 0, or IO with a text of SENTENCE_BYTES. */
 int founders_file_write(const struct serve_options *options, char *error_text);
 
-/* Returns false if the folder has no such file, or a damaged one. */
+/* Reads the file DIR/founders. Returns false if it is missing or damaged. */
 bool founders_file_read(const char *folder, struct folder_members *members,
                         char ret_token[static SNAPSHOT_TOKEN_BYTES]);
 

@@ -50,7 +50,8 @@ static const struct text_lookalike *yaml_text_lookalike(const struct yaml_text *
     return text_lookalike_in_line(text_file_line(text->bytes, mark.line + 1));
 }
 
-/* Writes "PATH, line N: ..." and returns INVALID. Names a lookalike in that line. */
+/* Writes "PATH, line N: ..." and returns INVALID. If that line has a character that only looks like
+ * ASCII, the text names it. */
 __attribute__((format(printf, 3, 4))) static int yaml_text_fail(const struct yaml_text *text,
                                                                 yaml_mark_t mark,
                                                                 const char *format, ...)
@@ -70,7 +71,8 @@ __attribute__((format(printf, 3, 4))) static int yaml_text_fail(const struct yam
                          mark.line + 1, what);
 }
 
-/* libyaml notices these mistakes only in a later line, or does not name them. */
+/* Returns a hint for common mistakes that libyaml notices only in a later line, or does not
+ * name. */
 static const char *yaml_text_hint(const struct yaml_text *text)
 {
     static const struct {
@@ -148,8 +150,8 @@ static int check_shape(struct yaml_shape *shape, const struct yaml_text *text)
     return error;
 }
 
-/* Loads the first document, for yaml_document_delete(). *ret_unread_line is the first line with a value of a later
- * document, or 0. Errors: INVALID, NOMEM. */
+/* Loads the first document, which the caller frees with yaml_document_delete(). *ret_unread_line is
+ * the first line with a value of a later document, or 0. Errors: INVALID, NOMEM. */
 static int yaml_text_load(const struct yaml_text *text, yaml_document_t *ret_document,
                           size_t *ret_unread_line)
 {
@@ -360,7 +362,8 @@ static bool entry_asks(const struct config_entry *entry)
     return !node_is_empty(entry->value) && !node_is_word(entry->value, FALSE_WORDS);
 }
 
-/* Parts of names are enough, so a misspelt name counts too. */
+/* Returns true if a key's name seems to be about TLS. Parts of names are enough, so a misspelt name
+ * counts too. */
 static bool name_concerns_tls(const char *name)
 {
     static const char *const parts[] = {"cert",    "tls",     "trusted", "crl",     "cipher",
@@ -468,7 +471,8 @@ static int config_take_entry(struct config *config, enum config_section section,
     return config_take_unknown(config, section, entry);
 }
 
-/* Merged entries come first, so that the mapping's own replace them. */
+/* Sets the flags that a mapping has. Entries merged with "<<" come first, so that the mapping's own
+ * replace them. */
 static int config_take_mapping(struct config *config, enum config_section section,
                                const yaml_node_t *node)
 {

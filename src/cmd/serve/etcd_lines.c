@@ -34,10 +34,8 @@ static void lines_tell_serving(const struct etcd_lines *lines)
                  "msg=\"serving client traffic insecurely; this is strongly discouraged!\"");
 }
 
-/*
- * One peer that refuses may itself have the wrong data. So the mismatch is logged only when so many
- * refuse that no majority is left.
- */
+/* Notes a peer that reports another cluster. One such peer may itself have the wrong data. So the
+ * mismatch is logged only when so many refuse that no majority is left. */
 static void lines_note_refusal(struct etcd_lines *lines, const char *details)
 {
     uint32_t count = lines->options->cluster.count;
@@ -92,7 +90,8 @@ void etcd_lines_init(struct etcd_lines *lines, const struct log_outputs *outputs
         .options = options};
 }
 
-/* A script must not delete etcd's files: they may be the only data, or the newer ones. */
+/* Returns true if the folder has a database of etcd. A script must not delete that: it may be the
+ * only data, or the newer ones. */
 static bool folder_has_etcd(const char *folder)
 {
     char path[PATH_MAX];

@@ -36,7 +36,7 @@ int etcd_cluster_parse_printed(const char *label, const char *text,
                                struct cluster_spec *ret_cluster, bool *ret_is_exact,
                                char *sentence);
 
-/* Returns how many entries of such a list have this name. */
+/* Returns how many entries of a list "name=URL,..." have this name. */
 size_t etcd_cluster_count_urls(const char *text, const char *name);
 
 #endif

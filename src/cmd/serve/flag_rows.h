@@ -50,22 +50,24 @@ enum flag_group { /* These are the sections of --help. The group 0 means GROUP_E
 };
 
 enum flag_sharing { /* The value 0 means that each member has its own setting. */
-                    /* The founders must agree on it, because it is part of the cluster's identity. Later members learn it. */
+                    /* The founders must agree on the setting, because it is part of the cluster's
+                     * identity. Later members learn it. */
                     SHARED_BY_FOUNDERS = 1,
-                    /* Clients would fare differently at a member with another value, so `decree member add` prints it. */
+                    /* Clients would notice a member with another value, so `decree member add`
+                     * prints the value in use. */
                     SHARED_AS_USED,
-                    /*
-                     * This is printed too, but with the flag's name and text as the user gave them.
-                     */
+                    /* `decree member add` prints this too, but with the flag's name and text as the
+                     * user gave them. */
                     SHARED_AS_GIVEN
 };
 
 struct flag_row {
     const char *own, *etcd, *older;
-    /* This is the environment variable of the own name. Without it, that name has no variable. */
+    /* This is the environment variable for the flag's name in `own`. If it is NULL, that name has
+     * none. */
     const char *variable;
     /*
-     * These are its keys in the configuration file, under client-transport-security and
+     * These are the flag's keys in the configuration file, under client-transport-security and
      * peer-transport-security. older_key is a second name there.
      */
     const char *client_key, *peer_key, *older_key;
@@ -99,7 +101,8 @@ struct flag_row {
     const char *etcd_word, *etcd_help;
 
     const char *why_not; /* the flag has no effect, for this reason */
-    bool is_refused;     /* Such a flag is also an error, unless its value is empty, off or *. */
+    /* The flag is not just ignored but refused, unless its value is empty, off or *. */
+    bool is_refused;
 };
 
 extern const struct flag_row flag_rows[FLAG_ROWS];

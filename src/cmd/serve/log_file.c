@@ -100,10 +100,8 @@ static time_t backup_time(const struct log_file *file, const struct backup_names
     return file->rotation.has_local_time ? mktime(&parts) : timegm(&parts);
 }
 
-/*
- * The source is deleted only when its copy is complete. An interrupted copy is replaced the next
- * time.
- */
+/* Compresses a rotated file. The source is deleted only when its copy is complete. An interrupted
+ * copy is replaced the next time. */
 static void backup_compress(const char *path)
 {
     char target[PATH_MAX + sizeof(ZIPPED)], bytes[16384];
@@ -140,7 +138,8 @@ static int backup_compare(const struct dirent **left, const struct dirent **righ
     return strcmp((*right)->d_name, (*left)->d_name);
 }
 
-/* The newest backup comes first. A backup and its interrupted copy count once. */
+/* The backups are visited from the newest to the oldest. A backup and its interrupted compressed
+ * copy count once. */
 void log_file_tidy(struct log_file *file)
 {
     const struct log_rotation *rules = &file->rotation;

@@ -29,12 +29,12 @@ struct log_file {
     bool is_tidied; /* The rotated files have been deleted and compressed as the rules demand. */
 };
 
-/* Reads the text of --log-rotation-config-json, which may be NULL. If that has a mistake, returns a static sentence, and
- * the rules are the default. */
+/* Parses the text of --log-rotation-config-json, which may be NULL. Returns NULL on success. After
+ * a mistake it returns a static sentence, and sets the default rules. */
 const char *log_rotation_parse(const char *text, struct log_rotation *ret_rotation);
 
-/* Opens the path, unless the open file is still there; a tool may have moved it. Never waits for the reader of a pipe.
- * This and the next function return 0 or an errno. */
+/* Opens file->path, unless the open file still has that path; a tool may have moved it. It never
+ * waits for the reader of a pipe. This and the next function return 0 or an errno. */
 int log_file_open(struct log_file *file);
 
 int log_file_append(struct log_file *file, const char *line, size_t size);

@@ -33,12 +33,12 @@ struct log_output {
     uv_mutex_t mutex;
     uv_cond_t changed;
     /* The mutex guards the following fields. */
-    char *waiting; /* This is one of the two queues. The thread has the other. */
+    char *waiting; /* gets new lines, while the thread writes the other queue */
     size_t waiting_size;
     uint64_t dropped;
     bool is_writing, is_behind, is_closing, has_ended;
     /* Only the thread uses the following fields. */
-    struct log_file file; /* other outputs use only its descriptor, and its path for messages */
+    struct log_file file; /* other kinds of output use only its descriptor and path */
     uint64_t lost;
     bool is_failing;
     char queues[2][QUEUE_BYTES];
@@ -75,7 +75,7 @@ static int journal_send(const struct log_output *output, enum decree_log_level l
                : 0;
 }
 
-/* Returns 0 or an errno. */
+/* Writes one line to the output. Returns 0 or an errno. */
 static int output_put(struct log_output *output, enum decree_log_level level, const char *line,
                       size_t size)
 {
@@ -106,7 +106,7 @@ static void warn_on_stderr(enum log_format format, const char *place, const char
              place, reason, effect);
 }
 
-/* `dropped` counts the lines that came after these, and found no room. */
+/* Writes the lines of a queue. `dropped` counts the later lines that found no room in it. */
 static void output_write_queue(struct log_output *output, const char *queue, size_t size,
                                uint64_t dropped)
 {
@@ -165,7 +165,8 @@ static void output_run(void *argument)
 
 /* ---- logging ---- */
 
-/* The caller holds the mutex. Returns false if the time is up. */
+/* Waits until the output's state changes. The caller holds the mutex. Returns false if the time is
+ * up. */
 static bool output_wait(struct log_output *output, uint64_t until_ns)
 {
     uint64_t now_ns = uv_hrtime();
@@ -174,10 +175,8 @@ static bool output_wait(struct log_output *output, uint64_t until_ns)
            uv_cond_timedwait(&output->changed, &output->mutex, until_ns - now_ns) == 0;
 }
 
-/*
- * The process may end right after an error. So the caller waits briefly until such a line is
- * written, unless the output is already behind.
- */
+/* Queues a line. The process may end right after an error, so for such a line the caller waits
+ * briefly until it is written, unless the output is already behind. */
 static void output_add(struct log_output *output, enum decree_log_level level, const char *line,
                        size_t size)
 {
@@ -228,7 +227,8 @@ void log_outputs_print_ready(const char *text)
 
 /* ---- opening and closing ---- */
 
-/* Returns 0 or an errno. A pipe may get its reader later. */
+/* Opens the output, and returns 0 or an errno. A pipe without a reader is no error, because it may
+ * get one later. */
 static int output_open_place(struct log_output *output)
 {
     int error;
@@ -248,7 +248,8 @@ static int output_open_place(struct log_output *output)
     return error == ENXIO ? 0 : error;
 }
 
-/* The thread takes no signals, so a closed pipe only fails its write. */
+/* Starts the output's thread. That thread blocks all signals, so a closed pipe only fails its
+ * write. */
 static int output_start(struct log_output *output)
 {
     const uv_thread_options_t small = {UV_THREAD_HAS_STACK_SIZE, STACK_BYTES};
@@ -303,7 +304,8 @@ static int outputs_add(struct log_outputs *outputs, const struct log_outputs_opt
     return error;
 }
 
-/* /dev/stdout cannot be opened if it is a socket, as under systemd. */
+/* Adds one place of --log-outputs. /dev/stdout counts as stdout, because it cannot be opened if it
+ * is a socket, as under systemd. */
 static int outputs_take_place(struct log_outputs *outputs,
                               const struct log_outputs_options *options, const char *place)
 {
@@ -344,7 +346,8 @@ void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_opti
     outputs->has_stderr = outputs->has_stderr || outputs->count == 0;
 }
 
-/* If the thread hangs, its output is not freed before the process ends. */
+/* Ends the output's thread, and frees the output. If the thread hangs, the output is never
+ * freed. */
 static void output_close(struct log_output *output)
 {
     uint64_t until_ns = uv_hrtime() + CLOSE_WAIT_NS;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* log_outputs.h -- the log of a member, at the places that --log-outputs names.
+/* log_outputs.h -- writes the log of a member to the places that --log-outputs names.
  *
  *     any thread --> stderr: at once
  *                \-> a queue for each other place --> its thread --> stdout, systemd's journal, or a file
@@ -36,13 +36,14 @@ struct log_outputs {
     struct log_output *list[LOG_OUTPUTS_MAX];
 };
 
-/* Standard error replaces a place that cannot be used, with a warning. */
+/* Opens the places. One that cannot be used is replaced by standard error, with a warning. */
 void log_outputs_open(struct log_outputs *outputs, const struct log_outputs_options *options);
 
 /* Prints the line `ready` to standard output in etcd's format, because collectors read that stream too. */
 void log_outputs_print_ready(const char *text);
 
-/* Waits up to a second for each place. Nobody may log afterwards. */
+/* Closes the places, and waits up to a second for each to write its queue. Nobody may log
+ * afterwards. */
 void log_outputs_close(struct log_outputs *outputs);
 
 #endif

@@ -12,7 +12,7 @@
 #include "start.h"
 #include "system_ports.h"
 
-/* The member tries at most this many starts that leave the folder without data. */
+/* The member gives up after this many starts that leave its folder without data. */
 #define STARTS_MAX 3u
 
 /* ---- flags ---- */
@@ -87,7 +87,8 @@ int replica_flags_read(struct serve_options *options, const struct serve_flags *
 enum replica_folder {
     FOLDER_EMPTY = 1,
     FOLDER_RESTORED, /* The folder has a snapshot, and its member has never started. */
-    /* The start judges such a folder, and erases one that a first start has left unfinished. */
+    /* The folder has other files. The start checks them, and erases those that a first start has
+     * left unfinished. */
     FOLDER_USED
 };
 
@@ -161,11 +162,9 @@ static int replica_await(const struct serve_options *options, struct replica_rou
     return error;
 }
 
-/*
- * A restore that was given a list of members has fixed them and the token. If they are all
- * replicas, they are ordinary founders, and *folder becomes USED. Otherwise replica 0 must begin
- * alone.
- */
+/* Checks a restored folder against the flags. A restore that was given a list of members has fixed
+ * them and the token. If they are all replicas, they are ordinary founders, and *folder becomes
+ * FOLDER_USED. Otherwise replica 0 must begin alone. */
 static int replica_check_restore(struct serve_options *options, enum replica_folder *folder,
                                  char token[static SNAPSHOT_TOKEN_BYTES], char *error_text)
 {
@@ -197,7 +196,8 @@ static int replica_check_restore(struct serve_options *options, enum replica_fol
     return 0;
 }
 
-/* With a roster in its options, even an empty one, the member asks no peer. With join, it founds no cluster. */
+/* Makes one attempt to start the member. With a roster in its options, even an empty one, the
+ * member asks no peer. With join, it founds no cluster. */
 static int replica_serve_once(struct serve_options *options, enum replica_folder folder,
                               struct replica_start *start, char *token, char *error_text)
 {

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* replica_start.h -- decree serve --auto-join: reads its flags, and makes a member of a folder
- * without data.
- */
+/* replica_start.h -- decree serve --auto-join: reads its flags, and founds or joins a cluster if
+ * the member's folder has no data. */
 #ifndef DECREE_CMD_REPLICA_START_H
 #define DECREE_CMD_REPLICA_START_H
 

@@ -78,7 +78,7 @@ static int flag_key(unsigned flag)
     return letter != 0 && !flag_is_second(flag) ? letter : KEY_FIRST + (int)flag;
 }
 
-/* Returns FLAG_COUNT if the key is one of argp's own. */
+/* Returns the flag that has this argp key, or FLAG_COUNT if the key is one of argp's own. */
 static unsigned flag_of_key(int key)
 {
     unsigned flag = 0;
@@ -108,7 +108,8 @@ static struct argp_option flag_option(unsigned flag)
     return option;
 }
 
-/* Returns the size of a new text, or -1 if the row's help is complete. */
+/* Allocates the flag's help in *ret_help, with its default, and returns the size. Returns -1 if the
+ * row's help needs no addition. */
 static int flag_print_help(unsigned flag, char **ret_help)
 {
     const struct flag_row *row = flag_row(flag);
@@ -128,7 +129,7 @@ static int flag_print_help(unsigned flag, char **ret_help)
                     row->kind == KIND_TIME ? "ms" : "");
 }
 
-/* argp frees a text that is not its own. */
+/* This is argp's help filter. argp frees the result if it is not the text that it passed. */
 static char *serve_filter_help(int key, const char *text, void *input)
 {
     unsigned flag = flag_of_key(key);
@@ -140,7 +141,8 @@ static char *serve_filter_help(int key, const char *text, void *input)
     return help;
 }
 
-/* All flags are options, but the help lists only those of the groups up to `last_listed`. */
+/* Fills argp's options with all flags. The help lists only those of the groups up to
+ * `last_listed`. */
 static void serve_fill_options(struct argp_option options[OPTIONS_MAX], int last_listed)
 {
     size_t count = 0;

@@ -5,10 +5,9 @@
 
 #include "serve_flags.h"
 
-/*
- * `flags` must be zero except for as_etcd and is_offline. Ends the process after --help, and if the
- * line is invalid. `command` is what the user typed, such as "decree serve".
- */
+/* Fills `flags` from the command line. `flags` must be zero except for as_etcd and is_offline. Ends
+ * the process after --help, and if the line is invalid. `command` is what the user typed, such as
+ * "decree serve". */
 void serve_arguments_parse(struct serve_flags *flags, const char *command, int argc, char **argv);
 
 #endif

@@ -83,7 +83,8 @@ bool setting_has_own(const struct serve_flags *flags, enum setting setting)
 
 /* ---- values ---- */
 
-/* decree's own numbers are decimal, and have a sign only if they may be negative. */
+/* Parses the number of a flag. decree's own numbers are decimal, and have a sign only if they may
+ * be negative. */
 static bool flag_parse_number(unsigned flag, const char *text, int64_t *ret_number)
 {
     if (flag_is_own(flag))
@@ -92,10 +93,8 @@ static bool flag_parse_number(unsigned flag, const char *text, int64_t *ret_numb
     return go_number_parse(text, ret_number) || text_number_parse(text, ret_number);
 }
 
-/*
- * Returns false if the text is not of the flag's kind. A time that is not zero is never rounded to
- * zero.
- */
+/* Parses a flag's text. Returns false if it is not of the flag's kind. A time that is not zero is
+ * never rounded to zero. */
 static bool flag_parse(const struct serve_flags *flags, unsigned flag, const char *text,
                        int64_t *ret_number)
 {
@@ -135,7 +134,7 @@ int64_t setting_number(const struct serve_flags *flags, enum setting setting, in
     return otherwise;
 }
 
-/* `choices` has the form "a, b or c". */
+/* Returns true if the text is among the choices, which have the form "a, b or c". */
 static bool flag_is_choice(const char *choices, const char *text)
 {
     for (const char *at = choices; *at != '\0'; at += strspn(at, ", ")) {
@@ -212,9 +211,8 @@ static const char *flag_value_advice(unsigned flag, const char *value)
     return advice != NULL && access(value, F_OK) != 0 ? advice : NULL;
 }
 
-/*
- * The bounds are checked later, in serve_flags_read(), because another flag may override this one.
- */
+/* Checks the value of a flag with etcd's name. The bounds are checked later, in serve_flags_read(),
+ * because another flag may override this one. */
 static int flag_check_etcds(const struct serve_flags *flags, unsigned flag, const char *value,
                             char *error_text)
 {
@@ -277,8 +275,11 @@ void serve_flags_release(struct serve_flags *flags)
 
 /* ---- the settings ---- */
 
-/* etcd accepts a negative time too, but its versions differ in what follows: some check without a pause, and some
- * fail. Earlier releases of decree took the default, so that stays, and the log says so. */
+/* Returns the value that takes effect, and sets *ret_note if that differs from the given one.
+ *
+ * etcd accepts a negative time too, but its versions differ in what follows: some check without a
+ * pause, and some fail. Earlier releases of decree took the default, so that stays, and the log
+ * says so. */
 static int64_t setting_adjust(const struct flag_row *row, int64_t number, const char **ret_note)
 {
     if (row->kind == KIND_TIME && number < 0) {
@@ -340,7 +341,7 @@ int serve_flags_read(const struct serve_flags *flags, struct settings *settings,
     return error;
 }
 
-/* ---- what the log says of them ---- */
+/* ---- log lines about flags and variables ---- */
 
 static unsigned find_variable(const char *variable, size_t size)
 {
@@ -354,7 +355,8 @@ static unsigned find_variable(const char *variable, size_t size)
     return FLAG_COUNT;
 }
 
-/* Kubernetes sets these in every pod, for each service whose name begins with etcd. */
+/* Returns true for a variable that Kubernetes sets in every pod, for each service whose name begins
+ * with etcd. */
 static bool variable_is_of_service(const char *entry)
 {
     static const char *const patterns[] = {"*_SERVICE_HOST=*", "*_SERVICE_PORT*=*",

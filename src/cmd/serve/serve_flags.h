@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_flags.h -- the texts that `decree serve` was given for its flags, and the settings that follow from them.
+/* serve_flags.h -- collects the values of the flags of `decree serve`, and converts them to
+ * settings.
  *
  *     command line, then variables or the configuration file  -->  serve_flags_set()  -->  serve_flags_read()
  *
@@ -47,13 +48,13 @@ struct flag_label {
 int serve_flags_set(struct serve_flags *flags, unsigned flag, const char *value, char *error_text);
 
 /*
- * Reads the environment variables of flags that were not given. With with_etcds, that includes
- * those of etcd's names. Errors: INVALID.
+ * Reads the environment variables of flags that were not given. If with_etcds is true, it also
+ * reads etcd's variables, ETCD_*. Errors: INVALID.
  */
 int serve_flags_set_from_environment(struct serve_flags *flags, bool with_etcds, char *error_text);
 
-/* Fills all fields. notes gets a warning for each setting that has another value than its flag says. Errors:
- * INVALID. */
+/* Converts the flags to `settings`, and fills all its fields. `notes` gets a warning for each
+ * setting whose value differs from what its flag says. Errors: INVALID. */
 int serve_flags_read(const struct serve_flags *flags, struct settings *settings,
                      const char *notes[SETTING_COUNT], char *error_text);
 
@@ -69,11 +70,12 @@ struct flag_label flag_label(const struct serve_flags *flags, unsigned flag);
 
 /* ---- one setting: the first of its flags that is given ---- */
 
-/* Returns NULL if none of the setting's flags is given. */
+/* Returns the value of the setting's first flag that is given, or NULL if none is. */
 const char *setting_text(const struct serve_flags *flags, enum setting setting);
 bool setting_has_own(const struct serve_flags *flags, enum setting setting);
 
-/* If none of the setting's flags is given, these two return its first one. */
+/* These return the setting's first flag that is given, and that flag's label. If none is given,
+ * they use the setting's first flag. */
 unsigned setting_flag(const struct serve_flags *flags, enum setting setting);
 struct flag_label setting_label(const struct serve_flags *flags, enum setting setting);
 
@@ -83,7 +85,7 @@ struct flag_label setting_label(const struct serve_flags *flags, enum setting se
  */
 int64_t setting_number(const struct serve_flags *flags, enum setting setting, int64_t otherwise);
 
-/* Errors: INVALID, if the given value is beyond the row's bounds or choices. */
+/* Returns the error INVALID if the given value is outside the row's bounds or choices. */
 int setting_check(const struct serve_flags *flags, enum setting setting, char *error_text);
 
 /* Returns true for --join and for --initial-cluster-state existing. A member that has data starts whatever they say. */

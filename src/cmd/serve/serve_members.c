@@ -11,7 +11,8 @@
 #include "replica_start.h"
 #include "srv_members.h"
 
-/* A list of members in the flags that cannot be used is an error only if the plan needs it. */
+/* This keeps the errors from parsing the members in the flags. They are reported only if the start
+ * needs those members. */
 struct list_faults {
     int listed, alone;
     char listed_text[SENTENCE_BYTES], alone_text[SENTENCE_BYTES];
@@ -51,7 +52,8 @@ static int read_alone(const struct reading *reading, struct cluster_spec *cluste
     return etcd_cluster_parse(LABEL(reading, advertise_peer_urls), alone, cluster, sentence);
 }
 
-/* Sample files spell out etcd's default list. etcd then treats it as not given, whatever the member's name. */
+/* Returns true if the flags list members. Sample files spell out etcd's default list, which etcd
+ * then treats as not given, whatever the member's name. */
 static bool has_list(const struct reading *reading)
 {
     const char *list = reading->values->cluster, *name = reading->values->name;
@@ -160,7 +162,8 @@ static int read_folder(struct reading *reading, struct owner_folder *folder,
 
 /* ---- the DNS ---- */
 
-/* A member that was added brings its own name, and has the address that it advertises. */
+/* Fails unless this member is in the SRV records, or joins. A member that joins brings its own
+ * name, and has the address that it advertises. */
 static int take_place_among_discovered(struct reading *reading, const struct serve_address *own)
 {
     struct serve_options *options = reading->options;

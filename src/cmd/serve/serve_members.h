@@ -17,8 +17,9 @@ struct reading {
     struct serve_options *options;
     struct settings *values;
     char *sentence;
-    bool has_inherited;      /* This process has taken over the data of etcd. */
-    bool prefers_advertised; /* the list may have an earlier address of this member */
+    bool has_inherited; /* This process has taken over the data of etcd. */
+    /* The list of members may have an old address of this member, so the advertised one counts. */
+    bool prefers_advertised;
 };
 
 #define LABEL(reading, field) setting_label((reading)->flags, SETTING(field)).text
@@ -27,7 +28,7 @@ struct reading {
 /* Sets the members in the options, and whether this one joins. The layout of the folder must be known. */
 int serve_members_read(struct reading *reading);
 
-/* Adds the URLs that a flag of etcd has, if it is given. */
+/* Adds the URLs of a setting to `addresses`, if its flag is given. */
 int serve_read_urls(struct reading *reading, enum setting setting,
                     struct serve_addresses *addresses);
 

@@ -70,7 +70,8 @@ static int secure_peers(struct serve_options *options, const struct serve_flags 
     return 0;
 }
 
-/* The folder may know of other members or of a new address, which the flags still lack. */
+/* Returns true if the member is alone, and its peer addresses are on loopback. The folder is
+ * checked too, because it may know other members or a new address that the flags still lack. */
 static bool is_alone_on_loopback(const struct serve_options *options)
 {
     struct folder_members known;
@@ -99,11 +100,10 @@ static bool is_alone(const struct serve_options *options)
     return !options->join && options->replicas.count == 0 && options->cluster.count == 1;
 }
 
-/*
- * The client side or the peer side can start without its TLS files only if that exposes no port.
- * This is so if all its listening addresses have http://, because they admit plaintext anyway.
- * Without such an address the peer port demands TLS, so it must then be on loopback.
- */
+/* Decides whether the client side and the peer side may start without their TLS files. That is
+ * allowed only if it exposes no port: all listening addresses of the side have http://, and so
+ * admit plaintext anyway. Without such an address the peer port demands TLS, so it must then be on
+ * loopback. */
 static void find_spare_sides(struct serve_options *options, const struct serve_flags *flags)
 {
     const struct settings *given = &options->settings;
@@ -124,7 +124,8 @@ static void find_spare_sides(struct serve_options *options, const struct serve_f
                                      (flags->as_etcd || given->advertise_peer_urls != NULL)));
 }
 
-/* hosts has a comma before and after each entry. */
+/* Appends a host, unless it is a wildcard or listed already. `hosts` has a comma before and after
+ * each entry. */
 static void add_auto_host(char *hosts, const char *host)
 {
     char entry[CLUSTER_HOST_BYTES + 2];

@@ -26,7 +26,7 @@
 #define MS_NS INT64_C(1000000)
 #define HOUR_MS INT64_C(3600000)
 
-/* ---- who ---- */
+/* ---- the member's name and advertised addresses ---- */
 
 static int check_name(struct reading *reading)
 {
@@ -39,10 +39,8 @@ static int check_name(struct reading *reading)
                          LABEL(reading, name), name);
 }
 
-/*
- * The members find each other by --initial-cluster, so the advertised URLs should be the same as
- * those there.
- */
+/* Reads --initial-advertise-peer-urls. The members find each other by --initial-cluster, so the
+ * advertised URLs should be the same as those there. */
 static int read_advertised_peers(struct reading *reading)
 {
     struct cluster_member *self;
@@ -65,7 +63,8 @@ static int read_advertised_peers(struct reading *reading)
     return 0;
 }
 
-/* A name that was copied by mistake looks like a second URL. As in etcd, the member must advertise its URLs. */
+/* Checks the names that occur twice in --initial-cluster. A name that was copied by mistake looks
+ * like a second URL. As in etcd, the member must advertise its URLs. */
 static int check_repeated_names(struct reading *reading)
 {
     const struct serve_options *options = reading->options;
@@ -178,9 +177,10 @@ static int read_peers(struct reading *reading)
     return error;
 }
 
-/* ---- where ---- */
+/* ---- client addresses, token and folder ---- */
 
-/* As in etcd, --cert-file leaves etcd's default address without TLS; --certs does not. */
+/* Reads the addresses for clients. As in etcd, --cert-file leaves etcd's default address without
+ * TLS; --certs does not. */
 static int read_clients(struct reading *reading)
 {
     struct serve_addresses *clients = &reading->options->clients;
@@ -215,10 +215,8 @@ static int read_advertised_clients(struct reading *reading)
     return 0;
 }
 
-/*
- * Earlier releases took the variable with its quotes and blanks. If the folder was made with that
- * token, it stays in use.
- */
+/* Reads the cluster token. Earlier releases took its variable with quotes and blanks. If the folder
+ * was made with that raw token, it stays in use. */
 static int read_token(struct reading *reading)
 {
     bool is_variable = reading->flags->from_variable[setting_flag(reading->flags, SETTING(token))];
@@ -234,10 +232,8 @@ static int read_token(struct reading *reading)
     return 0;
 }
 
-/*
- * Self-signed certificates are kept where etcd keeps them, but those that an etcd has made are not
- * touched.
- */
+/* Finds the data folder and its layout. Self-signed certificates are kept where etcd keeps them,
+ * but those that an etcd has made are not touched. */
 static int read_data(struct reading *reading)
 {
     struct serve_settings *settings = reading->settings;
@@ -275,12 +271,10 @@ static int read_hosts(struct reading *reading)
     return error;
 }
 
-/* ---- how ---- */
+/* ---- features and limits ---- */
 
-/*
- * `gate` is NAME=BOOL, perhaps with blanks, and is modified. Returns false if one of the two known
- * feature gates has no such value.
- */
+/* Reads one entry of --feature-gates. `gate` is NAME=BOOL, perhaps with blanks, and is modified.
+ * Returns false if one of the two known gates has a value that is no BOOL. */
 static bool read_gate(struct reading *reading, char *gate)
 {
     char *rest;
@@ -319,7 +313,8 @@ static int read_gates(struct reading *reading)
     return 0;
 }
 
-/* A bare number means hours, or revisions; it is decimal even with a leading zero. Anything else is a time. */
+/* Reads --auto-compaction-retention. A bare number means hours, or revisions; it is decimal even
+ * with a leading zero. Anything else is a time. */
 static int read_retention(struct reading *reading)
 {
     const char *text = reading->values->retention;
@@ -348,8 +343,8 @@ static int read_retention(struct reading *reading)
     return 0;
 }
 
-/* K, M, G and T count in 1024s as in Docker and systemd, also with "i" or "iB"; with "B" they count in
- * 1000s. Returns 0 for an unknown unit. */
+/* Returns the bytes of a unit of memory. K, M, G and T count in 1024s as in Docker and systemd,
+ * also with "i" or "iB"; with "B" they count in 1000s. Returns 0 for an unknown unit. */
 static double memory_unit_bytes(const char *unit)
 {
     static const char PREFIXES[] = "kKmMgGtT";
@@ -402,7 +397,7 @@ static int read_spin(struct reading *reading)
     return 0;
 }
 
-/* ---- what it tells ---- */
+/* ---- the log ---- */
 
 static int read_level(struct reading *reading)
 {
@@ -439,7 +434,8 @@ static int read_format(struct reading *reading)
     return 0;
 }
 
-/* A mistake is no error, because earlier releases have ignored the flag. */
+/* Reads the rules for rotating the log. A mistake in them gives only a warning, because earlier
+ * releases have ignored the flag. */
 static int read_rotation(struct reading *reading)
 {
     if (reading->values->log_rotates)
@@ -448,7 +444,8 @@ static int read_rotation(struct reading *reading)
     return 0;
 }
 
-/* The order matters, because a step may need the results of those before it. */
+/* These steps compute the settings. Their order matters, because a step may need the results of
+ * those before it. */
 static int (*const STEPS[])(struct reading *) = {
     read_format, /* This is first, because it sets the format of the other steps' errors. */
     read_level,

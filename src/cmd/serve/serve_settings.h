@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* serve_settings.h -- turns the flags into the options of serve.h. These are the settings, and all
- * that follows from several of them and from the data folder.
- */
+/* serve_settings.h -- turns the flags into the options of serve.h. The options include all that
+ * follows from several flags together, and from the data folder. */
 #ifndef DECREE_CMD_SERVE_SETTINGS_H
 #define DECREE_CMD_SERVE_SETTINGS_H
 
@@ -36,9 +35,8 @@ struct serve_settings {
     char client_urls[SERVE_URLS_BYTES];
 };
 
-/*
- * The settings borrow from `flags`. Returns 0, or a decree_error with a sentence of SENTENCE_BYTES.
- */
+/* Computes the settings from the flags and the data folder. The settings borrow from `flags`.
+ * Returns 0, or a decree_error with a sentence of SENTENCE_BYTES. */
 int serve_settings_read(struct serve_settings *ret_settings, const struct serve_flags *flags,
                         char *sentence);
 
@@ -49,8 +47,9 @@ int serve_settings_read(struct serve_settings *ret_settings, const struct serve_
 int serve_settings_read_inherited(struct serve_settings *ret_settings,
                                   const struct serve_flags *flags, char *sentence);
 
-/* etcd listens on localhost by default, so a single member may advertise an address that its machine lacks, as
- * in a container. This gives such a member the same default. It may resolve a name. */
+/* Makes a single member listen for peers on localhost if its machine lacks the address that it
+ * advertises, as in a container. etcd listens there by default, so such flags work with it. This
+ * may resolve a name. */
 void serve_settings_fall_back(struct serve_settings *settings);
 
 #endif

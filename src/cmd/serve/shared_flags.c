@@ -29,7 +29,8 @@ static void shared_append_word(char *text, const char *word, size_t size)
                       word[i]);
 }
 
-/* A flag that has only led to the default is left out. */
+/* Appends a flag with the value that is in use. A flag that has only led to the default is left
+ * out. */
 static void shared_append_used(char *text, const struct serve_flags *flags,
                                const struct settings *settings, enum setting setting)
 {
@@ -66,7 +67,7 @@ static void shared_append_all_used(char *text, const struct serve_flags *flags,
             shared_append_used(text, flags, settings, setting);
 }
 
-/* The folder of a new member lies beside this member's. */
+/* Appends --certs with the new member's folder, which lies beside this member's. */
 static void shared_append_certs(char *text, const char *folder)
 {
     size_t size = strlen(folder);

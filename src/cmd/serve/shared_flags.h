@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* shared_flags.h -- the flags that `decree member add` prints for a new member, so that it is like this one. */
+/* shared_flags.h -- the flags that `decree member add` prints for a new member, so that it gets
+ * this member's settings. */
 #ifndef DECREE_CMD_SHARED_FLAGS_H
 #define DECREE_CMD_SHARED_FLAGS_H
 

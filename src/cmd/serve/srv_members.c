@@ -47,7 +47,8 @@ static bool member_is_advertised(const struct cluster_member *member,
     return false;
 }
 
-/* Equal names need no lookup, and the names of pods may not resolve yet. */
+/* Finds this member among the SRV targets. It compares names first, and resolves them only if none
+ * is equal, because the names of pods may not resolve yet. */
 static int srv_find_self(const struct cluster_spec *cluster,
                          const struct serve_addresses *advertised, decree_node_id *ret_self,
                          char *sentence)
@@ -91,7 +92,7 @@ static void srv_list_members(const char *endpoints, bool has_tls, char *list, si
     }
 }
 
-/* A target that has both kinds of records is called by the scheme that this member advertises. */
+/* A target that has both kinds of records gets the scheme that this member advertises. */
 int srv_members_find(const char *domain, const char *suffix,
                      const struct serve_addresses *advertised, struct cluster_spec *ret_cluster,
                      decree_node_id *ret_self, char *sentence)

@@ -12,8 +12,9 @@
 
 #include "serve_options.h"
 
-/* Blocks while the resolver works. This member is the one whose target has an address that it advertises; *ret_self is 0
- * if there is none. Errors, with a sentence: IO, if there are no records; INVALID. */
+/* Looks up the members in the DNS. Blocks while the resolver works. This member is the one whose
+ * target has an address that it advertises; *ret_self is 0 if there is none. Errors, with a
+ * sentence: IO, if there are no records; INVALID. */
 int srv_members_find(const char *domain, const char *suffix,
                      const struct serve_addresses *advertised, struct cluster_spec *ret_cluster,
                      decree_node_id *ret_self, char *sentence);

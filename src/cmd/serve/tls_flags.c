@@ -67,7 +67,8 @@ static int read_certs_folder(const char *path, enum tls_side side, struct tls_fo
         return tls_folder_member(folder, path, NULL, settings, error_text);
     error = tls_folder_member(folder, path, settings, NULL, error_text);
     settings->client_cert_auth = given.client_cert_auth;
-    /* The folder's CA alone would still demand certificates. */
+    /* Without client_cert_auth, the CA of --certs is dropped, because a CA alone would still demand
+     * client certificates. */
     if (!given.client_cert_auth && given.ca_file == NULL) {
         settings->ca_file = NULL;
         settings->crl_file = given.crl_file;
@@ -122,7 +123,8 @@ static int check_flag_pair(const struct serve_flags *flags, enum setting cert, e
         setting_label(flags, has_cert ? cert : key).text, flag_rows[has_cert ? key : cert].etcd);
 }
 
-/* Returns a flag that concerns the other side's certificate, or SETTING_COUNT. */
+/* Returns a given flag that asks for a check of the remote side's certificate, or SETTING_COUNT if
+ * there is none. */
 static enum setting find_rule_flag(enum tls_side side, const struct tls_settings *settings)
 {
     if (settings->ca_file != NULL)
@@ -159,7 +161,8 @@ static int check_rules_apply(const struct serve_flags *flags, enum tls_side side
     return 0;
 }
 
-/* Sample files spell out etcd's default, false. So only the command line can lift the demand of --certs. */
+/* Fails if a file or a variable switches client certificates off, although --certs demands them.
+ * Only the command line may do that, because sample files spell out etcd's default, false. */
 static int check_certs_demand(const struct serve_flags *flags, char *error_text)
 {
     bool is_variable = flags->from_variable[setting_flag(flags, SETTING(cert_auth))];

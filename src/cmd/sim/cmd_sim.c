@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* cmd_sim.c -- decree sim: whole clusters in a virtual world, from seeds or scenarios. */
+/* cmd_sim.c -- decree sim: simulates whole clusters, from seeds or scenarios. */
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -40,9 +40,8 @@ struct sim_totals {
 static char replay[sizeof(SIM_COMMAND) + SIM_CHOICE_TEXT_BYTES] = SIM_COMMAND;
 static char *const replay_options = replay + sizeof(SIM_COMMAND) - 1;
 static bool opens_in_lab;
-/*
- * This is the JSON object for a fatal signal, up to its checker's name. It is empty without --json.
- */
+/* The signal handler prints this beginning of a JSON object, and then the checker's name. It is
+ * empty without --json. */
 static char fatal_json[160];
 static const struct sim_arguments *running_arguments;
 static const struct sim_svg *running_svg; /* NULL between runs, and without --svg */
@@ -218,7 +217,7 @@ static void catch_fatal_signal(int number)
     (void)sigaction(number, &action, NULL);
 }
 
-/* Returns false if the run has failed. */
+/* Runs one simulation, and adds it to the totals. Returns false if it has failed. */
 static bool run_one(const struct sim_arguments *arguments, const struct sim_scenario *scenario,
                     uint64_t seed, struct sim_totals *totals)
 {

@@ -56,7 +56,8 @@ void finding_write(const struct finding *finding, FILE *out)
                   finding->version, finding->options, finding->checker, finding->because);
 }
 
-/* Returns NULL, or the problem of the line. The array of fields ends with a NULL name. */
+/* Stores the value of a line "NAME: VALUE" in its field. Returns NULL, or the text of an error. The
+ * array of fields ends with a NULL name. */
 static const char *finding_read_line(const struct finding_field *field, char *line)
 {
     char *value;
@@ -114,7 +115,8 @@ static int finding_read_fields(struct finding *finding, const char *path, char *
     return 0;
 }
 
-/* Fills `words`, and ends it with NULL. Returns NULL, or the problem. */
+/* Splits the text at blanks into `words`, which ends with NULL. Returns NULL, or the text of an
+ * error. */
 static const char *finding_split_options(char *text, char **words)
 {
     bool has_seed = false;
@@ -154,7 +156,8 @@ static int finding_read_choice(const struct finding *finding, const char *path, 
     if (problem != NULL)
         return sentence_fail(error_text, DECREE_INVALID, "%.512s: wrong options: %s", path,
                              problem);
-    if (choice->scenario != NULL) /* it points into text */
+    /* The name points into the file's text, so replace it by the static one. */
+    if (choice->scenario != NULL)
         choice->scenario = sim_choice_scenario(choice)->name;
     return 0;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* finding.h -- a run that failed in a soak, and the text file that replays it.
+/* finding.h -- a run that failed in a soak (decree sim --forever), and the text file that replays
+ * it.
  *
  *     # decree sim --replay THIS-FILE --trace | less -S
  *     finding: 1                           the number of this format
@@ -31,7 +32,7 @@ struct finding {
     char because[VERDICT_TEXT_MAX];
 };
 
-/* Bytes of the texts that are not printable ASCII become spaces. */
+/* Fills the finding. Bytes of the texts that are not printable ASCII become spaces. */
 void finding_init(struct finding *finding, const struct sim_choice *choice, const char *checker,
                   const char *because);
 

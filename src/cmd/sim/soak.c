@@ -41,8 +41,9 @@ static uint64_t soak_now_ns(void)
     return (uint64_t)now.tv_sec * SIM_SECOND + (uint64_t)now.tv_nsec;
 }
 
-/* Workers inherit the blocked signals, so a Ctrl-C for the whole group is no crash. A signal that is
- * ignored, as under nohup, stays ignored. */
+/* Blocks the signals that end a soak, and returns a descriptor that reports them. Workers inherit
+ * the blocked signals, so a Ctrl-C for the whole group is no crash. A signal that is ignored, as
+ * under nohup, stays ignored. */
 static int soak_open_signals(void)
 {
     static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
@@ -68,7 +69,8 @@ static void soak_fail(struct soak *soak, const char *what, int error)
     soak->abandon_at_ns = 0;
 }
 
-/* Gives the worker the next kind of its seed, or the next seed. Returns false if there is none. */
+/* Gives the worker its next run: the same seed with the next kind of simulation, or else the next
+ * seed. Returns false if there is none. */
 static bool soak_advance(struct soak *soak, struct soak_worker *worker)
 {
     if (worker->kind != 0)

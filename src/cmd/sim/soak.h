@@ -5,7 +5,7 @@
 
 #include "soak_plan.h"
 
-/* Returns the exit status. SIGINT, SIGTERM and SIGHUP stay blocked. */
+/* Runs the soak. Returns the exit status. SIGINT, SIGTERM and SIGHUP stay blocked. */
 int soak_run(const struct soak_plan *plan, bool json);
 
 #endif

@@ -177,10 +177,10 @@ static error_t soak_parse_option(int key, char *argument, struct argp_state *sta
     case OPTION_REPLAY:
         arguments->replay = argument;
         return 0;
-    case ARGP_KEY_SUCCESS: /* after the checks of the parent */
+    case ARGP_KEY_SUCCESS: /* this comes after the parent parser's checks */
         soak_check_arguments(arguments, state);
         return 0;
-    default: /* argp has keys of its own */
+    default: /* argp also passes special keys, such as ARGP_KEY_INIT */
         return ARGP_ERR_UNKNOWN;
     }
 }

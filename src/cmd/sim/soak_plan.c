@@ -70,7 +70,8 @@ unsigned soak_kinds_default(const struct sim_choice *choice)
         return 1u << SOAK_SCENARIOS;
     if (choice->registers)
         return 1u << SOAK_REGISTERS;
-    /* A scenario expects the results of its own settings. */
+    /* Scenarios run only without further options, because each expects the results of its own
+     * settings. */
     return MAIN_KINDS | (soak_has_knob(choice, "wire") ? 0 : 1u << SOAK_WIRES) |
            (soak_has_knobs(choice) ? 0 : 1u << SOAK_SCENARIOS);
 }
@@ -93,7 +94,8 @@ unsigned soak_plan_next_kind(const struct soak_plan *plan, uint64_t seed, unsign
     return 0;
 }
 
-/* The scenario of the registers is not in the table, and gets the index after its end. */
+/* Picks a random scenario. The scenario of the registers is not in the table, and gets the index
+ * after its end. */
 static void soak_draw_scenario(struct sim_choice *choice, struct prng *prng)
 {
     uint64_t count = 0, index;
@@ -116,11 +118,9 @@ static void soak_add_knob(struct sim_choice *choice, const char *name, uint64_t 
         (void)sim_override(&choice->overrides, sim_knob_index(name), text);
 }
 
-/*
- * A server reuses segments and sends streams, but only the seeds of --etcd draw these knobs, so a
- * soak adds them. Streams need a roster, so they are left out if the command line has set `roster`
- * or `members`.
- */
+/* Draws options for reused segments and for streams. A real server uses both, but otherwise only
+ * the seeds of --etcd draw them. Streams need a roster, so they are left out if the command line
+ * has set `roster` or `members`. */
 static void soak_draw_storage(struct sim_choice *choice)
 {
     struct prng prng;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* soak_plan.h -- the runs of a soak: each seed of a range runs once in each selected kind.
+/* soak_plan.h -- the runs of `decree sim --forever` (a "soak"). Each seed of a range runs once in
+ * each selected kind of simulation.
  *
  * Scenarios and the other wires are several times slower. If the log, the registers or etcd are
  * selected too, these kinds run only for the multiples of SOAK_RARE_STEP. The runs of a seed depend
@@ -10,9 +11,10 @@
 
 #include "sim_choice.h"
 
-/* The step is odd, because the scenario damaged_records uses each bit of its seed. */
+/* Slow kinds run only for seeds that are multiples of this. It is odd, because the scenario
+ * damaged_records uses each bit of its seed. */
 #define SOAK_RARE_STEP 17u
-/* The seed after this one still fits into a signed number of JSON. */
+/* This is the highest seed. The one after it still fits into a signed 64-bit number in JSON. */
 #define SOAK_SEED_MAX ((uint64_t)INT64_MAX - 1)
 /* Each job needs two descriptors, and all must stay below the usual limit of 1,024. */
 #define SOAK_JOBS_MAX 480u
@@ -22,21 +24,22 @@ enum soak_kind { SOAK_LOG = 1, SOAK_REGISTERS, SOAK_ETCD, SOAK_WIRES, SOAK_SCENA
 #define SOAK_KINDS_END (SOAK_SCENARIOS + 1u)
 
 struct soak_plan {
-    struct sim_choice choice; /* This has the knobs. Its seed is not used. */
-    unsigned kinds;           /* has the bit 1 << kind for each selected kind */
-    uint64_t first, last;     /* last is SOAK_SEED_MAX without a limit */
-    uint64_t duration_ns;     /* 0: no limit */
-    uint64_t cpu_limit_ns;    /* the limit for one run */
+    /* This has the simulator's options from the command line. Its seed is not used. */
+    struct sim_choice choice;
+    unsigned kinds;        /* has the bit 1 << kind for each selected kind */
+    uint64_t first, last;  /* last is SOAK_SEED_MAX without a limit */
+    uint64_t duration_ns;  /* 0: no limit */
+    uint64_t cpu_limit_ns; /* the limit for one run */
     unsigned jobs;
     const char *folder; /* where the findings are kept */
 };
 
 const char *soak_kind_name(unsigned kind);
 
-/* Reads names with commas between them. Returns the set, or 0 for any other text. */
+/* Parses the names of kinds, separated by commas. Returns their bits, or 0 for any other text. */
 unsigned soak_kinds_parse(const char *text);
 
-/* Returns true if any knob is set, or --calm. */
+/* Returns true if the command line has set any option of the simulation ("knob"), or --calm. */
 bool soak_has_knobs(const struct sim_choice *choice);
 
 /* Returns the kinds that run unless --kind selects others. */
@@ -53,8 +56,8 @@ unsigned soak_plan_next_kind(const struct soak_plan *plan, uint64_t seed, unsign
 
 struct sim_choice soak_plan_choice(const struct soak_plan *plan, uint64_t seed, unsigned kind);
 
-/* Knobs may contradict the settings that a seed draws. Returns NULL if some of the first runs are possible,
- * or else the reason against one of them. */
+/* Checks that the plan can run, because options may contradict the settings that a seed draws.
+ * Returns NULL if some of the first runs are possible, or else the reason against one of them. */
 const char *soak_plan_check(const struct soak_plan *plan);
 
 #endif

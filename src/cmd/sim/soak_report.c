@@ -60,7 +60,7 @@ static double report_rate(const struct soak_report *report)
     return report->passed_ns == 0 ? 0 : (double)report_runs(report) / report_seconds(report);
 }
 
-/* Returns a negative number if the end is unknown. */
+/* Estimates the seconds until the soak ends. Returns a negative number if that is unknown. */
 static double report_seconds_left(const struct soak_report *report)
 {
     const struct soak_plan *plan = report->plan;
@@ -74,7 +74,8 @@ static double report_seconds_left(const struct soak_report *report)
     return by_time > 0 ? by_time : 0;
 }
 
-/* The most important figures come first, because a narrow terminal cuts the line. */
+/* Writes the line of progress. The most important figures come first, because a narrow terminal
+ * cuts the line. */
 static void report_write_progress(const struct soak_report *report, char line[LINE_BYTES])
 {
     double left = report_seconds_left(report);

@@ -74,7 +74,7 @@ static _Noreturn void worker_serve(const struct soak_plan *plan, pid_t parent, i
 {
     struct worker_request request;
 
-    /* The parent may have ended before the first call. */
+    /* The parent may have ended before prctl() took effect, so check that too. */
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent ||
         dup2(errors, STDERR_FILENO) < 0)
         _exit(EXIT_FAILURE);
@@ -143,7 +143,7 @@ int soak_worker_ask(struct soak_worker *worker, const struct soak_plan *plan)
     return 0;
 }
 
-/* Returns the status of the process. */
+/* Waits for the end of the process, closes its descriptors, and returns its wait status. */
 static int worker_reap(struct soak_worker *worker)
 {
     int status = 0;
@@ -157,7 +157,8 @@ static int worker_reap(struct soak_worker *worker)
     return status;
 }
 
-/* The C library writes "PROGRAM: FILE:LINE: FUNCTION: Assertion ...". The program's name is left out. */
+/* Returns the text without the program's name at its start. The C library writes "PROGRAM:
+ * FILE:LINE: FUNCTION: Assertion ...". */
 static const char *worker_skip_name(const char *errors)
 {
     size_t size = strlen(program_invocation_short_name);
@@ -168,7 +169,8 @@ static const char *worker_skip_name(const char *errors)
     return errors;
 }
 
-/* Returns true if the process was killed. */
+/* Fills the answer from the exit status and the stderr of a worker that has ended. Returns true if
+ * it was killed from outside. */
 static bool worker_explain_end(struct soak_worker *worker, const struct soak_plan *plan,
                                struct worker_answer *answer)
 {

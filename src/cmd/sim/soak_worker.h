@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* soak_worker.h -- a process that makes one run after another for a soak.
+/* soak_worker.h -- a process that runs one simulation after another for `decree sim --forever` (a
+ * "soak").
  *
  *     soak --seed, kind--> worker --verdict--> soak
  *

@@ -67,13 +67,14 @@ static const char *environment_find(const char *wanted)
     return value != NULL ? value : "";
 }
 
-/* A comment ends with its line. Further lines stay in the value, so that its reader can report them. */
+/* Returns true if the text is a comment of one line. If further lines follow, all of it stays in
+ * the value, so that its reader can report them. */
 static bool environment_is_comment(const char *text)
 {
     return text[0] == '#' && *text_skip_blanks(text + strcspn(text, "\r\n")) == '\0';
 }
 
-/* Returns NULL unless one pair of quotes encloses the whole value. */
+/* Returns the closing quote if one pair of quotes encloses the whole value, and otherwise NULL. */
 static const char *environment_closing_quote(const char *value)
 {
     const char *quote = value[0] == '"' || value[0] == '\'' ? strchr(value + 1, value[0]) : NULL;
@@ -91,7 +92,8 @@ static bool environment_is_in_path(const char *value, const char *place)
     return snprintf(path, sizeof(path), "%.*s", size, value) < PATH_MAX && access(path, F_OK) == 0;
 }
 
-/* A shell has removed the quotes of "disk #2", so a comment needs a blank on both sides of its #. */
+/* Returns the end of the value, before any comment. A comment needs a blank on both sides of its #,
+ * because a shell may have removed the quotes of "disk #2". */
 static const char *environment_value_end(const char *value)
 {
     const char *at = value;

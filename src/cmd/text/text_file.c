@@ -54,7 +54,7 @@ static int text_file_decode(const char *path, const char *bytes, size_t size, ch
                          problem != NULL ? problem : TEXT_NOT_UTF8);
 }
 
-/* Returns NULL, or the reason of a failure. */
+/* Reads at most FILE_BYTES_MAX bytes of the file. Returns NULL, or the reason of a failure. */
 static const char *text_file_read_bytes(const char *path, char *bytes, size_t *size)
 {
     FILE *file = fopen(path, "re");

@@ -5,7 +5,8 @@
 
 #include <stddef.h>
 
-/* The caller frees the text. Errors: IO, INVALID, NOMEM; error_text holds SENTENCE_BYTES. */
+/* Reads the whole file as a string. The caller frees the text. Errors: IO, INVALID, NOMEM;
+ * error_text holds SENTENCE_BYTES. */
 int text_file_read(const char *path, char *error_text, char **ret_text);
 
 /* Returns the start of a line; the first has the number 1. Returns "" for a line behind the end. */

@@ -24,7 +24,7 @@ static void lines_drop_returned(struct text_lines *lines)
     lines->begin = 0;
 }
 
-/* Returns 0 or an errno. */
+/* Reads once from the descriptor, and decodes the bytes. Returns 0 or an errno. */
 static int lines_read(struct text_lines *lines)
 {
     uint8_t bytes[READ_BYTES];

@@ -28,7 +28,7 @@ struct text_lines {
  * NULL at the end of the input, and after a problem. */
 char *text_lines_next(struct text_lines *lines);
 
-/* Leaves the descriptor open. */
+/* Frees the buffer, and leaves the descriptor open. */
 void text_lines_release(struct text_lines *lines);
 
 #endif

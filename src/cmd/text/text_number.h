@@ -9,7 +9,8 @@
 /* Reads a decimal number. Refuses 5.000, which is five or five thousand, depending on the country. */
 bool text_number_parse(const char *text, int64_t *ret_number);
 
-/* Returns false if the number has a fraction, or is so large that it may have been rounded. */
+/* Converts a double to a whole number. Returns false if it has a fraction, or is so large that it
+ * may have been rounded. */
 bool text_number_from_real(double real, int64_t *ret_number);
 
 #endif

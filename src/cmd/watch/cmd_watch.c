@@ -78,7 +78,8 @@ static bool is_watch_variable(const char *variable)
     return strncmp(variable, "ETCD_WATCH_", strlen("ETCD_WATCH_")) == 0;
 }
 
-/* The program gets our environment, with the event's variables in the place of those of an outer watch. */
+/* Starts the user's program. The program gets our environment, with the event's variables in the
+ * place of those of an outer watch. */
 static int start_program(char **program, char *variables[VARIABLES], pid_t *ret_pid)
 {
     size_t count = 0, used = 0;
@@ -332,7 +333,8 @@ static bool on_response(void *context, const Etcdserverpb__WatchResponse *respon
     return work->status == EXIT_OK;
 }
 
-/* Returns true for each text once a minute, while there is room to remember it. */
+/* Returns true if the notice may be printed. Each text may appear once a minute, as long as there
+ * is room to remember it. */
 static bool watch_admit_notice(struct work *work, const char *text)
 {
     uint64_t now_ns = uv_hrtime();
@@ -428,7 +430,8 @@ static int watch_lines_report(const struct lines *lines, const char *problem, in
     return command_fail(status, "decree watch: line %u: %s\n", lines->input.number, problem);
 }
 
-/* A typing mistake at a terminal leaves the other watches running. */
+/* Reports a wrong line, and returns the exit status for it. A typing mistake at a terminal leaves
+ * the other watches running. */
 static int watch_lines_refuse(const struct lines *lines, const char *problem)
 {
     return watch_lines_report(lines, problem,
